@@ -32,10 +32,12 @@ public sealed partial class RaftQueueClient
     /// unless <see cref="RaftQueueException.IsOutcomeUnknown"/> says that this is open.
     /// </exception>
     [OverloadResolutionPriority(1)] // a NewJob is never a payload
-    public async Task<EnqueuedJob> EnqueueAsync(
-        string queue, NewJob job, string? idempotencyKey = null, TimeSpan? wait = null, CancellationToken cancel = default)
+    public Task<EnqueuedJob> EnqueueAsync(
+        string queue, NewJob job, string? idempotencyKey = null, TimeSpan? wait = null, CancellationToken cancel = default) =>
+        _options.AroundEnqueues is null ? SendAsync(queue, job, idempotencyKey, wait, cancel) : FilterAndSendAsync(queue, job, idempotencyKey, wait, cancel);
+
+    private async Task<EnqueuedJob> FilterAndSendAsync(string queue, NewJob job, string? idempotencyKey, TimeSpan? wait, CancellationToken cancel)
     {
-        if (_options.AroundEnqueues is null) return await SendAsync(queue, job, idempotencyKey, wait, cancel).ConfigureAwait(false);
         IReadOnlyList<EnqueuedJob> enqueued = await FilterAsync(
             queue, [job], async context => context.Enqueued = [await SendAsync(queue, context.Jobs[0], idempotencyKey, wait, cancel).ConfigureAwait(false)])
             .ConfigureAwait(false);
@@ -43,7 +45,7 @@ public sealed partial class RaftQueueClient
     }
 
     /// <summary>The outcome of a job with all that its handler wants to be enqueued with it.</summary>
-    internal async Task<JobOutcome> WithFollowUpsAsync(JobRun run, JobOutcome outcome)
+    internal async ValueTask<JobOutcome> WithFollowUpsAsync(JobRun run, JobOutcome outcome)
     {
         if (outcome.IsHandBack || outcome is JobOutcome.Failure { Final: false } || run.TakeFollowUps() is not { Count: > 0 } asked) return outcome;
         var followUps = new List<NewJob>();
@@ -104,7 +106,8 @@ public sealed partial class RaftQueueClient
     }
 
     private Gatherer<NewJob, EnqueuedJob> GathererOf(string queue) =>
-        _enqueues.GetOrAdd(queue, name => new(MostJobs, MostBytes, Length, (jobs, isPart) => EnqueueTogetherAsync(name, jobs, isPart)));
+        _enqueues.GetOrAdd(
+            queue, static (name, client) => new(MostJobs, MostBytes, Length, (jobs, isPart) => client.EnqueueTogetherAsync(name, jobs, isPart)), this);
 
     private async Task<IReadOnlyList<EnqueuedJob>> EnqueueTogetherAsync(string queue, IReadOnlyList<NewJob> jobs, bool isPart)
     {
@@ -125,7 +128,7 @@ public sealed partial class RaftQueueClient
         string queue, IReadOnlyList<NewJob> jobs, string? idempotencyKey, TimeSpan? wait, CancellationToken cancel)
     {
         ApiRequest request = EnqueueRequest(queue, new EnqueueBatchRequest(jobs), ClientJson.Relaxed.EnqueueBatchRequest, idempotencyKey, wait);
-        return (await _api.SendAsync(request, ClientJson.Default.EnqueueBatchReply, cancel).ConfigureAwait(false)).Jobs;
+        return (await _api.SendAsync(request, cancel).ConfigureAwait(false)).Consume(ReplyReader.Enqueued);
     }
 
     /// <summary>Enqueues all the jobs or none, in one step and in order. At most 1,000 jobs and 8 MiB.</summary>

@@ -244,11 +244,11 @@ public sealed partial class RaftQueueClient : IDisposable
         ApiResponse response = await _api.SendAsync(request, cancel).ConfigureAwait(false);
         try
         {
-            return response.Read(ClientJson.Default.LeaseReply);
+            return response.Consume(ReplyReader.Leased);
         }
         catch (RaftQueueException)
         {
-            return await LeaveOutUnreadableAsync(response.Read(ClientJson.Default.UnreadLeaseReply)).ConfigureAwait(false);
+            return await LeaveOutUnreadableAsync(response.Consume(ClientJson.Default.UnreadLeaseReply)).ConfigureAwait(false);
         }
     }
 

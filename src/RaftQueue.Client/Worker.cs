@@ -58,9 +58,9 @@ public sealed class Worker
                 if (free <= 0) await done.WaitAsync(running).ConfigureAwait(false);
                 IReadOnlyList<DoneJob> finished = done.Take();
                 free += finished.Count;
-                if (free <= 0)
+                if (free <= 0 || ended.IsCancellationRequested)
                 {
-                    // One more runs than should: a job that the server has not let go yet.
+                    // No lease request is due. Without a stop, one more runs than should: a job that the server has not let go yet.
                     foreach (DoneJob job in finished) job.SetResult(null);
                     continue;
                 }
@@ -158,8 +158,9 @@ public sealed class Worker
         }
         finally
         {
-            ILookup<string, LeaseResult>? byToken = results?.ToLookup(result => result.Token, StringComparer.Ordinal);
-            foreach (DoneJob job in finished) job.SetResult(byToken?[job.Token].FirstOrDefault());
+            var byToken = new Dictionary<string, LeaseResult>(finished.Count, StringComparer.Ordinal);
+            foreach (LeaseResult result in results ?? []) byToken[result.Token] = result;
+            foreach (DoneJob job in finished) job.SetResult(byToken.GetValueOrDefault(job.Token));
         }
     }
 
@@ -175,26 +176,20 @@ public sealed class Worker
         string token = job.Lease?.Token ?? throw new RaftQueueException("bad_reply", "A leased job came without its lease.");
         var run = new JobRun(job, token);
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(abort);
-        using var handled = new CancellationTokenSource();
-        TimeSpan length = _options.Lease ?? job.Lease.Remaining ?? TimeSpan.FromSeconds(30);
-        var keeper = new LeaseKeeper(_client, run, length, job.Lease.Remaining ?? length, cancel, _options);
-        Task keeping = keeper.KeepAsync(handled.Token);
-        JobOutcome outcome = await HandleAsync(run, cancel.Token, ended, abort).ConfigureAwait(false);
-        await handled.CancelAsync().ConfigureAwait(false);
-        await keeping.ConfigureAwait(false);
+        using var keeper = new LeaseKeeper(_client, run, _options.Lease ?? job.Lease.Remaining ?? TimeSpan.FromSeconds(30), cancel, _options);
+        keeper.Start();
+
+        // The handler may block before its first await; the other jobs must not wait for that.
+        await Task.Yield();
+        JobOutcome outcome = ended.IsCancellationRequested
+            ? JobOutcome.HandBack()
+            : await Telemetry.ProcessAsync(job, () => HandleAsync(run, cancel.Token, abort)).ConfigureAwait(false);
+        await keeper.StopAsync().ConfigureAwait(false);
         if (!run.IsLeaseLost && !outcome.IsHandBack) await keeper.TellLastProgressAsync(abort).ConfigureAwait(false);
         LeaseResult result = run.IsLeaseLost
             ? new LeaseResult { Token = token, Status = LeaseStatus.LeaseLost }
             : await FinishAsync(run, outcome, keeper, done, outcome.IsHandBack ? ended : abort).ConfigureAwait(false);
         _options.OnFinished?.Invoke(run, outcome, result);
-    }
-
-    private async Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancel, CancellationToken ended, CancellationToken abort)
-    {
-        // The handler may block before its first await; the lease's keeper and the other jobs must not wait for that.
-        await Task.Yield();
-        if (ended.IsCancellationRequested) return JobOutcome.HandBack();
-        return await Telemetry.ProcessAsync(run.Job, () => HandleAsync(run, cancel, abort)).ConfigureAwait(false);
     }
 
     private async Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancel, CancellationToken abort)

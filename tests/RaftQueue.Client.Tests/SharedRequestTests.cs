@@ -27,9 +27,12 @@ public sealed class SharedRequestTests
 
         public void Open() => _open.SetResult();
 
+        /// <summary>The first request is never answered, as on a connection that a firewall has forgotten.</summary>
+        public bool LosesFirst { get; init; }
+
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            Interlocked.Increment(ref _count);
+            if (Interlocked.Increment(ref _count) == 1 && LosesFirst) await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
             await _open.Task.WaitAsync(cancellationToken);
             return await base.SendAsync(request, cancellationToken);
         }
@@ -60,6 +63,17 @@ public sealed class SharedRequestTests
         Assert.Equal(500, gate.Requests.Sum(request => request.Body.Split("payload").Length - 1));
         Assert.InRange(gate.Requests.Count, 2, 100);
         Assert.Equal(gate.Requests.Count, gate.Requests.Select(request => request.Key).Distinct().Count());
+    }
+
+    [Fact]
+    public async Task ARequestThatHangsDoesNotHoldUpTheNext()
+    {
+        var gate = new Gate { LosesFirst = true };
+        gate.Open();
+        using RaftQueueClient client = gate.Client;
+        Task<EnqueuedJob> lost = client.EnqueueAsync("q", "lost");
+        Assert.Equal("next", (await client.EnqueueAsync("q", "next")).Id);
+        Assert.False(lost.IsCompleted);
     }
 
     [Theory]

@@ -213,6 +213,7 @@ public sealed class WorkerTests
         });
         await worker.RunAsync(stop.Token).WaitAsync(Patience);
         Assert.Single(queue.Calls("ack"));
+        Assert.Single(queue.Servers.Requests, request => request.Path == "/v1/leases");
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net.Http.Headers;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
@@ -80,7 +81,7 @@ internal sealed class ApiClient : IDisposable
 
     /// <summary>The same, and reads the answer.</summary>
     public async Task<T> SendAsync<T>(ApiRequest request, JsonTypeInfo<T> type, CancellationToken cancel)
-        where T : class => (await SendAsync(request, cancel).ConfigureAwait(false)).Read(type);
+        where T : class => (await SendAsync(request, cancel).ConfigureAwait(false)).Consume(type);
 
     private async Task<ApiResponse> SendOnceAsync(ApiRequest request, int index, CancellationToken cancel)
     {
@@ -100,7 +101,7 @@ internal sealed class ApiClient : IDisposable
                 return response;
             }
 
-            byte[] body = await whole.Content.ReadAsByteArrayAsync(timeout.Token).ConfigureAwait(false);
+            ArraySegment<byte> body = await ReadBodyAsync(whole.Content, timeout.Token).ConfigureAwait(false);
             return response with { Body = body, Problem = response.IsSuccess ? null : ReadProblem(body) };
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
@@ -122,6 +123,16 @@ internal sealed class ApiClient : IDisposable
         }
     }
 
+    private static async Task<ArraySegment<byte>> ReadBodyAsync(HttpContent content, CancellationToken cancel)
+    {
+        byte[]? whole = content.Headers.ContentLength is null or > int.MaxValue ? await content.ReadAsByteArrayAsync(cancel).ConfigureAwait(false) : null;
+        int length = whole?.Length ?? (int)content.Headers.ContentLength!;
+        var body = new ArraySegment<byte>(ArrayPool<byte>.Shared.Rent(length), 0, length);
+        using Stream stream = whole is null ? await content.ReadAsStreamAsync(cancel).ConfigureAwait(false) : new MemoryStream(whole);
+        await stream.ReadExactlyAsync(body, cancel).ConfigureAwait(false);
+        return body;
+    }
+
     /// <summary>However long all of it takes: only a server that falls silent is given up.</summary>
     private static async Task CopyAsync(HttpResponseMessage response, Stream into, CancellationTokenSource timeout)
     {
@@ -138,7 +149,7 @@ internal sealed class ApiClient : IDisposable
     }
 
     /// <summary>Null when it is not the server's own error, but a proxy's, for instance: it is judged as one without a code.</summary>
-    private static Problem? ReadProblem(byte[] body)
+    private static Problem? ReadProblem(ReadOnlySpan<byte> body)
     {
         try
         {

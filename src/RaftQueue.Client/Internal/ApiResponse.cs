@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
@@ -9,7 +10,8 @@ internal sealed record ApiResponse(Uri Server)
     /// <summary>The HTTP status; 0 when there was no answer.</summary>
     public int Status { get; init; }
 
-    public byte[] Body { get; init; } = [];
+    /// <summary>In an array of <see cref="ArrayPool{T}.Shared"/>. Unless it is consumed, that is collected like any other.</summary>
+    public ArraySegment<byte> Body { get; init; } = [];
 
     /// <summary>In place of the body, where a stream was asked for.</summary>
     public Stream? Stream { get; init; }
@@ -36,21 +38,29 @@ internal sealed record ApiResponse(Uri Server)
 
     public TimeSpan? RetryAfter => Problem?.RetryAfterMs is { } milliseconds ? TimeSpan.FromMilliseconds(milliseconds) : null;
 
-    /// <summary>Reads a successful reply's body.</summary>
+    /// <summary>
+    /// Reads a successful reply's body. Once that has succeeded, the body is gone: its array goes back to the pool, because the reply to a
+    /// worker is large enough for the large object heap, which only a full collection cleans.
+    /// </summary>
     /// <exception cref="RaftQueueException">The body is not what the server promises; what was asked for has happened.</exception>
-    public T Read<T>(JsonTypeInfo<T> type)
-        where T : class
+    public T Consume<T>(Func<ReadOnlySpan<byte>, T> read)
     {
         try
         {
-            return JsonSerializer.Deserialize(Body, type) ?? throw new JsonException("The reply is null.");
+            T value = read(Body);
+            ArrayPool<byte>.Shared.Return(Body.Array!);
+            return value;
         }
-        catch (JsonException exception)
+        catch (Exception exception) when (exception is JsonException or InvalidOperationException or FormatException)
         {
             string text = $"The server's reply could not be read: {exception.Message}";
             throw new RaftQueueException("bad_reply", text, exception) { Status = Status, IsOutcomeUnknown = true };
         }
     }
+
+    /// <inheritdoc cref="Consume{T}(Func{ReadOnlySpan{byte}, T})"/>
+    public T Consume<T>(JsonTypeInfo<T> type)
+        where T : class => Consume(body => JsonSerializer.Deserialize(body, type) ?? throw new JsonException("The reply is null."));
 
     /// <summary>The exception to end with.</summary>
     /// <param name="open">The last response to the same request that leaves open whether it took effect; null when nothing was applied.</param>

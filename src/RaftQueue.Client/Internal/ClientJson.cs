@@ -28,9 +28,7 @@ namespace RaftQueue.Client;
 [JsonSerializable(typeof(EnqueueBatchRequest))]
 [JsonSerializable(typeof(EnqueueBatchReply))]
 [JsonSerializable(typeof(LeaseRequest))]
-[JsonSerializable(typeof(LeaseReply))]
 [JsonSerializable(typeof(UnreadLeaseReply))]
-[JsonSerializable(typeof(LeaseResultsReply))]
 [JsonSerializable(typeof(JobChange))]
 [JsonSerializable(typeof(JobEvent))]
 [JsonSerializable(typeof(BulkRequest))]
@@ -79,8 +77,6 @@ internal sealed record LeaseItems
 
     public IEnumerable<Reschedule>? Reschedules { get; init; }
 }
-
-internal sealed record LeaseResultsReply(IReadOnlyList<LeaseResult> Results);
 
 /// <summary>A part of one of these lists, and where the next one begins; null on the last.</summary>
 internal sealed record Page(

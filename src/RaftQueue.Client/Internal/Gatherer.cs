@@ -2,7 +2,7 @@ namespace RaftQueue.Client;
 
 /// <summary>
 /// Sends what many callers have at one time in few requests. A caller alone is sent at once. While a request is under way, others wait and then
-/// go together; there is no timer, so the busier it is, the more go with each request.
+/// go together; nothing waits to fill a request, so the busier it is, the more go with each request.
 /// </summary>
 /// <param name="mostItems">In one request.</param>
 /// <param name="mostBytes">In one request; one item may be larger.</param>
@@ -11,15 +11,18 @@ namespace RaftQueue.Client;
 internal sealed class Gatherer<TItem, TResult>(
     int mostItems, int mostBytes, Func<TItem, int> length, Func<IReadOnlyList<TItem>, bool, Task<IReadOnlyList<TResult>>> send)
 {
+    /// <summary>A request may hang on a dead connection until its timeout. Leases must not run out behind it.</summary>
+    private static readonly TimeSpan LongestTurn = TimeSpan.FromSeconds(1);
+
     private readonly Lock _lock = new();
     private readonly Queue<Caller> _callers = new();
     private bool _isSending;
 
     /// <param name="item">What to send.</param>
     /// <param name="cancel">Ends the waiting. The item is not sent any more if it has not been.</param>
-    public async Task<TResult> SendAsync(TItem item, CancellationToken cancel)
+    public Task<TResult> SendAsync(TItem item, CancellationToken cancel)
     {
-        cancel.ThrowIfCancellationRequested();
+        if (cancel.IsCancellationRequested) return Task.FromCanceled<TResult>(cancel);
         var caller = new Caller(item);
         bool isAlone;
         lock (_lock)
@@ -30,13 +33,18 @@ internal sealed class Gatherer<TItem, TResult>(
         }
 
         if (isAlone) _ = SendAloneAsync(caller);
+        return cancel.CanBeCanceled ? WaitAsync(caller, cancel) : caller.Task;
+    }
+
+    private static async Task<TResult> WaitAsync(Caller caller, CancellationToken cancel)
+    {
         using CancellationTokenRegistration cancelled = cancel.UnsafeRegister(static (state, token) => ((Caller)state!).TrySetCanceled(token), caller);
         return await caller.Task.ConfigureAwait(false);
     }
 
     private async Task SendAloneAsync(Caller caller)
     {
-        await SendAsync([caller], isPart: false).ConfigureAwait(false);
+        await SendInTurnAsync([caller]).ConfigureAwait(false);
 
         // It goes on for other callers, so nothing of this one's context must go with it.
         using (ExecutionContext.SuppressFlow()) _ = SendAllAsync();
@@ -46,10 +54,14 @@ internal sealed class Gatherer<TItem, TResult>(
     {
         while (Take() is { Count: > 0 } callers)
         {
-            await SendAsync(callers, isPart: false).ConfigureAwait(false);
+            await SendInTurnAsync(callers).ConfigureAwait(false);
             await Task.Yield(); // those just answered may have more to send
         }
     }
+
+    /// <summary>Ends with the request, or goes on without it: it tells its callers itself, and never throws.</summary>
+    private async Task SendInTurnAsync(List<Caller> callers) =>
+        await SendAsync(callers, isPart: false).WaitAsync(LongestTurn).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     /// <summary>Where a request is refused as a whole, its halves are tried: one caller's bad item is only this caller's.</summary>
     private async Task SendAsync(List<Caller> callers, bool isPart)

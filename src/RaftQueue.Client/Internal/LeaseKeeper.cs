@@ -5,8 +5,7 @@ namespace RaftQueue.Client;
 /// until the job is leased again a late extension makes it this worker's once more. Cancels the handler when a node says that the lease is
 /// lost, when no node at all has answered for a whole lease after its end, or when somebody asked for the job's cancellation.
 /// </summary>
-internal sealed class LeaseKeeper(
-    RaftQueueClient client, JobRun run, TimeSpan length, TimeSpan remaining, CancellationTokenSource cancelHandler, WorkerOptions options)
+internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan length, CancellationTokenSource cancelHandler, WorkerOptions options) : IDisposable
 {
     /// <summary>Between two tries after the lease's end.</summary>
     private const double LatePauseMs = 500;
@@ -17,7 +16,12 @@ internal sealed class LeaseKeeper(
     /// <summary>One call may take so long at least: a node without a leader answers after some seconds, and that is an answer.</summary>
     private const double LeastPatienceMs = 5000;
 
-    private long _end = Environment.TickCount64 + (long)remaining.TotalMilliseconds;
+    private readonly Lock _lock = new();
+    private long _end = Environment.TickCount64 + (long)(run.Job.Lease!.Remaining ?? length).TotalMilliseconds;
+    private long _extendAt;
+    private ITimer? _firstLook; // null once the handler has finished
+    private CancellationTokenSource? _handled;
+    private Task _keeping = Task.CompletedTask;
     private JsonText? _toldProgress;
 
     /// <summary>Whether the lease has ended and no node has answered for a whole lease since: the job may well run elsewhere.</summary>
@@ -25,16 +29,53 @@ internal sealed class LeaseKeeper(
 
     private double PaceMs => (options.ExtendEvery ?? length / 3).TotalMilliseconds;
 
-    public async Task KeepAsync(CancellationToken handled)
+    private TimeSpan UntilNextLook => TimeSpan.FromMilliseconds(Math.Clamp(_extendAt - Environment.TickCount64, 0, ProgressPaceMs));
+
+    /// <summary>Most jobs are done before there is anything to do for their leases. They cost this timer and no more.</summary>
+    public void Start()
     {
-        do
+        PlanExtension();
+        lock (_lock) _firstLook = TimeProvider.System.CreateTimer(static self => ((LeaseKeeper)self!).BeginKeeping(), this, UntilNextLook, Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>The handler has finished. Completes when no extension is under way any more.</summary>
+    public async Task StopAsync()
+    {
+        lock (_lock)
         {
-            long left = _end - Environment.TickCount64;
-            double pause = Math.Clamp(left > 0 ? left / 2 : LatePauseMs, 10, Math.Max(10, PaceMs));
-            await PauseAsync(pause, handled).ConfigureAwait(false);
-            if (handled.IsCancellationRequested) return;
+            _firstLook!.Dispose();
+            _firstLook = null;
         }
-        while (await ExtendAsync(handled).ConfigureAwait(false));
+
+        if (_handled is null) return;
+        await _handled.CancelAsync().ConfigureAwait(false);
+        await _keeping.ConfigureAwait(false);
+    }
+
+    public void Dispose() => _handled?.Dispose();
+
+    private void BeginKeeping()
+    {
+        lock (_lock)
+        {
+            if (_firstLook is null) return;
+            _handled = new CancellationTokenSource();
+            _keeping = Task.Run(() => KeepAsync(_handled.Token));
+        }
+    }
+
+    private async Task KeepAsync(CancellationToken handled)
+    {
+        while (!handled.IsCancellationRequested)
+        {
+            if (Environment.TickCount64 >= _extendAt || run.Progress != _toldProgress)
+            {
+                if (!await ExtendAsync(handled).ConfigureAwait(false)) break;
+                PlanExtension();
+            }
+
+            await Task.Delay(UntilNextLook, handled).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
 
         // After its last attempt the job is dead: no other worker runs it, and an ack still counts.
         if (handled.IsCancellationRequested || run.Job.Attempt >= run.Job.MaxAttempts) return;
@@ -48,16 +89,10 @@ internal sealed class LeaseKeeper(
     public Task TellLastProgressAsync(CancellationToken cancel) =>
         _toldProgress is null || run.Progress == _toldProgress ? Task.CompletedTask : ExtendAsync(cancel);
 
-    /// <summary>Ends early when there is progress to tell.</summary>
-    private async Task PauseAsync(double pauseMs, CancellationToken handled)
+    private void PlanExtension()
     {
-        long end = Environment.TickCount64 + (long)pauseMs;
-        do
-        {
-            double step = Math.Clamp(end - Environment.TickCount64, 0, ProgressPaceMs);
-            await Task.Delay(TimeSpan.FromMilliseconds(step), handled).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-        while (Environment.TickCount64 < end && run.Progress == _toldProgress && !handled.IsCancellationRequested);
+        long now = Environment.TickCount64;
+        _extendAt = now + (long)Math.Clamp(_end > now ? (_end - now) / 2 : LatePauseMs, 10, Math.Max(10, PaceMs));
     }
 
     /// <summary>False when the lease is lost, or given up after one more try: this process may have slept through the lease's end.</summary>
@@ -86,7 +121,7 @@ internal sealed class LeaseKeeper(
         }
         catch (OperationCanceledException) when (patience.IsCancellationRequested)
         {
-            // The handler is done, or this server is silent: then the next call begins at another one.
+            // The handler is done, or this server is silent: the next call may find another connection or server.
             return !IsGivenUp;
         }
         catch (RaftQueueException exception)

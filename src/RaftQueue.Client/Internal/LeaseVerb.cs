@@ -34,7 +34,7 @@ internal sealed class LeaseVerb<TItem>(
         {
             byte[] json = JsonSerializer.SerializeToUtf8Bytes(body(open.Select(i => items[i])), ClientJson.Relaxed.LeaseItems);
             var request = new ApiRequest(HttpMethod.Post, "v1/leases/" + name) { Body = json, IsWorkers = true };
-            IReadOnlyList<LeaseResult> answers = (await api.SendAsync(request, ClientJson.Default.LeaseResultsReply, cancel).ConfigureAwait(false)).Results;
+            IReadOnlyList<LeaseResult> answers = (await api.SendAsync(request, cancel).ConfigureAwait(false)).Consume(ReplyReader.Results);
             if (answers.Count != open.Count) throw new RaftQueueException("bad_reply", $"{open.Count} results were due, {answers.Count} came.") { IsOutcomeUnknown = true };
             for (int i = 0; i < open.Count; i++) results[open[i]] = answers[i];
             open.RemoveAll(i => results[i].Status is not (LeaseStatus.NotApplied or LeaseStatus.Unknown));

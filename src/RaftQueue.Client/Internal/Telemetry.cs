@@ -29,7 +29,10 @@ internal static class Telemetry
         return string.IsNullOrEmpty(span.TraceStateString) ? job : job.WithHeader(TraceState, span.TraceStateString);
     }
 
-    public static void CountSent(string queue, long jobs) => Sent.Add(jobs, Tags("send", queue));
+    public static void CountSent(string queue, long jobs)
+    {
+        if (Sent.Enabled) Sent.Add(jobs, Tags("send", queue));
+    }
 
     /// <summary>Runs a handler in a span that continues the one of the enqueue, and records how long it took and whether it failed.</summary>
     public static Task<JobOutcome> ProcessAsync(Job job, Func<Task<JobOutcome>> handle) =>

@@ -28,10 +28,13 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
     /// <summary>What stands next; the value itself may still turn out truncated.</summary>
     public readonly MessagePackType NextType => IsAtEnd ? MessagePackType.End : TypeOf(_data[_position]);
 
+    /// <summary>The first byte of the next value; at the end one that begins no value.</summary>
+    private readonly byte NextCode => (uint)_position < (uint)_data.Length ? _data[_position] : MessagePackCode.NeverUsed;
+
     /// <summary>Passes over a nil if one stands next.</summary>
     public bool TryReadNil()
     {
-        if (IsAtEnd || _data[_position] != MessagePackCode.Nil) return false;
+        if (NextCode != MessagePackCode.Nil) return false;
         _position++;
         return true;
     }
@@ -46,6 +49,14 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
 
     /// <summary>False also for an integer above <see cref="long.MaxValue"/>.</summary>
     public bool TryReadInt64(out long value)
+    {
+        // Most numbers are short. This much is inlined into callers, and the rest is not.
+        if (NextCode > MessagePackCode.PositiveFixIntMax) return TryReadLongInt64(out value);
+        value = _data[_position++];
+        return true;
+    }
+
+    private bool TryReadLongInt64(out long value)
     {
         if (TryPeekInteger(out ulong bits, out bool negative, out int size) && (negative || bits <= long.MaxValue))
         {
@@ -108,7 +119,14 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
     }
 
     /// <summary>The bytes of a string, a part of the span that is read; not checked to be UTF-8.</summary>
-    public bool TryReadString(out ReadOnlySpan<byte> utf8) => TryTakeContent(MessagePackType.String, out utf8);
+    public bool TryReadString(out ReadOnlySpan<byte> utf8)
+    {
+        int length = NextCode - MessagePackCode.FixString;
+        if (length is < 0 or > 31 || length >= Remaining) return TryTakeContent(MessagePackType.String, out utf8);
+        utf8 = _data.Slice(_position + 1, length);
+        _position += 1 + length;
+        return true;
+    }
 
     /// <summary>A string as text. Allocates. False for a string that is not valid UTF-8.</summary>
     public bool TryReadText(out string? text)
@@ -152,6 +170,7 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
     /// <summary>Passes over the next value with everything in it. False when it is nested deeper than <see cref="MaxDepth"/>.</summary>
     public bool TrySkip()
     {
+        if (TryReadNil()) return true;
         if (!TryPeekHeader(out int size, out int content, out long children)) return false;
         if (children > 0) return TrySkipNested();
         _position += size + content;

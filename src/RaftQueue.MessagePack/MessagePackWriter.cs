@@ -79,9 +79,7 @@ public readonly ref struct MessagePackWriter(PooledBuffer output)
     /// <summary>Bytes as they are: values that are encoded already, or what a header announced.</summary>
     public void WriteRaw(ReadOnlySpan<byte> encoded)
     {
-        if (encoded.IsEmpty) return;
-        encoded.CopyTo(output.GetSpan(encoded.Length));
-        output.Advance(encoded.Length);
+        if (!encoded.IsEmpty) output.Write(encoded);
     }
 
     private void WriteNegative(long value)
@@ -93,11 +91,7 @@ public readonly ref struct MessagePackWriter(PooledBuffer output)
         else WriteNumber(MessagePackCode.Int64, value);
     }
 
-    private void WriteByte(byte value)
-    {
-        output.GetSpan(1)[0] = value;
-        output.Advance(1);
-    }
+    private void WriteByte(byte value) => output.Write(value);
 
     private void WriteLength(byte code16, byte code32, int length)
     {

@@ -107,6 +107,13 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
         _length += bytes.Length;
     }
 
+    /// <summary>Appends one byte.</summary>
+    public void Write(byte value)
+    {
+        EnsureRoom(1);
+        _array[_length++] = value;
+    }
+
     public void Advance(int count)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(count);

@@ -13,7 +13,7 @@ internal sealed class RecentEvents(LogIndex since)
     /// <summary>A few seconds of hard work: more than watchers need to connect again.</summary>
     public const int Kept = 32_768;
 
-    private JobEvent[] _ring = new JobEvent[256];
+    private JobEvent[] _ring = new JobEvent[256]; // a power of two, so that no division finds a place
     private long _first; // counted since the start, as _end
     private long _end;
 
@@ -29,7 +29,7 @@ internal sealed class RecentEvents(LogIndex since)
             else KnownSince = At(_first++).Position;
         }
 
-        _ring[_end++ % _ring.Length] = new JobEvent(new EventPosition(index, number), job, queue, from, to, atMs);
+        At(_end++) = new JobEvent(new EventPosition(index, number), job, queue, from, to, atMs);
     }
 
     /// <summary>Copies the events behind a position, oldest first, as far as there is room, and returns how many.</summary>
@@ -48,7 +48,7 @@ internal sealed class RecentEvents(LogIndex since)
         return count;
     }
 
-    private ref JobEvent At(long number) => ref _ring[number % _ring.Length];
+    private ref JobEvent At(long number) => ref _ring[number & (_ring.Length - 1)];
 
     private void Grow()
     {

@@ -28,7 +28,7 @@ hold() { # hold PID NAME: to its share, in periods so short that nodes do not mi
   else
     group="$root/cpu/raftqueue-$$-$2"
     mkdir "$group" && echo 10000 >"$group/cpu.cfs_period_us" && echo "$((share * 100))" >"$group/cpu.cfs_quota_us"
-  fi
+  fi || return 1
   groups+=("$group")
   echo "$1" >"$group/cgroup.procs"
 }
@@ -54,7 +54,7 @@ median() { sort -n | sed -n "$(((rounds + 1) / 2))p"; }
 sum() { awk '{ all += $1 } END { print all }'; }
 
 one_shard() { # jobs a second, and processor time a job of the leader and of a follower on average
-  load 25900 256 "${queues[0]}" >"$scratch/one"
+  load 25900 256 "${queues[0]}" >"$scratch/one" || return 1
   local leader all
   leader="$(grep -o '"leads":true,"cpuSeconds":[0-9.]*,"cpuMicrosecondsPerJob":[0-9.]*' "$scratch/one" | field cpuMicrosecondsPerJob)"
   all="$(field cpuMicrosecondsPerJob <"$scratch/one" | sum)"
@@ -67,7 +67,7 @@ four_shards() { # jobs a second
     load 25950 64 "$each" >"$scratch/four-$each" &
     loads+=($!)
   done
-  wait "${loads[@]}"
+  for each in "${loads[@]}"; do wait "$each" || return 1; done
   cat "$scratch"/four-* | field jobsPerSecond | sum
 }
 
@@ -82,11 +82,13 @@ for _ in 1 2 3; do # .NET compiles what is used most for the second time
   four_shards >"$scratch/warm-up"
 done
 for shards in 1 4; do
-  while read -r _ node _ pid; do hold "$pid" "$shards-$node"; done < <(grep "^node .* process " "$scratch/dev$shards.log")
+  while read -r _ node _ pid; do
+    hold "$pid" "$shards-$node" || give_up "node $node is held to its share of a processor"
+  done < <(grep "^node .* process " "$scratch/dev$shards.log")
 done
 for ((round = 0; round < rounds; round++)); do
-  one_shard >>"$scratch/ones"
-  four_shards >>"$scratch/fours"
+  one_shard >>"$scratch/ones" || give_up "one shard is measured" "$scratch/one"
+  four_shards >>"$scratch/fours" || give_up "four shards are measured"
 done
 one="$(cut -d' ' -f1 "$scratch/ones" | median)"
 leader="$(cut -d' ' -f2 "$scratch/ones" | median)"

@@ -63,6 +63,7 @@ internal sealed class SimulatedPeer(SimulatedNetwork network, NodeId id, ITransf
         }
 
         Handler!.Received(from, header.Kind, header.Shard, payload);
+        Handler?.EndOfBatch();
     }
 
     public async Task<TransferOpening> OpenAsync(NodeId from, ShardId shard, LogIndex atLeast, CancellationToken cancellation)

@@ -1,7 +1,7 @@
 namespace RaftQueue.Primitives;
 
 /// <summary>
-/// The work of one loop (replica, apply, log, checkpoint). Only one thread at a time runs it: a thread of its own in
+/// The work of one loop (replica, apply, log, checkpoint). Only one thread at a time runs it: mostly a thread of its own in
 /// production, the single thread of a simulation in tests.
 /// </summary>
 public interface ILoopBody

@@ -228,6 +228,7 @@ public sealed class WatchTests
                 Span<byte> hash = reply.AsSpan(1 + sizeof(ulong));
                 BinaryPrimitives.WriteUInt64LittleEndian(hash, BinaryPrimitives.ReadUInt64LittleEndian(hash) ^ change);
                 peer.Handler!.Received(node.Id, FrameKind.Forward, new ShardId(0), reply);
+                peer.Handler.EndOfBatch();
                 told++;
             }
 

@@ -364,7 +364,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     private void Propose(LeaseWaiter waiter, Term term)
     {
         ShardReplica replica = apply.Replica;
-        replica.Loop.Post(_ =>
+        replica.Loop.PostCommand(replica, _ =>
         {
             if (replica.Raft.Role == Role.Leader && replica.Raft.Term == term) replica.Proposals.Add(waiter);
         });

@@ -66,17 +66,19 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
         {
             case FrameKind.Raft:
                 var messages = new List<Message>();
-                if (MessageCodec.TryDecode(payload, messages)) replica.Post(now => Step(peer, messages, now));
+                if (MessageCodec.TryDecode(payload, messages)) replica.PostInBatch(now => Step(peer, messages, now));
                 else node.Log.Warning($"node {peer} sent a consensus frame that cannot be read");
                 break;
             case FrameKind.Forward:
-                replica.Post(now => NodeMessage.Take(replica, peer, shard, payload, now));
+                replica.PostInBatch(now => NodeMessage.Take(replica, peer, shard, payload, now));
                 break;
             case FrameKind.BootstrapAnswer:
                 if (BootstrapAnswer.TryDecode(payload, out BootstrapAnswer? answer)) replica.Post(_ => replica.Bootstrap.Answered(peer, answer));
                 break;
         }
     }
+
+    public void EndOfBatch() => replica.EndOfBatch();
 
     public BootstrapAnswer AnswerBootstrap() => replica.Bootstrap.Answer();
 

@@ -7,6 +7,14 @@ internal sealed class Inbox<T>
     private List<T> _incoming = [];
     private List<T> _taken = [];
 
+    public bool IsEmpty
+    {
+        get
+        {
+            lock (_gate) return _incoming.Count == 0;
+        }
+    }
+
     /// <summary>Any thread. Whoever adds wakes the loop afterwards.</summary>
     public void Add(T item)
     {

@@ -73,8 +73,26 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
         Handle?.Wake();
     }
 
+    /// <summary>The same for a short command of a shard. While that gathers commands for its next entry, the loop need not wake for each.</summary>
+    public void PostCommand(ShardReplica shard, Action<long> input)
+    {
+        _inbox.Add(input);
+        long gathersUntil = shard.Proposals.GathersUntilMicroseconds;
+        if (gathersUntil == 0) Handle?.Wake();
+        else Handle?.WakeBy(gathersUntil);
+    }
+
+    /// <summary>The same for a thread that calls <see cref="EndOfBatch"/> after the last input that it has at hand.</summary>
+    public void PostInBatch(Action<long> input) => _inbox.Add(input);
+
+    /// <summary>The log's thread or a peer's: runs this loop itself, unless it runs. Waking its thread costs more than a turn does.</summary>
+    public void EndOfBatch()
+    {
+        if (!_inbox.IsEmpty) Handle?.RunHere();
+    }
+
     /// <summary>Log loop.</summary>
-    public void Persisted(ShardId shard, LogIndex index, Term term) => Post(now => Shard(shard).Raft.Persisted(index, term, now / 1000));
+    public void Persisted(ShardId shard, LogIndex index, Term term) => PostInBatch(now => Shard(shard).Raft.Persisted(index, term, now / 1000));
 
     /// <summary>Log loop.</summary>
     public void HardStatePersisted(ShardId shard, HardState state) => Post(now => Shard(shard).Raft.HardStatePersisted(state, now / 1000));
@@ -146,7 +164,11 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
             Stopping?.Sweep(this, now);
         }
 
-        return NextDeadline(now);
+        bool endedGathering = false;
+        foreach (ShardReplica shard in _shards) endedGathering |= shard.Proposals.PublishGathering(now);
+
+        // A command that came during this turn may have counted on the end of the gathering for its wake.
+        return endedGathering && !_inbox.IsEmpty ? now : NextDeadline(now);
     }
 
     private void Publish()

@@ -28,6 +28,10 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     private readonly List<WaitingCommand> _waiting = [];
     private long _waitingBytes;
     private long _proposedAt; // monotonic microseconds
+    private long _gathersUntil;
+
+    /// <summary>Any thread: as of the loop's last turn, a short command would wait for a commit, or until then; 0 when it would not wait.</summary>
+    public long GathersUntilMicroseconds => Volatile.Read(ref _gathersUntil);
 
     public bool IsEmpty => _waiting.Count == 0;
 
@@ -67,6 +71,13 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
 
     /// <summary>When what is gathered is proposed, should the entry before it take long; monotonic microseconds.</summary>
     public long NextDeadline(long nowMicroseconds) => _waiting.Count > 0 && Gathers(nowMicroseconds) ? _proposedAt + GatherMicroseconds : long.MaxValue;
+
+    /// <summary>At the end of a turn. True when commands were gathered before it and are not any more.</summary>
+    public bool PublishGathering(long nowMicroseconds)
+    {
+        long until = replica.Raft.Role == Role.Leader && Gathers(nowMicroseconds) ? _proposedAt + GatherMicroseconds : 0;
+        return Interlocked.Exchange(ref _gathersUntil, until) != 0 && until == 0;
+    }
 
     private bool Gathers(long nowMicroseconds) =>
         nowMicroseconds < _proposedAt + GatherMicroseconds && _waitingBytes < MostGatheredBytes && replica.Raft.LastIndex > replica.Raft.CommitIndex;

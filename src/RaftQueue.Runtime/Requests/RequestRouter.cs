@@ -11,6 +11,7 @@ namespace RaftQueue.Runtime;
 internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
 {
     private const int MostBodyBytes = EntryHeader.MaxEntryBytes - EntryHeader.Size - CommandFrame.HeaderSize;
+    private const int ShortBodyBytes = 4096;
 
     private readonly HashSet<PendingRequest> _unsent = [];
     private readonly List<PendingRequest> _open = []; // of the last look at them
@@ -41,8 +42,9 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         NotAppliedReason reason = body.Length > MostBodyBytes ? NotAppliedReason.TooLarge
             : node.Replies.TryAdd(request) ? NotAppliedReason.None
             : node.Replies.IsClosed ? NotAppliedReason.Stopping : NotAppliedReason.Overloaded;
-        if (reason is NotAppliedReason.None) replica.Loop.Post(at => Route(sent, at));
-        else request.Complete(CommandOutcome.NotApplied(replica.Shard, reason));
+        if (reason is not NotAppliedReason.None) request.Complete(CommandOutcome.NotApplied(replica.Shard, reason));
+        else if (request.IsLease || body.Length > ShortBodyBytes) replica.Loop.Post(at => Route(sent, at)); // a lease request goes to apply first
+        else replica.Loop.PostCommand(replica, at => Route(sent, at));
         return answer;
     }
 

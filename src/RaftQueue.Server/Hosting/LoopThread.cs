@@ -3,7 +3,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>One loop on its thread. A wake costs nothing while the loop runs and one signal while it sleeps.</summary>
+/// <summary>
+/// One loop on its thread, or for a turn on that of a caller. A wake costs nothing while the loop runs and one signal while it sleeps.
+/// </summary>
 internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Action<string, Exception> failed, bool givesWay) : ILoopHandle
 {
     private const int Running = 0;
@@ -18,7 +20,13 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
 
     /// <summary>The state is in the middle: in a cache line of its own, at an address that stays.</summary>
     private readonly int[] _words = GC.AllocateArray<int>(2 * WordsPerCacheLine, pinned: true);
+
+    /// <summary>Held by the thread that runs the body.</summary>
+    private readonly Lock _turn = new();
     private Thread? _thread;
+
+    /// <summary>When the loop's own thread begins its next turn at the latest; <see cref="ILoopBody.Never"/> during one.</summary>
+    private long _nextTurnAt = ILoopBody.Never;
     private volatile bool _stopping;
 
     private ref int State => ref _words[WordsPerCacheLine];
@@ -34,27 +42,71 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
         if (Interlocked.Exchange(ref State, Woken) == Sleeping) EndSleep();
     }
 
+    public void WakeBy(long microseconds)
+    {
+        Interlocked.MemoryBarrier(); // a turn that has not begun at this point sees what the caller brought
+        if (Volatile.Read(ref _nextTurnAt) > microseconds) Wake();
+    }
+
+    public void RunHere()
+    {
+        if (!_turn.TryEnter())
+        {
+            Wake();
+            return;
+        }
+
+        try
+        {
+            // One turn only: the caller has work of its own.
+            if (RunTurn() < _nextTurnAt) Wake();
+        }
+        finally
+        {
+            _turn.Exit();
+        }
+    }
+
     public void Stop()
     {
         _stopping = true;
         Wake();
-        if (Environment.CurrentManagedThreadId != _thread!.ManagedThreadId) _thread.Join();
+        if (!_turn.IsHeldByCurrentThread) _thread!.Join();
     }
 
     private void Run()
     {
         if (givesWay) ThreadWeight.Lower();
+        while (!_stopping)
+        {
+            Interlocked.Exchange(ref State, Running);
+            long due;
+            lock (_turn)
+            {
+                Interlocked.Exchange(ref _nextTurnAt, ILoopBody.Never);
+                due = RunTurn();
+                Volatile.Write(ref _nextTurnAt, due);
+            }
+
+            if (!_stopping) Sleep(due);
+        }
+
+        _turn.Enter(); // a turn on another thread is over, too
+        _turn.Exit();
+    }
+
+    private long RunTurn()
+    {
         try
         {
-            while (!_stopping)
-            {
-                Interlocked.Exchange(ref State, Running);
-                Sleep(body.RunOnce());
-            }
+            return _stopping ? ILoopBody.Never : body.RunOnce();
         }
         catch (Exception exception)
         {
+            _stopping = true;
+            Wake();
             failed(name, exception);
+            return ILoopBody.Never;
         }
     }
 

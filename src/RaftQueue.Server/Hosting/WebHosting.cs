@@ -48,7 +48,11 @@ internal static class WebHosting
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromMilliseconds(options.DrainMs + 1000));
         builder.WebHost.UseKestrelCore();
         // From the socket to the handler and back on one thread: no code on that way blocks, each hop to another costs a wake.
-        builder.WebHost.UseSockets(static sockets => sockets.UnsafePreferInlineScheduling = true);
+        builder.WebHost.UseSockets(static sockets =>
+        {
+            sockets.UnsafePreferInlineScheduling = true;
+            sockets.WaitForDataBeforeAllocatingBuffer = false; // one system call less a request, for 4 KiB an idle connection
+        });
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             Configure(kestrel, options, connections);

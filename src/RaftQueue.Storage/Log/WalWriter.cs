@@ -126,6 +126,8 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
             _touched[shard] = false;
             listener?.Persisted(new ShardId((ushort)shard), _rows[shard].Last.Index, _rows[shard].Last.Term);
         }
+
+        listener?.EndOfBatch();
     }
 
     /// <summary>Recycles the segments that no shard needs, by what is durable.</summary>

@@ -36,6 +36,14 @@ public interface IPeerHandler
     /// <summary>A whole message. <paramref name="payload"/> is on the managed heap and the handler may keep it.</summary>
     void Received(NodeId peer, FrameKind kind, ShardId shard, ReadOnlyMemory<byte> payload);
 
+    /// <summary>
+    /// Follows the last <see cref="Received"/> of what has arrived from a peer, on the same thread. The network holds no lock, so the handler may
+    /// do short work here, and send. It may come without a message before it, and beside any other call.
+    /// </summary>
+    void EndOfBatch()
+    {
+    }
+
     /// <summary>What this node answers to a <see cref="FrameKind.BootstrapAsk"/>; the network sends it.</summary>
     BootstrapAnswer AnswerBootstrap();
 

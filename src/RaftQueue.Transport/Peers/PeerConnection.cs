@@ -245,6 +245,7 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
                 continue;
             }
 
+            link.EndOfBatch();
             int count;
             try
             {

@@ -85,6 +85,9 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         }
     }
 
+    /// <inheritdoc cref="IPeerHandler.EndOfBatch"/>
+    public void EndOfBatch() => handler.EndOfBatch();
+
     /// <summary>The connection's last call.</summary>
     /// <param name="connection">Which has ended.</param>
     /// <param name="orderly">The other side said Goodbye.</param>

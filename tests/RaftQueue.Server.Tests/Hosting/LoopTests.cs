@@ -69,6 +69,132 @@ public sealed class LoopTests
         loop.Stop();
     }
 
+    [Fact]
+    public void CallersThatRunALoopTakeTurnsAndLoseNothing()
+    {
+        const int Callers = 3, Items = 50_000;
+        using var done = new ManualResetEventSlim();
+        int posted = 0, inside = 0, overlaps = 0, byCallers = 0;
+        var body = new Body(() =>
+        {
+            if (Interlocked.Increment(ref inside) > 1) Interlocked.Increment(ref overlaps);
+            if (Thread.CurrentThread.Name != "test") byCallers++;
+            if (Volatile.Read(ref posted) == Callers * Items) done.Set();
+            Thread.SpinWait(10);
+            Interlocked.Decrement(ref inside);
+            return ILoopBody.Never;
+        });
+        ILoopHandle loop = new ThreadLoopHost(new SystemClock(), (_, _) => { }).Start("test", body);
+        Parallel.For(0, Callers, _ =>
+        {
+            for (int i = 0; i < Items; i++)
+            {
+                Interlocked.Increment(ref posted);
+                loop.RunHere();
+            }
+        });
+        Assert.True(done.Wait(Patience));
+        loop.Stop();
+        Assert.Equal(0, overlaps);
+        Assert.NotEqual(0, byCallers);
+    }
+
+    [Fact]
+    public void TheTimeThatABodyTellsACallerIsKept()
+    {
+        var clock = new SystemClock();
+        using var again = new ManualResetEventSlim();
+        bool hasAsked = false;
+        ILoopHandle loop = new ThreadLoopHost(clock, (_, _) => { }).Start("test", new Body(() =>
+        {
+            if (hasAsked) again.Set();
+            if (hasAsked || Thread.CurrentThread.Name == "test") return ILoopBody.Never;
+            hasAsked = true;
+            return clock.MonotonicMicroseconds + 2_000;
+        }));
+        RunHereUntil(loop, () => hasAsked);
+        Assert.True(again.Wait(Patience));
+        loop.Stop();
+    }
+
+    [Fact]
+    public void WhatLeavesACallersTurnEndsTheLoopAndNotTheCaller()
+    {
+        var told = new List<string>();
+        int turnsAfter = 0;
+        ILoopHandle loop = null!;
+        var host = new ThreadLoopHost(new SystemClock(), (name, _) =>
+        {
+            told.Add(name);
+            loop.Stop();
+        });
+        loop = host.Start("test", new Body(() =>
+        {
+            if (told.Count > 0) turnsAfter++;
+            return Thread.CurrentThread.Name == "test" ? ILoopBody.Never : throw new InvalidOperationException("bug");
+        }));
+        RunHereUntil(loop, () => told.Count > 0);
+        loop.RunHere();
+        loop.Wake();
+        loop.Stop();
+        Assert.Equal(["test"], told);
+        Assert.Equal(0, turnsAfter);
+    }
+
+    [Fact]
+    public async Task AStopWaitsForACallersTurn()
+    {
+        using var inside = new ManualResetEventSlim();
+        using var leave = new ManualResetEventSlim();
+        ILoopHandle loop = new ThreadLoopHost(new SystemClock(), (_, _) => { }).Start("test", new Body(() =>
+        {
+            if (Thread.CurrentThread.Name == "test") return ILoopBody.Never;
+            inside.Set();
+            leave.Wait(Patience);
+            return ILoopBody.Never;
+        }));
+        Task caller = Task.Factory.StartNew(() => RunHereUntil(loop, () => inside.IsSet), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        Assert.True(inside.Wait(Patience));
+        Task stopping = Task.Run(loop.Stop);
+        await Task.Delay(100);
+        Assert.False(stopping.IsCompleted);
+        leave.Set();
+        await Task.WhenAll(caller, stopping).WaitAsync(Patience);
+    }
+
+    [Fact]
+    public async Task ALoopIsWokenOnlyWhereItWouldComeTooLate()
+    {
+        var clock = new SystemClock();
+        long inAMinute = clock.MonotonicMicroseconds + 60_000_000;
+        using var turns = new SemaphoreSlim(0);
+        ILoopHandle loop = new ThreadLoopHost(clock, (_, _) => { }).Start("test", new Body(() =>
+        {
+            turns.Release();
+            return inAMinute;
+        }));
+        Assert.True(await turns.WaitAsync(Patience));
+
+        // A call at the end of a turn wakes it all the same.
+        using var patience = new CancellationTokenSource(Patience);
+        do loop.WakeBy(inAMinute);
+        while (await turns.WaitAsync(100, patience.Token));
+
+        loop.WakeBy(inAMinute - 1);
+        Assert.True(await turns.WaitAsync(Patience));
+        loop.Stop();
+    }
+
+    /// <summary>A call that meets a turn of the loop's own thread only wakes that.</summary>
+    private static void RunHereUntil(ILoopHandle loop, Func<bool> condition) => Assert.True(SpinWait.SpinUntil(
+        () =>
+        {
+            Thread.Sleep(10);
+            loop.RunHere();
+            return condition();
+        },
+        Patience));
+
     /// <summary>Field 19 of a thread's stat is its "nice" value (proc(5)).</summary>
     [Theory]
     [InlineData(true, 5)]

@@ -78,9 +78,13 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     public ModelQueue? Queue(string name) => _queues.GetValueOrDefault(name);
 
     /// <summary>
-    /// A job that the last entry finished and forgot, as it was in between: who waited for its end is shown that. Null for any other.
+    /// A job that the last entry finished, as it was at that moment. A reader that waited for its end is shown that when the job is gone before
+    /// the answer: by this entry, or by a later one that the node applied in the same turn. Null for any other job.
     /// </summary>
-    public JobShot? Bygone(ulong sequence) => _bygone.GetValueOrDefault(sequence);
+    public JobShot? Bygone(ulong sequence) => _bygone.GetValueOrDefault(sequence) ?? (Find(sequence) is { } job ? JustFinished(job) : null);
+
+    private JobShot? JustFinished(ModelJob job) =>
+        job.State.IsFinished() && job.FinishedIn == Index ? job.Shot(withPayload: true) with { Dependents = job.DependentsAtEnd } : null;
 
     /// <summary>The job unless there is none or it is forgotten.</summary>
     public ModelJob? Find(ulong sequence) => Kept(sequence) is { Queue.IsDeleted: false } job ? job : null;
@@ -384,7 +388,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
     private void Forget(ModelJob job)
     {
-        if (job.State.IsFinished() && job.FinishedIn == Index) _bygone[job.Sequence] = job.Shot(withPayload: true) with { Dependents = job.DependentsAtEnd };
+        if (JustFinished(job) is { } shot) _bygone[job.Sequence] = shot;
         job.Forgotten = true;
         LeaveLine(job);
         LeaveGroup(job);

@@ -7,7 +7,7 @@
 # Needs Debian's packages rabbitmq-server, redis-server, postgresql and beanstalkd, or those of the peers that --only names; it installs nothing.
 # A newer RabbitMQ than Debian's is taken from the directory RABBITMQ_BIN, a newer Redis from PATH.
 # dotnext is RaftQueue's own job store on the Raft of DotNext (dotnext/README.md). Comparison has the rows, and how each peer is used.
-# Each row is measured --rounds times for --seconds, after rounds that warm up: three minutes a peer. Uses ports 25600 to 26800 on 127.0.0.1.
+# Each row is measured --rounds times for --seconds, after rounds that warm up: five minutes a peer. Uses ports 25600 to 26800 on 127.0.0.1.
 peers=rabbitmq,redis,postgresql,beanstalkd,dotnext
 rounds=3
 seconds=3

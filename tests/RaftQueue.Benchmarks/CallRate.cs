@@ -5,8 +5,8 @@ namespace RaftQueue.Benchmarks;
 /// <summary>Counts what many callers get done who each make one call after the other.</summary>
 internal static class CallRate
 {
-    /// <summary>Until .NET has compiled what is used most for the second time, in client and nodes.</summary>
-    public const int WarmUpRounds = 5;
+    /// <summary>Until .NET has compiled what is used most for the last time, in client and nodes. On a slow machine a leader needs over half a minute of load for that.</summary>
+    public const int WarmUpRounds = 12;
 
     /// <summary>Jobs a second of <paramref name="callers"/>, of whom each makes a call after the other for <paramref name="length"/>.</summary>
     /// <param name="callers">How many calls are open.</param>

@@ -57,7 +57,7 @@ internal static class Comparison
             await using IPeer ours = await Peers["raftqueue"](servers, $"row{row}");
             await using IPeer theirs = await Peers[peer](address, $"row{row}");
             // The first row does nearly all that the others do, so less is left to warm up for them.
-            int warmUpRounds = row == 0 ? CallRate.WarmUpRounds : 2;
+            int warmUpRounds = row == 0 ? CallRate.WarmUpRounds : 3;
             (double one, double other) = await CallRate.CompareAsync(warmUpRounds, rounds, () => Rows[row].MeasureAsync(ours, length), () => Rows[row].MeasureAsync(theirs, length));
             Console.WriteLine($"        {Rows[row].Name}: RaftQueue {Rows[row].Text(one)}, {name} {Rows[row].Text(other)}");
             File.AppendAllLines(results, [$"{name}\t{row}\t{one:R}\t{other:R}"]);

@@ -36,12 +36,12 @@ internal sealed class Bench(string program, Cluster cluster)
         "reschedule", queue, cluster.Running,
         [.. new[] { "--seconds", Text(seconds), "--batch", Text(Batch), "--connections", "16" }, .. rate is { } wanted ? ["--rate", Text(wanted)] : Array.Empty<string>()]);
 
-    /// <summary>Single jobs, one at a time, 200 a second: what somebody else sees meanwhile.</summary>
+    /// <summary>Single jobs, 200 a second: what somebody else sees meanwhile.</summary>
     /// <param name="seconds">How long.</param>
     /// <param name="at">Through which node alone; null: any that runs.</param>
-    /// <param name="connections">Where requests take longer than their 5 ms, one connection alone falls behind, and that is all that would be measured.</param>
-    public Process StartOtherWork(long seconds, ClusterNode? at = null, int connections = 1) =>
-        Start("enqueue", "other", at is null ? cluster.Running : [at], "--seconds", Text(seconds), "--connections", Text(connections), "--rate", "200");
+    /// <remarks>On several connections: where requests take longer than their 5 ms, one alone falls behind, and that is all that would be measured.</remarks>
+    public Process StartOtherWork(long seconds, ClusterNode? at = null) =>
+        Start("enqueue", "other", at is null ? cluster.Running : [at], "--seconds", Text(seconds), "--connections", "16", "--rate", "200");
 
     /// <summary>Deletes all jobs of a queue and waits for the end of it; gives the exit code.</summary>
     public int Purge(string queue)

@@ -211,7 +211,7 @@ internal sealed class ScaleRun
         Console.WriteLine($"all nodes started again: the last one ready after {_cluster.Start().TotalSeconds:0.0} s");
         ClusterNode leader = _cluster.WaitUntilEven(RepairPatience);
         long before = ShardNumbers.Of(leader)?.Allocated ?? 0;
-        using Process other = _bench.StartOtherWork(Math.Min(MostOtherSeconds, 2 * _options.Seconds), connections: 8);
+        using Process other = _bench.StartOtherWork(Math.Min(MostOtherSeconds, 2 * _options.Seconds));
         long begin = Stopwatch.GetTimestamp();
         _verdict.Check("a purge ends with 0", _bench.Purge(Queue) == 0);
         double seconds = Stopwatch.GetElapsedTime(begin).TotalSeconds;

@@ -3,7 +3,7 @@ namespace RaftQueue.Client;
 /// <summary>A leased job in a handler's hands.</summary>
 public sealed class JobRun
 {
-    private readonly List<(NewJob Job, ExecutionContext? Context)> _followUps = [];
+    private readonly List<FollowUp> _followUps = [];
     private int _state;
     private volatile string? _progress;
 
@@ -40,22 +40,58 @@ public sealed class JobRun
         set => _progress = value?.Text;
     }
 
-    /// <summary>
-    /// Enqueues a job when this one is done, or its handler gives it up for dead, in the same step: both happen or neither, whatever dies in between. Nothing is
-    /// enqueued when the handler throws, lets the attempt fail or hands the job back. At most 1,000 jobs, for any queues.
-    /// </summary>
-    public void Then(string queue, NewJob job)
+    internal int FollowUpCount
     {
-        lock (_followUps) _followUps.Add((job with { Queue = queue }, ExecutionContext.Capture()));
+        get
+        {
+            lock (_followUps) return _followUps.Count;
+        }
     }
 
-    /// <summary>Each with the context in which it was asked for, where filters find what the handler has set.</summary>
-    internal IReadOnlyList<(NewJob Job, ExecutionContext? Context)> TakeFollowUps()
+    /// <summary>
+    /// Enqueues a job if this run succeeds (<see cref="JobOutcome.Done"/> or <see cref="JobOutcome.Again"/>), atomically with that
+    /// outcome. Any other outcome, including <see cref="JobOutcome.Dead"/>, enqueues nothing. At most 1,000 jobs, for any queues.
+    /// </summary>
+    public void Then(string queue, NewJob job) => Add(queue, job, ifDead: false);
+
+    /// <summary>
+    /// Enqueues a job if this run fails permanently, atomically with that outcome: the handler returns <see cref="JobOutcome.Dead"/>, or
+    /// fails or throws on the job's last attempt. Nothing is enqueued if the job will be retried, if <see cref="IsCancelRequested"/>, or if
+    /// the job dies without a report from its worker (lease expiry, timeout). At most 1,000 jobs, for any queues.
+    /// </summary>
+    public void ThenIfDead(string queue, NewJob job) => Add(queue, job, ifDead: true);
+
+    internal bool DiesOf(JobOutcome outcome) =>
+        outcome is JobOutcome.Failure failure && (failure.Final || Job.Attempt >= Job.MaxAttempts) && !IsCancelRequested;
+
+    internal IReadOnlyList<FollowUp> FollowUpsFor(JobOutcome outcome)
     {
-        lock (_followUps) return [.. _followUps];
+        bool isDead = DiesOf(outcome);
+        if (!isDead && !outcome.IsSuccess) return [];
+        lock (_followUps) return _followUps.Count == 0 ? [] : _followUps.FindAll(followUp => followUp.IfDead == isDead);
+    }
+
+    /// <summary>Discards the follow-ups that were requested after the first <paramref name="count"/>.</summary>
+    internal void DiscardFollowUps(int count, bool keepIfDead)
+    {
+        lock (_followUps)
+        {
+            for (int i = _followUps.Count - 1; i >= count; i--)
+            {
+                if (!(keepIfDead && _followUps[i].IfDead)) _followUps.RemoveAt(i);
+            }
+        }
     }
 
     internal void LoseLease() => Interlocked.Or(ref _state, 1);
 
     internal void RequestCancel() => Interlocked.Or(ref _state, 2);
+
+    private void Add(string queue, NewJob job, bool ifDead)
+    {
+        lock (_followUps) _followUps.Add(new FollowUp(job with { Queue = queue }, ifDead, ExecutionContext.Capture()));
+    }
+
+    /// <summary>The context is that of the handler's call, so that enqueue filters see the handler's ambient state.</summary>
+    internal readonly record struct FollowUp(NewJob Job, bool IfDead, ExecutionContext? Context);
 }

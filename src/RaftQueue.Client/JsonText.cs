@@ -68,6 +68,25 @@ public readonly record struct JsonText
     /// <summary>A value by way of source-generated serialization.</summary>
     public static JsonText From<T>(T value, JsonTypeInfo<T> type) => new(JsonSerializer.Serialize(value, type));
 
+    /// <summary>Serializes a job's payload with the properties of its runtime type.</summary>
+    [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
+    internal static JsonText FromPayload<T>(T payload, JsonSerializerOptions? options)
+    {
+        options ??= Web;
+        options.MakeReadOnly(populateMissingResolver: true);
+        return FromPayload(payload, (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T)));
+    }
+
+    /// <exception cref="NotSupportedException">The options of <paramref name="declared"/> have no metadata for the runtime type.</exception>
+    internal static JsonText FromPayload<T>(T payload, JsonTypeInfo<T> declared)
+    {
+        // The contract of a polymorphic base type writes the properties of a listed type too, and adds its discriminator.
+        Type type = JobTypes.TypeOf(payload);
+        return type == typeof(T) || declared.PolymorphismOptions?.DerivedTypes.Any(derived => derived.DerivedType == type) == true
+            ? From(payload, declared)
+            : new JsonText(JsonSerializer.Serialize(payload, declared.Options.GetTypeInfo(type)));
+    }
+
     /// <summary>Checks that the text is exactly one JSON value.</summary>
     /// <exception cref="FormatException">It is not; the message says where.</exception>
     public static JsonText Parse(string text) =>
@@ -108,6 +127,9 @@ public readonly record struct JsonText
 
     /// <summary>The value by way of source-generated serialization.</summary>
     public T? To<T>(JsonTypeInfo<T> type) => JsonSerializer.Deserialize(Text, type);
+
+    [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
+    internal object? To(Type type, JsonSerializerOptions? options) => JsonSerializer.Deserialize(Text, type, options ?? Web);
 
     public bool Equals(JsonText other) => string.Equals(Text, other.Text, StringComparison.Ordinal);
 

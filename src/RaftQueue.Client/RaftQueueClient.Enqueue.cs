@@ -44,20 +44,36 @@ public sealed partial class RaftQueueClient
         return enqueued[0];
     }
 
-    /// <summary>The outcome of a job with all that its handler wants to be enqueued with it.</summary>
+    /// <summary>Attaches the follow-up jobs that the handler requested for this outcome, after passing them through the filters.</summary>
     internal async ValueTask<JobOutcome> WithFollowUpsAsync(JobRun run, JobOutcome outcome)
     {
-        if (outcome.IsHandBack || outcome is JobOutcome.Failure { Final: false } || run.TakeFollowUps() is not { Count: > 0 } asked) return outcome;
+        if (run.FollowUpsFor(outcome) is not { Count: > 0 } requested) return outcome;
         var followUps = new List<NewJob>();
-        foreach ((NewJob job, ExecutionContext? context) in asked)
+        try
         {
-            Task<NewJob> completing = null!;
-            if (context is null) completing = PrepareAsync(job);
-            else ExecutionContext.Run(context, _ => completing = PrepareAsync(job), null);
-            followUps.Add(await completing.ConfigureAwait(false));
+            foreach ((NewJob job, _, ExecutionContext? context) in requested)
+            {
+                Task<NewJob> completing = null!;
+                if (context is null) completing = PrepareAsync(job);
+                else ExecutionContext.Run(context, _ => completing = PrepareAsync(job), null);
+                followUps.Add(await completing.ConfigureAwait(false));
+            }
+        }
+        catch (Exception exception) when (outcome is JobOutcome.Failure)
+        {
+            return await WithRefusedFollowUpsAsync(run, outcome, $"{exception.GetType()}: {exception.Message}").ConfigureAwait(false);
         }
 
         return outcome with { FollowUps = followUps };
+    }
+
+    /// <summary>The outcome to report after the follow-ups of <paramref name="outcome"/> were refused: a success fails, a dead job stays dead.</summary>
+    internal ValueTask<JobOutcome> WithRefusedFollowUpsAsync(JobRun run, JobOutcome outcome, string reason)
+    {
+        string error = $"A follow-up job was refused: {reason}";
+        return outcome is JobOutcome.Failure failure
+            ? new(failure with { Error = $"{error}\n{failure.Error}", FollowUps = null })
+            : WithFollowUpsAsync(run, JobOutcome.Failed(error));
     }
 
     /// <summary>What an enqueue would make of a job, with the filters, for one that something else enqueues later.</summary>
@@ -90,7 +106,9 @@ public sealed partial class RaftQueueClient
     {
         using Activity? span = Telemetry.StartSend(queue);
         job = Complete(job, idempotencyKey);
-        EnqueuedJob enqueued = idempotencyKey is null && wait is null
+
+        // A ref is scoped to one request: in a shared request it would connect the jobs of unrelated callers.
+        EnqueuedJob enqueued = idempotencyKey is null && wait is null && !job.UsesRefs
             ? await GathererOf(queue).SendAsync(job, cancel).ConfigureAwait(false)
             : await EnqueueOneAsync(queue, job, idempotencyKey, wait, cancel).ConfigureAwait(false);
         span?.SetTag("messaging.message.id", enqueued.Id);
@@ -157,7 +175,7 @@ public sealed partial class RaftQueueClient
 
     /// <summary>
     /// Enqueues any object as JSON: <c>await client.EnqueueAsync("mail", new Mail("ada@example.org"))</c>. The job's <see cref="JobSettings.Type"/> is
-    /// the name of the object's type, unless that is one of .NET's own.
+    /// the name of the object's runtime type; see <see cref="JobTypes.NameOf"/>.
     /// </summary>
     /// <param name="queue">The queue; created when it does not exist.</param>
     /// <param name="payload">Written as <see cref="RaftQueueClientOptions.Json"/> says.</param>
@@ -169,22 +187,28 @@ public sealed partial class RaftQueueClient
         EnqueueAsync(queue, ToJob(payload, options), cancel: cancel);
 
     /// <summary>As the other overload, by way of source-generated serialization.</summary>
+    /// <exception cref="NotSupportedException">The payload has a derived type that the serializer context does not include.</exception>
     public Task<EnqueuedJob> EnqueueAsync<T>(string queue, T payload, JsonTypeInfo<T> type, NewJob? options = null, CancellationToken cancel = default) =>
-        EnqueueAsync(queue, ToJob<T>(JsonText.From(payload, type), options), cancel: cancel);
+        EnqueueAsync(queue, ToJob(JsonText.FromPayload(payload, type), JobTypes.TypeOf(payload), options), cancel: cancel);
 
     /// <summary>The object that <see cref="EnqueueAsync{T}(string, T, NewJob?, CancellationToken)"/> made a job of.</summary>
     /// <exception cref="JsonException">The payload does not fit the type, or there is none.</exception>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    public T ReadPayload<T>(Job job) =>
-        (job.Payload ?? default).To<T>(_options.Json) ?? throw new JsonException($"Job {job.Id} of queue {job.Queue} has no payload; a {typeof(T).Name} was expected.");
+    public T ReadPayload<T>(Job job)
+    {
+        Type type = JobTypes.DerivedTypesOf(typeof(T)).GetValueOrDefault(job.Type ?? "", typeof(T));
+        return (T)((job.Payload ?? default).To(type, _options.Json)
+            ?? throw new JsonException($"Job {job.Id} of queue {job.Queue} has no payload; a {typeof(T).Name} was expected."));
+    }
 
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    internal NewJob ToJob<T>(T payload, NewJob? options) => ToJob<T>(JsonText.From(payload, _options.Json), options);
+    internal NewJob ToJob<T>(T payload, NewJob? options) =>
+        ToJob(JsonText.FromPayload(payload, _options.Json), JobTypes.TypeOf(payload), options);
 
-    private static NewJob ToJob<T>(JsonText payload, NewJob? options)
+    private static NewJob ToJob(JsonText payload, Type type, NewJob? options)
     {
         options ??= new NewJob();
-        return options with { Payload = payload, Type = options.Type ?? JobTypes.NameOf(typeof(T)) };
+        return options with { Payload = payload, Type = options.Type ?? JobTypes.NameOf(type) };
     }
 
     private static ApiRequest EnqueueRequest<T>(string queue, T body, JsonTypeInfo<T> type, string? idempotencyKey, TimeSpan? wait)

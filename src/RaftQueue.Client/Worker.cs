@@ -186,8 +186,8 @@ public sealed class Worker
             : await Telemetry.ProcessAsync(job, () => HandleAsync(run, cancel.Token, abort)).ConfigureAwait(false);
         await keeper.StopAsync().ConfigureAwait(false);
         if (!run.IsLeaseLost && !outcome.IsHandBack) await keeper.TellLastProgressAsync(abort).ConfigureAwait(false);
-        LeaseResult result = run.IsLeaseLost
-            ? new LeaseResult { Token = token, Status = LeaseStatus.LeaseLost }
+        (outcome, LeaseResult result) = run.IsLeaseLost
+            ? (outcome, new LeaseResult { Token = token, Status = LeaseStatus.LeaseLost })
             : await FinishAsync(run, outcome, keeper, done, outcome.IsHandBack ? ended : abort).ConfigureAwait(false);
         _options.OnFinished?.Invoke(run, outcome, result);
     }
@@ -205,12 +205,15 @@ public sealed class Worker
         catch (Exception exception)
         {
             string error = run.IsCancelRequested ? "cancelled" : exception.ToString();
-            return new JobOutcome.Failure(error, Delay: null, Final: false) { Exception = exception };
+            var failure = new JobOutcome.Failure(error, Delay: null, Final: false) { Exception = exception };
+            return await _client.WithFollowUpsAsync(run, failure).ConfigureAwait(false);
         }
     }
 
     /// <summary>Tells the cluster, again and again until the lease is given up: the work is done, so ending early would waste it.</summary>
-    private async Task<LeaseResult> FinishAsync(JobRun run, JobOutcome outcome, LeaseKeeper keeper, DoneJobs done, CancellationToken hurry)
+    /// <returns>The outcome that was reported, which differs from the handler's if its follow-ups were refused, and the response.</returns>
+    private async Task<(JobOutcome Outcome, LeaseResult Result)> FinishAsync(
+        JobRun run, JobOutcome outcome, LeaseKeeper keeper, DoneJobs done, CancellationToken hurry)
     {
         using var patience = new CancellationTokenSource();
         using CancellationTokenRegistration hurried = hurry.Register(() => patience.CancelAfter(EndPatience));
@@ -223,7 +226,7 @@ public sealed class Worker
             bool isFollowUpRefused = outcome.FollowUps is not null && result.Detail?.StartsWith("result", StringComparison.Ordinal) != true;
             if (result.Status == LeaseStatus.Invalid && isFollowUpRefused)
             {
-                outcome = JobOutcome.Failed($"What was to follow was refused: {result.Code}: {result.Detail}");
+                outcome = await _client.WithRefusedFollowUpsAsync(run, outcome, $"{result.Code}: {result.Detail}").ConfigureAwait(false);
                 continue;
             }
 
@@ -236,7 +239,7 @@ public sealed class Worker
             }
 
             bool isOpen = result.Status is LeaseStatus.NotApplied or LeaseStatus.Unknown;
-            if (!isOpen || keeper.IsGivenUp || patience.IsCancellationRequested) return result;
+            if (!isOpen || keeper.IsGivenUp || patience.IsCancellationRequested) return (outcome, result);
             await PauseAsync(pause, patience.Token).ConfigureAwait(false);
             if (IsLockedOut(result.Code)) pause = Longer(pause);
         }

@@ -56,6 +56,15 @@ public sealed class JobContext
     public void Then<T>(string queue, T payload, NewJob? options = null) =>
         _run.Then(queue, Services.GetRequiredService<RaftQueueClient>().ToJob(payload, options));
 
+    /// <inheritdoc cref="JobRun.ThenIfDead"/>
+    [OverloadResolutionPriority(1)] // a NewJob is never a payload
+    public void ThenIfDead(string queue, NewJob job) => _run.ThenIfDead(queue, job);
+
+    /// <inheritdoc cref="JobRun.ThenIfDead"/>
+    [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
+    public void ThenIfDead<T>(string queue, T payload, NewJob? options = null) =>
+        _run.ThenIfDead(queue, Services.GetRequiredService<RaftQueueClient>().ToJob(payload, options));
+
     /// <summary>
     /// What becomes of the job when the handler returns: done, unless this is set to, say, <c>JobOutcome.Again(TimeSpan.FromDays(1))</c>,
     /// <c>JobOutcome.Dead("there is no such customer")</c> or <c>JobOutcome.Done(result)</c>.

@@ -64,8 +64,8 @@ internal sealed class QueueWorker(
         if (_unknownTypes.TryAdd(job.Type ?? "", true))
         {
             logger.LogWarning(
-                "Queue {Queue} has jobs {Type}; this program has no handler for them, and leaves them to one that has",
-                handlers.Queue, job.Type is null ? "without a type" : $"of type {job.Type}");
+                "Queue {Queue} has jobs {Type}; this program has no handler for them, and leaves them to one that has. Handled types: {Types}",
+                handlers.Queue, job.Type is null ? "without a type" : $"of type {job.Type}", string.Join(", ", handlers.Types));
         }
 
         return JobOutcome.HandBack(HandBackFor(job));
@@ -100,7 +100,7 @@ internal sealed class QueueWorker(
         }
         else if (failure is not null)
         {
-            bool isDead = failure.Final || job.Attempt >= job.MaxAttempts;
+            bool isDead = run.DiesOf(failure);
             logger.Log(
                 isDead ? LogLevel.Error : LogLevel.Warning, exception, "Job {Queue}/{JobId} {Outcome}, attempt {Attempt} of {MaxAttempts}: {Error}",
                 job.Queue, job.Id, isDead ? "is dead" : "failed and will be tried again", job.Attempt, job.MaxAttempts, exception?.Message ?? failure.Error);

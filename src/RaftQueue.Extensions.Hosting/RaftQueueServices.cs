@@ -46,9 +46,10 @@ public static partial class RaftQueueServices
     /// <param name="queue">The queue.</param>
     /// <param name="configure">How the queue's worker works: <c>worker => worker with { Concurrency = 50 }</c>.</param>
     /// <param name="types">
-    /// The <see cref="Job.Type"/> of the jobs that the handler takes; absent means the name of <typeparamref name="TJob"/>. Where that is no class of
-    /// the program's own but, say, <c>string</c> or <c>JsonElement</c>, a queue's only handler takes all types. Jobs without a type go to a queue's
-    /// only handler whatever it takes.
+    /// The <see cref="Job.Type"/> values that the handler accepts. The default is the name of <typeparamref name="TJob"/> (see
+    /// <see cref="JobTypes.NameOf"/>) and of the derived types that it lists with <c>[JsonDerivedType]</c>. If the type has no name, like
+    /// <c>string</c> or <c>JsonElement</c>, a queue's only handler accepts all types. A job without a type goes to the queue's only handler.
+    /// If two handlers of a queue claim the same type, the host fails to start with an <see cref="InvalidOperationException"/>.
     /// </param>
     /// <exception cref="ArgumentException">No queue can have this name.</exception>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
@@ -58,12 +59,17 @@ public static partial class RaftQueueServices
     {
         if (!QueueName().IsMatch(queue)) throw new ArgumentException($"\"{queue}\" is no queue's name; use letters, digits and . _ : -", nameof(queue));
         services.TryAddScoped<THandler>();
+        IReadOnlyList<string> derivedTypes = types is null ? [.. JobTypes.DerivedTypesOf(typeof(TJob)).Keys] : [];
         types ??= JobTypes.NameOf(typeof(TJob)) is { } name ? [name] : [];
         services.AddSingleton(new JobHandlers.Registration(queue, types, configure, static (context, cancel) =>
         {
             TJob job = context.Services.GetRequiredService<RaftQueueClient>().ReadPayload<TJob>(context.Job);
             return context.Services.GetRequiredService<THandler>().HandleAsync(job, context, cancel);
-        }));
+        })
+        {
+            Handler = typeof(THandler),
+            DerivedTypes = derivedTypes,
+        });
         services.TryAddSingleton<RefusedQueues>();
         services.AddHostedService<JobWorkers>();
         return services;

@@ -13,10 +13,12 @@ public sealed class TestQueue : IDisposable
 {
     private readonly IServiceProvider _services;
     private readonly TestServer _server;
+    private readonly IReadOnlyList<JobHandlers> _queues;
 
     internal TestQueue(IServiceProvider services, TimeProvider time)
     {
         _services = services;
+        _queues = JobHandlers.Of(services.GetServices<JobHandlers.Registration>());
         _server = new TestServer(time);
         Client = new RaftQueueClient(new RaftQueueClientOptions
         {
@@ -49,7 +51,7 @@ public sealed class TestQueue : IDisposable
     /// <summary>The payloads of all jobs of a queue, without those of another type than <typeparamref name="T"/>.</summary>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
     public IReadOnlyList<T> Payloads<T>(string queue) =>
-        [.. Jobs.Where(job => job.Queue == queue && (job.Type is null || job.Type == JobTypes.NameOf(typeof(T)))).Select(Client.ReadPayload<T>)];
+        [.. Jobs.Where(job => job.Queue == queue && HasType(job, typeof(T))).Select(Client.ReadPayload<T>)];
 
     /// <summary>
     /// Runs the handlers of all jobs that are due, also of those that the handlers enqueue, until none is left. A job that failed is due again after
@@ -59,17 +61,21 @@ public sealed class TestQueue : IDisposable
     /// <exception cref="InvalidOperationException">There is no handler for a due job.</exception>
     public async Task<int> RunDueJobsAsync(CancellationToken cancel = default)
     {
-        IReadOnlyList<JobHandlers> queues = JobHandlers.Of(_services.GetServices<JobHandlers.Registration>());
         int runs = 0;
         for (; _server.Lease() is { } run; runs++)
         {
-            JobHandlers.Registration handler = queues.FirstOrDefault(queue => queue.Queue == run.Job.Queue)?.Find(run.Job.Type)
+            JobHandlers.Registration handler = _queues.FirstOrDefault(queue => queue.Queue == run.Job.Queue)?.Find(run.Job.Type)
                 ?? throw new InvalidOperationException($"There is no handler for jobs of type {run.Job.Type ?? "null"} of queue {run.Job.Queue}.");
-            _server.Finish(run, await HandleAsync(handler, run, cancel).ConfigureAwait(false));
+            JobOutcome outcome = await HandleAsync(handler, run, cancel).ConfigureAwait(false);
+            while (_server.TryFinish(run, outcome) is { } refusal)
+                outcome = await Client.WithRefusedFollowUpsAsync(run, outcome, refusal).ConfigureAwait(false);
         }
 
         return runs;
     }
+
+    private static bool HasType(Job job, Type type) =>
+        job.Type is null || job.Type == JobTypes.NameOf(type) || JobTypes.DerivedTypesOf(type).ContainsKey(job.Type);
 
     private async Task<JobOutcome> HandleAsync(JobHandlers.Registration handler, JobRun run, CancellationToken cancel)
     {
@@ -79,7 +85,7 @@ public sealed class TestQueue : IDisposable
         }
         catch (Exception exception) when (!cancel.IsCancellationRequested)
         {
-            return JobOutcome.Failed(exception.ToString());
+            return await Client.WithFollowUpsAsync(run, JobOutcome.Failed(exception.ToString())).ConfigureAwait(false);
         }
     }
 }

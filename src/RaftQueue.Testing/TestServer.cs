@@ -81,18 +81,19 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
         }
     }
 
-    public void Finish(JobRun run, JobOutcome outcome)
+    /// <summary>Ends a run and returns null. If a follow-up job is refused, changes nothing and returns the error code.</summary>
+    public string? TryFinish(JobRun run, JobOutcome outcome)
     {
         DateTimeOffset now = time.GetUtcNow();
         lock (_lock)
         {
             Entry entry = _entries.Single(entry => entry.Job.Id == run.Job.Id);
+            if (outcome.FollowUps?.Any(next => next.Unique?.OnConflict == UniqueConflict.Reject && IsHeldByAnother(next, entry.Job, outcome)) == true)
+                return "unique_conflict";
+            if (outcome.FollowUps?.Any(next => !AreDependenciesKnown(next)) == true) return "job_not_found";
             entry.Run = null;
             entry.HoldsGroup = outcome is not JobOutcome.Repeat;
             Job job = entry.Job;
-            if (outcome.FollowUps?.Any(next => next.Unique?.OnConflict == UniqueConflict.Reject && IsHeldByAnother(next, job, outcome)) == true)
-                outcome = JobOutcome.Failed("What was to follow was refused: unique_conflict");
-            if (outcome.FollowUps?.Any(next => !AreDependenciesKnown(next)) == true) outcome = JobOutcome.Failed("What was to follow was refused: job_not_found");
             entry.Job = outcome switch
             {
                 JobOutcome.Success success => job with { State = JobState.Succeeded, FinishedAt = now, Result = success.Result },
@@ -120,6 +121,8 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
             // Who waits was enqueued after those that it waits for, so one pass also tells those that wait for one that dies here.
             foreach (Entry waiting in _entries.Where(entry => entry.Job.State == JobState.Blocked)) LookAtDependencies(waiting);
         }
+
+        return null;
     }
 
     /// <summary>A job that waits for others goes on when they have finished, or dies with one of them.</summary>

@@ -93,6 +93,25 @@ public sealed class SharedRequestTests
         }
     }
 
+    /// <summary>A ref is scoped to one request, so in a shared request one caller's job could depend on another caller's.</summary>
+    [Fact]
+    public async Task AJobWithARefOrAReferenceSharesNoRequest()
+    {
+        var gate = new Gate();
+        using RaftQueueClient client = gate.Client;
+        Task[] calls =
+        [
+            client.EnqueueAsync("q", "first"),
+            client.EnqueueAsync("q", "named", JsonSerializer.Deserialize<NewJob>("""{"ref":"a"}""", JsonSerializerOptions.Web)),
+            client.EnqueueAsync("q", "dependent", new NewJob { DependsOn = ["#a"] }),
+            client.EnqueueAsync("q", "last"),
+        ];
+        gate.Open();
+        await Task.WhenAll(calls);
+        Assert.DoesNotContain("\"jobs\"", Assert.Single(gate.Requests, request => request.Body.Contains("\"ref\"", StringComparison.Ordinal)).Body, StringComparison.Ordinal);
+        Assert.DoesNotContain("\"jobs\"", Assert.Single(gate.Requests, request => request.Body.Contains("#a", StringComparison.Ordinal)).Body, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task ACallThatIsCancelledBeforeItIsSentIsNotSent()
     {

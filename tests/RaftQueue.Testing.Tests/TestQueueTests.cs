@@ -146,7 +146,7 @@ public sealed class TestQueueTests
         TestQueue queue = host.Services.GetRequiredService<TestQueue>();
         await queue.Client.EnqueueAsync("exports", new Reminder("Ada"));
         InvalidOperationException error = await Assert.ThrowsAsync<InvalidOperationException>(() => queue.RunDueJobsAsync());
-        Assert.Contains("type Reminder of queue exports", error.Message, StringComparison.Ordinal);
+        Assert.Contains("TestQueueTests.Reminder of queue exports", error.Message, StringComparison.Ordinal);
     }
 
     public sealed class Tenant
@@ -218,7 +218,7 @@ public sealed class TestQueueTests
     public async Task AHandlerTakesTheTypesThatItNames()
     {
         await using ServiceProvider services = new ServiceCollection().AddScoped<Tenant>()
-            .AddJobHandler<Report, ReportHandler>("reports", types: ["report", "Report"]).AddTestQueue().BuildServiceProvider();
+            .AddJobHandler<Report, ReportHandler>("reports", types: ["report", JobTypes.NameOf(typeof(Report))!]).AddTestQueue().BuildServiceProvider();
         TestQueue queue = services.GetRequiredService<TestQueue>();
         await queue.Client.EnqueueAsync("reports", new Report(2026), new NewJob { Type = "report" });
         await queue.Client.EnqueueAsync("reports", new Report(2027));

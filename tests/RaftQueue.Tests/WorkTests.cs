@@ -76,6 +76,24 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
         Assert.Contains("\"state\":\"scheduled\"", (await cluster.CommandAsync("jobs", "packed", "--json")).Ok(), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("succeeds", 1, 0, "shipped")]
+    [InlineData("retries", 2, 1, null)]
+    [InlineData("dies", 1, 1, "apologized")]
+    public async Task TheExitCodeAndTheAttemptSelectTheFollowUps(string queue, int maxAttempts, int exitCode, string? followUp)
+    {
+        (await cluster.CommandAsync("enqueue", queue, "1", "--max-attempts", $"{maxAttempts}")).Ok();
+        string script = $$"""
+            echo '{"queue":"after-{{queue}}","type":"shipped"}' >> "$RAFTQUEUE_THEN"
+            echo '{"queue":"after-{{queue}}","type":"apologized"}' >> "$RAFTQUEUE_THEN_IF_DEAD"
+            exit {{exitCode}}
+            """;
+        Assert.Equal(exitCode, (await cluster.CommandAsync("work", queue, "--once", "--", "sh", "-c", script)).Code);
+        string[] jobs = (await cluster.CommandAsync("jobs", $"after-{queue}", "--json")).Ok().Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        if (followUp is null) Assert.Empty(jobs);
+        else Assert.Contains($"\"type\":\"{followUp}\"", Assert.Single(jobs), StringComparison.Ordinal);
+    }
+
     /// <summary>Neither the worker's last lease request nor what it was granted in the moment of the stop keeps a job from the others.</summary>
     [Fact]
     public async Task AWorkerThatStopsLeavesNoJobBehind()

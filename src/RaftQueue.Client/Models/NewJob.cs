@@ -8,9 +8,13 @@ namespace RaftQueue.Client;
 /// <summary>A job to enqueue. What is absent takes the queue's defaults, then the server's.</summary>
 public sealed record NewJob : JobSettings
 {
-    /// <summary>A job for a handler of <typeparamref name="T"/>: the object is its payload, and the type's name its <see cref="JobSettings.Type"/>.</summary>
+    /// <summary>
+    /// Creates a job with this payload. The payload's runtime type determines the serialized properties and
+    /// <see cref="JobSettings.Type"/>; see <see cref="JobTypes.NameOf"/>.
+    /// </summary>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    public static NewJob Of<T>(T payload, JsonSerializerOptions? json = null) => new() { Payload = JsonText.From(payload, json), Type = JobTypes.NameOf(typeof(T)) };
+    public static NewJob Of<T>(T payload, JsonSerializerOptions? json = null) =>
+        new() { Payload = JsonText.FromPayload(payload, json), Type = JobTypes.NameOf(JobTypes.TypeOf(payload)) };
 
     /// <summary>Where it goes, when it follows other jobs (see <see cref="Ack.Then"/> and <see cref="RaftQueueClient.BatchAsync"/>). Elsewhere the call says that, and a server refuses this.</summary>
     public string? Queue { get; init; }
@@ -49,6 +53,9 @@ public sealed record NewJob : JobSettings
     /// <summary>A name by which <see cref="DependsOn"/> of later jobs of the same request can mean this one: <c>#name</c>. It is not stored.</summary>
     [JsonInclude]
     internal string? Ref { get; init; }
+
+    /// <summary>Whether the meaning of this job depends on the other jobs in its request.</summary>
+    internal bool UsesRefs => Ref is not null || DependsOn?.Any(id => id is ['#', ..]) == true;
 
     internal NewJob WithHeader(string name, string value) => this with
     {

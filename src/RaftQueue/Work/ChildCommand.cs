@@ -82,7 +82,8 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
             start.Environment.Remove(name);
         start.Environment["RAFTQUEUE_JOB_ID"] = job.Id;
         start.Environment["RAFTQUEUE_QUEUE"] = job.Queue;
-        start.Environment["RAFTQUEUE_THEN"] = followUps.Begin(job);
+        start.Environment[FollowUpFiles.Then] = followUps.Begin(job, FollowUpFiles.Then);
+        start.Environment[FollowUpFiles.ThenIfDead] = followUps.Begin(job, FollowUpFiles.ThenIfDead);
         if (job.Schedule is { } schedule) start.Environment["RAFTQUEUE_SCHEDULE"] = schedule;
         if (job.ScheduledFor is { } time) start.Environment["RAFTQUEUE_SCHEDULED_FOR"] = Times.Text(time);
         foreach (string prefix in new[] { "RAFTQUEUE", "RAFTQUEUE_JOB" })

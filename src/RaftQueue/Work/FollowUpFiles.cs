@@ -5,11 +5,17 @@ using RaftQueue.Client;
 namespace RaftQueue.Work;
 
 /// <summary>
-/// Jobs that commands want to be enqueued when theirs is done. A command writes them, one after the other, into the file that RAFTQUEUE_THEN names:
-/// <c>{"queue":"mail","payload":…}</c> and whatever else an enqueue takes.
+/// The files into which a command writes its follow-up jobs, as consecutive JSON objects: <c>{"queue":"mail","payload":…}</c> and any other
+/// enqueue fields. Each file is identified by the environment variable that holds its path.
 /// </summary>
 internal sealed class FollowUpFiles : IDisposable
 {
+    /// <summary>The jobs to enqueue if the command succeeds.</summary>
+    public const string Then = "RAFTQUEUE_THEN";
+
+    /// <summary>The jobs to enqueue if the command fails on the job's last attempt.</summary>
+    public const string ThenIfDead = "RAFTQUEUE_THEN_IF_DEAD";
+
     private static readonly ClientJson Strict =
         new(new JsonSerializerOptions(ClientJson.Default.Options) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow });
 
@@ -17,14 +23,14 @@ internal sealed class FollowUpFiles : IDisposable
     private readonly Lazy<string> _directory = new(() => Directory.CreateTempSubdirectory("raftqueue-").FullName);
 
     /// <summary>Where an attempt's command is to write them; there is no file yet. Null where this program may write no temporary files.</summary>
-    public string? Begin(Job job)
+    public string? Begin(Job job, string variable)
     {
         try
         {
             // A machine that tidies up its temporary files takes a directory that was not used for long.
             if (OperatingSystem.IsWindows()) Directory.CreateDirectory(_directory.Value);
             else Directory.CreateDirectory(_directory.Value, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-            return FileOf(job);
+            return FileOf(job, variable);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
@@ -34,19 +40,19 @@ internal sealed class FollowUpFiles : IDisposable
 
     /// <summary>Reads an attempt's jobs, none where its command wrote no file.</summary>
     /// <exception cref="FormatException">One is no job; the message says why.</exception>
-    public async Task<IReadOnlyList<NewJob>> ReadAsync(Job job)
+    public async Task<IReadOnlyList<NewJob>> ReadAsync(Job job, string variable)
     {
         var jobs = new List<NewJob>();
-        if (!_directory.IsValueCreated || !File.Exists(FileOf(job))) return jobs;
-        await using FileStream file = File.OpenRead(FileOf(job));
+        if (!_directory.IsValueCreated || !File.Exists(FileOf(job, variable))) return jobs;
+        await using FileStream file = File.OpenRead(FileOf(job, variable));
         try
         {
             await foreach (NewJob? next in JsonSerializer.DeserializeAsyncEnumerable(file, Strict.NewJob, topLevelValues: true))
-                jobs.Add(next?.Queue is not null ? next : throw new FormatException($"RAFTQUEUE_THEN: job {jobs.Count + 1} has no \"queue\"."));
+                jobs.Add(next?.Queue is not null ? next : throw new FormatException($"{variable}: job {jobs.Count + 1} has no \"queue\"."));
         }
         catch (JsonException exception)
         {
-            throw new FormatException($"RAFTQUEUE_THEN: job {jobs.Count + 1}: {exception.Message}", exception);
+            throw new FormatException($"{variable}: job {jobs.Count + 1}: {exception.Message}", exception);
         }
 
         return jobs;
@@ -55,7 +61,8 @@ internal sealed class FollowUpFiles : IDisposable
     /// <summary>The attempt is over.</summary>
     public void Forget(Job job)
     {
-        if (_directory.IsValueCreated && File.Exists(FileOf(job))) File.Delete(FileOf(job));
+        if (!_directory.IsValueCreated) return;
+        foreach (string file in new[] { FileOf(job, Then), FileOf(job, ThenIfDead) }.Where(File.Exists)) File.Delete(file);
     }
 
     public void Dispose()
@@ -63,5 +70,6 @@ internal sealed class FollowUpFiles : IDisposable
         if (_directory.IsValueCreated && Directory.Exists(_directory.Value)) Directory.Delete(_directory.Value, recursive: true);
     }
 
-    private string FileOf(Job job) => Path.Combine(_directory.Value, $"{job.Id}-{job.Attempt}-{job.Lease!.Fence}");
+    private string FileOf(Job job, string variable) =>
+        Path.Combine(_directory.Value, $"{job.Id}-{job.Attempt}-{job.Lease!.Fence}-{variable}");
 }

@@ -33,9 +33,7 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
         try
         {
             JobOutcome outcome = Judge(run.Job, await command.RunAsync(run.Job, cancel));
-            if (!outcome.IsSuccess) return outcome;
-            foreach (NewJob job in await followUps.ReadAsync(run.Job)) run.Then(job.Queue!, job);
-            return outcome;
+            return await AddFollowUpsAsync(run, outcome);
         }
         catch (Win32Exception exception) when (exception.NativeErrorCode is NotFound or NotAllowed && !name.Contains("{}", StringComparison.Ordinal))
         {
@@ -47,10 +45,6 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
         catch (Exception exception) when (exception is Win32Exception or ArgumentException)
         {
             return JobOutcome.Failed($"the command could not be started: {exception.Message}");
-        }
-        catch (FormatException exception)
-        {
-            return JobOutcome.Failed(exception.Message);
         }
         finally
         {
@@ -72,6 +66,23 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
         string? error = outcome.FailureText;
         if (json) JsonLine.Write(new { id = run.Job.Id, queue = run.Job.Queue, attempt = run.Job.Attempt, fence = run.Fence, outcome = word, error });
         else Colored.WriteLine(Console.Out, $"{run.Job.Id} ", word, word == "succeeded" ? ConsoleColor.Green : ConsoleColor.Red, error is null ? "" : ": " + Headline(error));
+    }
+
+    /// <summary>Reads both files, whatever the exit code: the worker selects the jobs that match the outcome it finally reports.</summary>
+    private async Task<JobOutcome> AddFollowUpsAsync(JobRun run, JobOutcome outcome)
+    {
+        if (outcome.IsHandBack) return outcome;
+        try
+        {
+            foreach (NewJob job in await followUps.ReadAsync(run.Job, FollowUpFiles.ThenIfDead)) run.ThenIfDead(job.Queue!, job);
+            if (!outcome.IsSuccess) return outcome;
+            foreach (NewJob job in await followUps.ReadAsync(run.Job, FollowUpFiles.Then)) run.Then(job.Queue!, job);
+            return outcome;
+        }
+        catch (FormatException exception)
+        {
+            return JobOutcome.Failed(outcome.FailureText is { } error ? $"{exception.Message}\n{error}" : exception.Message);
+        }
     }
 
     private JobOutcome Judge(Job job, ChildResult result)

@@ -1,0 +1,121 @@
+using Microsoft.Extensions.DependencyInjection;
+using RaftQueue.Client;
+using RaftQueue.Extensions.Hosting;
+
+namespace RaftQueue.Testing.Tests;
+
+/// <summary>Which follow-up jobs a hosted handler enqueues, for each way in which its run can end.</summary>
+public sealed class FollowUpTests
+{
+    public sealed record Order(string Ending, string? Refused = null);
+
+    public sealed class OrderHandler : IJobHandler<Order>
+    {
+        private int _calls;
+
+        public Task HandleAsync(Order job, JobContext context, CancellationToken cancel)
+        {
+            NewJob Options(string queue) => new() { Delay = TimeSpan.FromDays(1), DependsOn = job.Refused == queue ? ["unknown"] : null };
+            context.Then("parcels", "ship", Options("parcels"));
+            context.ThenIfDead("apologies", "sorry", Options("apologies"));
+            context.Outcome = job.Ending switch
+            {
+                "done" => JobOutcome.Done(),
+                "again" => JobOutcome.Again(TimeSpan.FromDays(1)),
+                "hand back" => JobOutcome.HandBack(TimeSpan.FromDays(1)),
+                "fail" => JobOutcome.Failed("bank down", TimeSpan.FromDays(1)),
+                "dead" => JobOutcome.Dead("card declined"),
+                "throw once" when _calls++ > 0 => JobOutcome.Done(),
+                _ => throw new InvalidOperationException("bank down"),
+            };
+            return Task.CompletedTask;
+        }
+    }
+
+    /// <summary>Calls the handler up to <paramref name="calls"/> times, and lets only the last exception through if <paramref name="rethrows"/>.</summary>
+    private sealed class RetryFilter(int calls, bool rethrows) : IJobFilter
+    {
+        public async Task HandleAsync(JobContext context, Func<Task> next, CancellationToken cancel)
+        {
+            for (int call = 1; call <= calls; call++)
+            {
+                try
+                {
+                    await next();
+                    return;
+                }
+                catch (InvalidOperationException exception) when (call < calls || !rethrows)
+                {
+                    context.Progress = JsonText.FromString(exception.Message);
+                }
+            }
+        }
+    }
+
+    private sealed class RejectingFilter(string queue) : IJobFilter
+    {
+        public Task EnqueueAsync(EnqueueContext context, Func<Task> next) =>
+            context.Queue == queue ? throw new InvalidOperationException("no tenant") : next();
+    }
+
+    private sealed class StoppedClock : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch;
+    }
+
+    [Theory]
+    [InlineData("done", 1, JobState.Succeeded, "parcels")]
+    [InlineData("again", 1, JobState.Scheduled, "parcels")]
+    [InlineData("hand back", 1, JobState.Scheduled, "")]
+    [InlineData("fail", 2, JobState.Scheduled, "")]
+    [InlineData("throw", 2, JobState.Scheduled, "")]
+    [InlineData("dead", 2, JobState.Dead, "apologies")]
+    [InlineData("fail", 1, JobState.Dead, "apologies")]
+    [InlineData("throw", 1, JobState.Dead, "apologies")]
+    public async Task TheOutcomeSelectsTheFollowUps(string ending, int maxAttempts, JobState state, string queues)
+    {
+        (Job job, string followUps) = await RunAsync(new Order(ending), maxAttempts);
+        Assert.Equal((state, queues), (job.State, followUps));
+    }
+
+    [Theory]
+    [InlineData(2, JobState.Scheduled, "")]
+    [InlineData(1, JobState.Dead, "apologies")]
+    public async Task ARefusedFollowUpFailsASuccessfulAttempt(int maxAttempts, JobState state, string queues)
+    {
+        (Job job, string followUps) = await RunAsync(new Order("done", Refused: "parcels"), maxAttempts);
+        Assert.Equal((state, queues), (job.State, followUps));
+        (job, followUps) = await RunAsync(new Order("done"), maxAttempts, new RejectingFilter("parcels"));
+        Assert.Equal((state, queues), (job.State, followUps));
+    }
+
+    [Fact]
+    public async Task ARefusedFollowUpDoesNotReviveADeadJob()
+    {
+        (Job job, string followUps) = await RunAsync(new Order("dead", Refused: "apologies"), maxAttempts: 2);
+        Assert.Equal((JobState.Dead, ""), (job.State, followUps));
+        Assert.Matches("(?s)job_not_found.*card declined", job.Error);
+        (job, followUps) = await RunAsync(new Order("dead"), maxAttempts: 2, new RejectingFilter("apologies"));
+        Assert.Equal((JobState.Dead, ""), (job.State, followUps));
+        Assert.Matches("(?s)no tenant.*card declined", job.Error);
+    }
+
+    [Theory]
+    [InlineData("throw", 1, false, "")]
+    [InlineData("throw once", 2, true, "parcels")]
+    [InlineData("throw", 2, true, "apologies")]
+    public async Task AFilterThatCatchesAnExceptionDoesNotKeepTheFollowUpsOfThatCall(string ending, int calls, bool rethrows, string queues) =>
+        Assert.Equal(queues, (await RunAsync(new Order(ending), maxAttempts: 1, new RetryFilter(calls, rethrows))).FollowUps);
+
+    /// <summary>Runs one attempt. Returns the job, and the queues of its follow-up jobs.</summary>
+    private static async Task<(Job Job, string FollowUps)> RunAsync(Order order, int maxAttempts, IJobFilter? filter = null)
+    {
+        IServiceCollection collection = new ServiceCollection().AddSingleton<TimeProvider, StoppedClock>();
+        if (filter is not null) collection.AddSingleton(filter);
+        await using ServiceProvider services = collection.AddJobHandler<Order, OrderHandler>("orders").AddTestQueue().BuildServiceProvider();
+        TestQueue queue = services.GetRequiredService<TestQueue>();
+        await queue.Client.EnqueueAsync("orders", order, new NewJob { MaxAttempts = maxAttempts });
+        Assert.Equal(1, await queue.RunDueJobsAsync());
+        return (queue.Jobs[0], string.Join(' ', queue.Jobs.Skip(1).Select(job => job.Queue)));
+    }
+}

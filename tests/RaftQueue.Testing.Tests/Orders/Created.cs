@@ -1,0 +1,3 @@
+namespace RaftQueue.Testing.Tests.Orders;
+
+public sealed record Created(int Id);

@@ -1,0 +1,3 @@
+namespace RaftQueue.Testing.Tests.Users;
+
+public sealed record Created(int Id);

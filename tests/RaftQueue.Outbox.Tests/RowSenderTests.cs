@@ -47,6 +47,29 @@ public sealed class RowSenderTests
         Assert.Equal(9, _rows.Count(row => row.IsEnqueued));
     }
 
+    /// <summary>Rows share a request only by coincidence, so a reference between them must not resolve.</summary>
+    [Theory]
+    [InlineData("""{"payload":0,"ref":"a"}""")]
+    [InlineData("""{"payload":0,"\u0072ef":"a"}""")]
+    [InlineData("""{"payload":0,"dependsOn":["#a"]}""")]
+    [InlineData("""{"dependsOn":["0123",["x"],"\u0023a"],"payload":0}""")]
+    [InlineData("""{"payload":0,"unique":{"key":"k"},"ref":"a"}""")]
+    public void ARowWithARefIsRejectedBeforeItIsBatched(string job) =>
+        Assert.Contains("ref", new OutboxRow(1, "1", "mail", job).Refusal, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("""{"payload":{"ref":"a","dependsOn":["#a"]},"tags":["#a"],"headers":{"ref":"a"}}""")]
+    [InlineData("""{"ref":null,"dependsOn":null}""")]
+    [InlineData("""{"dependsOn":["0123"],"tags":["#a"]}""")]
+    public void OtherUsesOfTheWordRefAreAccepted(string job) => Assert.Null(new OutboxRow(1, "1", "mail", job).Refusal);
+
+    [Fact]
+    public async Task AJobWithAReferenceIsNotWrittenToTheOutbox()
+    {
+        using var client = new RaftQueueClient(new RaftQueueClientOptions { Servers = [new Uri("http://cluster.test")] });
+        await Assert.ThrowsAsync<ArgumentException>(() => new JobOutbox(client).ToTextAsync("mail", new NewJob { DependsOn = ["#a"] }));
+    }
+
     private async Task<RaftQueueException?> SendAsync(Func<List<int>, (int Status, string Code)> answer)
     {
         using var cluster = new FakeCluster(answer);

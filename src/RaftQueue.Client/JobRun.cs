@@ -49,15 +49,17 @@ public sealed class JobRun
     }
 
     /// <summary>
-    /// Enqueues a job if this run succeeds (<see cref="JobOutcome.Done"/> or <see cref="JobOutcome.Again"/>), atomically with that
-    /// outcome. Any other outcome, including <see cref="JobOutcome.Dead"/>, enqueues nothing. At most 1,000 jobs, for any queues.
+    /// Enqueues a job if this run succeeds (<see cref="JobOutcome.Done"/> or <see cref="JobOutcome.Again"/>), atomically with
+    /// that outcome. Any other outcome, including <see cref="JobOutcome.Dead"/>, enqueues nothing. At most 1,000 jobs, for any
+    /// queues.
     /// </summary>
     public void Then(string queue, NewJob job) => Add(queue, job, ifDead: false);
 
     /// <summary>
-    /// Enqueues a job if this run fails permanently, atomically with that outcome: the handler returns <see cref="JobOutcome.Dead"/>, or
-    /// fails or throws on the job's last attempt. Nothing is enqueued if the job will be retried, if <see cref="IsCancelRequested"/>, or if
-    /// the job dies without a report from its worker (lease expiry, timeout). At most 1,000 jobs, for any queues.
+    /// Enqueues a job if this run fails permanently, atomically with that outcome: the handler returns
+    /// <see cref="JobOutcome.Dead"/>, or fails or throws on the job's last attempt. Nothing is enqueued if the job will be
+    /// retried, if <see cref="IsCancelRequested"/>, or if the job dies without a report from its worker (lease expiry, timeout).
+    /// At most 1,000 jobs, for any queues.
     /// </summary>
     public void ThenIfDead(string queue, NewJob job) => Add(queue, job, ifDead: true);
 

@@ -18,15 +18,20 @@ public static class JobTypes
     private static readonly ConcurrentDictionary<Type, Dictionary<string, Type>> DerivedTypes = new();
 
     /// <summary>
-    /// Returns the name from <see cref="JobTypeAttribute"/>, or else the full name in C# notation: <c>Shop.SendInvoice.Command</c>,
-    /// <c>Shop.Sync&lt;Shop.Invoice&gt;</c>. Arrays and .NET collections are named after their elements: <c>Shop.Invoice[]</c>. A name of
-    /// more than 128 characters is cut and ends with a hash. The name depends on the type alone, so all processes agree on it.
+    /// Returns the name from <see cref="JobTypeAttribute"/>, or else the full name in C# notation:
+    /// <c>Shop.SendInvoice.Command</c>, <c>Shop.Sync&lt;Shop.Invoice&gt;</c>. Arrays and .NET collections are named after their
+    /// elements: <c>Shop.Invoice[]</c>. A name of more than 128 characters is cut and ends with a hash. The name depends on the
+    /// type alone, so all processes agree on it.
     /// </summary>
-    /// <returns>Null for anonymous types, and for types that consist only of .NET's own, such as <c>string</c> or <c>List&lt;int&gt;</c>.</returns>
+    /// <returns>
+    /// Null for anonymous types, and for types that consist only of .NET's own, such as <c>string</c> or <c>List&lt;int&gt;</c>.
+    /// </returns>
     public static string? NameOf(Type type) =>
         Names.GetOrAdd(type, static type => HasName(type) ? Shorten(Format(Nullable.GetUnderlyingType(type) ?? type)) : null);
 
-    /// <summary>The type that a payload is named after and serialized as: its runtime type, unless that is an implementation detail.</summary>
+    /// <summary>
+    /// The type that a payload is named after and serialized as: its runtime type, unless that is an implementation detail.
+    /// </summary>
     internal static Type TypeOf<T>(T payload)
     {
         Type type = payload?.GetType() ?? typeof(T);
@@ -44,7 +49,8 @@ public static class JobTypes
             .ToDictionary(derived => NameOf(derived)!, StringComparer.Ordinal));
 
     private static bool HasName(Type type) =>
-        IsUserDefined(type) || (ElementOf(type) is { } element ? HasName(element) : !IsGenerated(type) && type.GenericTypeArguments.Any(HasName));
+        IsUserDefined(type)
+            || (ElementOf(type) is { } element ? HasName(element) : !IsGenerated(type) && type.GenericTypeArguments.Any(HasName));
 
     private static bool IsUserDefined(Type type) =>
         !type.IsArray && type != typeof(JsonText) && !IsGenerated(type)
@@ -53,14 +59,16 @@ public static class JobTypes
     private static bool IsGenerated(Type type) => type.IsDefined(typeof(CompilerGeneratedAttribute), inherit: false);
 
     /// <summary>The element type of an array or .NET collection. All of them have the same JSON, so they share a name.</summary>
-    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "The serializer enumerates the payload, which preserves the interface.")]
+    [UnconditionalSuppressMessage(
+        "Trimming", "IL2070", Justification = "The serializer enumerates the payload, which preserves the interface.")]
     private static Type? ElementOf(Type type) => type == typeof(string) || IsUserDefined(type)
         ? null
         : type.GetInterfaces().Prepend(type)
             .FirstOrDefault(candidate => candidate.IsGenericType && candidate.GetGenericTypeDefinition() == typeof(IEnumerable<>))
             ?.GenericTypeArguments.FirstOrDefault(element => element != type);
 
-    private static string Format(Type type) => ElementOf(type) is { } element ? Format(element) + "[]" : Format(type, type.GenericTypeArguments);
+    private static string Format(Type type) =>
+        ElementOf(type) is { } element ? Format(element) + "[]" : Format(type, type.GenericTypeArguments);
 
     /// <summary>The type arguments of a nested type start with those of its declaring types.</summary>
     private static string Format(Type type, Type[] arguments)
@@ -72,7 +80,8 @@ public static class JobTypes
         return scope is null ? name : $"{scope}.{name}";
     }
 
-    private static string Format(Type[] arguments) => arguments.Length == 0 ? "" : $"<{string.Join(',', arguments.Select(Format))}>";
+    private static string Format(Type[] arguments) =>
+        arguments.Length == 0 ? "" : $"<{string.Join(',', arguments.Select(Format))}>";
 
     private static string Shorten(string name)
     {

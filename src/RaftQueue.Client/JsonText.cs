@@ -77,7 +77,9 @@ public readonly record struct JsonText
         return FromPayload(payload, (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T)));
     }
 
-    /// <exception cref="NotSupportedException">The options of <paramref name="declared"/> have no metadata for the runtime type.</exception>
+    /// <exception cref="NotSupportedException">
+    /// The options of <paramref name="declared"/> have no metadata for the runtime type.
+    /// </exception>
     internal static JsonText FromPayload<T>(T payload, JsonTypeInfo<T> declared)
     {
         // The contract of a polymorphic base type writes the properties of a listed type too, and adds its discriminator.

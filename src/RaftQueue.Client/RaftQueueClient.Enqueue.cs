@@ -44,7 +44,9 @@ public sealed partial class RaftQueueClient
         return enqueued[0];
     }
 
-    /// <summary>Attaches the follow-up jobs that the handler requested for this outcome, after passing them through the filters.</summary>
+    /// <summary>
+    /// Attaches the follow-up jobs that the handler requested for this outcome, after passing them through the filters.
+    /// </summary>
     internal async ValueTask<JobOutcome> WithFollowUpsAsync(JobRun run, JobOutcome outcome)
     {
         if (run.FollowUpsFor(outcome) is not { Count: > 0 } requested) return outcome;
@@ -61,13 +63,17 @@ public sealed partial class RaftQueueClient
         }
         catch (Exception exception) when (outcome is JobOutcome.Failure)
         {
-            return await WithRefusedFollowUpsAsync(run, outcome, $"{exception.GetType()}: {exception.Message}").ConfigureAwait(false);
+            return await WithRefusedFollowUpsAsync(run, outcome, $"{exception.GetType()}: {exception.Message}")
+                .ConfigureAwait(false);
         }
 
         return outcome with { FollowUps = followUps };
     }
 
-    /// <summary>The outcome to report after the follow-ups of <paramref name="outcome"/> were refused: a success fails, a dead job stays dead.</summary>
+    /// <summary>
+    /// The outcome to report after the follow-ups of <paramref name="outcome"/> were refused: a success fails, a dead job stays
+    /// dead.
+    /// </summary>
     internal ValueTask<JobOutcome> WithRefusedFollowUpsAsync(JobRun run, JobOutcome outcome, string reason)
     {
         string error = $"A follow-up job was refused: {reason}";
@@ -187,7 +193,9 @@ public sealed partial class RaftQueueClient
         EnqueueAsync(queue, ToJob(payload, options), cancel: cancel);
 
     /// <summary>As the other overload, by way of source-generated serialization.</summary>
-    /// <exception cref="NotSupportedException">The payload has a derived type that the serializer context does not include.</exception>
+    /// <exception cref="NotSupportedException">
+    /// The payload has a derived type that the serializer context does not include.
+    /// </exception>
     public Task<EnqueuedJob> EnqueueAsync<T>(string queue, T payload, JsonTypeInfo<T> type, NewJob? options = null, CancellationToken cancel = default) =>
         EnqueueAsync(queue, ToJob(JsonText.FromPayload(payload, type), JobTypes.TypeOf(payload), options), cancel: cancel);
 

@@ -211,7 +211,9 @@ public sealed class Worker
     }
 
     /// <summary>Tells the cluster, again and again until the lease is given up: the work is done, so ending early would waste it.</summary>
-    /// <returns>The outcome that was reported, which differs from the handler's if its follow-ups were refused, and the response.</returns>
+    /// <returns>
+    /// The outcome that was reported, which differs from the handler's if its follow-ups were refused, and the response.
+    /// </returns>
     private async Task<(JobOutcome Outcome, LeaseResult Result)> FinishAsync(
         JobRun run, JobOutcome outcome, LeaseKeeper keeper, DoneJobs done, CancellationToken hurry)
     {
@@ -226,7 +228,8 @@ public sealed class Worker
             bool isFollowUpRefused = outcome.FollowUps is not null && result.Detail?.StartsWith("result", StringComparison.Ordinal) != true;
             if (result.Status == LeaseStatus.Invalid && isFollowUpRefused)
             {
-                outcome = await _client.WithRefusedFollowUpsAsync(run, outcome, $"{result.Code}: {result.Detail}").ConfigureAwait(false);
+                outcome = await _client.WithRefusedFollowUpsAsync(run, outcome, $"{result.Code}: {result.Detail}")
+                    .ConfigureAwait(false);
                 continue;
             }
 

@@ -22,7 +22,8 @@ internal sealed class JobHandlers
 
         // A handler for the derived type itself takes precedence over a handler for its base type.
         HashSet<string> claimed = new(_byType.Keys, StringComparer.Ordinal);
-        foreach (Registration handler in registrations) Claim(handler, handler.DerivedTypes.Where(type => !claimed.Contains(type)));
+        foreach (Registration handler in registrations)
+            Claim(handler, handler.DerivedTypes.Where(type => !claimed.Contains(type)));
     }
 
     /// <param name="Queue">The queue.</param>

@@ -64,7 +64,8 @@ internal sealed class QueueWorker(
         if (_unknownTypes.TryAdd(job.Type ?? "", true))
         {
             logger.LogWarning(
-                "Queue {Queue} has jobs {Type}; this program has no handler for them, and leaves them to one that has. Handled types: {Types}",
+                "Queue {Queue} has jobs {Type}; this program has no handler for them, and leaves them to one that has. "
+                + "Handled types: {Types}",
                 handlers.Queue, job.Type is null ? "without a type" : $"of type {job.Type}", string.Join(", ", handlers.Types));
         }
 

@@ -47,9 +47,10 @@ public static partial class RaftQueueServices
     /// <param name="configure">How the queue's worker works: <c>worker => worker with { Concurrency = 50 }</c>.</param>
     /// <param name="types">
     /// The <see cref="Job.Type"/> values that the handler accepts. The default is the name of <typeparamref name="TJob"/> (see
-    /// <see cref="JobTypes.NameOf"/>) and of the derived types that it lists with <c>[JsonDerivedType]</c>. If the type has no name, like
-    /// <c>string</c> or <c>JsonElement</c>, a queue's only handler accepts all types. A job without a type goes to the queue's only handler.
-    /// If two handlers of a queue claim the same type, the host fails to start with an <see cref="InvalidOperationException"/>.
+    /// <see cref="JobTypes.NameOf"/>) and of the derived types that it lists with <c>[JsonDerivedType]</c>. If the type has no
+    /// name, like <c>string</c> or <c>JsonElement</c>, a queue's only handler accepts all types. A job without a type goes to the
+    /// queue's only handler. If two handlers of a queue claim the same type, the host fails to start with an
+    /// <see cref="InvalidOperationException"/>.
     /// </param>
     /// <exception cref="ArgumentException">No queue can have this name.</exception>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]

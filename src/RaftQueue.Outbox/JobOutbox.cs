@@ -23,7 +23,9 @@ public sealed class JobOutbox(RaftQueueClient client)
     /// <param name="payload">Written as <see cref="RaftQueueClientOptions.Json"/> says.</param>
     /// <param name="options">All else that the job is to have.</param>
     /// <param name="cancel">Ends the waiting for the database.</param>
-    /// <exception cref="ArgumentException"><see cref="NewJob.DependsOn"/> contains a <c>#name</c> reference instead of a job id.</exception>
+    /// <exception cref="ArgumentException">
+    /// <see cref="NewJob.DependsOn"/> contains a <c>#name</c> reference instead of a job id.
+    /// </exception>
     /// <exception cref="DbException">The database did not take it: roll the transaction back.</exception>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
     public Task EnqueueAsync<T>(

@@ -7,7 +7,8 @@ namespace RaftQueue.Outbox;
 internal sealed class OutboxRow
 {
     /// <summary>A ref is scoped to one request, and rows share a request only by coincidence.</summary>
-    public const string RefsNotAllowed = "A job in an outbox cannot have a ref or depend on one (#name). Use job ids in dependsOn.";
+    public const string RefsNotAllowed =
+        "A job in an outbox cannot have a ref or depend on one (#name). Use job ids in dependsOn.";
 
     /// <summary>How deep jobs may be nested is the cluster's to say.</summary>
     private const int MaxDepth = 1000;
@@ -50,11 +51,14 @@ internal sealed class OutboxRow
     /// <summary>Why the cluster will never take it; null while that is not known.</summary>
     public string? Refusal { get; set; }
 
-    /// <summary>Whether the property at the reader's position is a <c>ref</c>, or a <c>dependsOn</c> that contains a reference.</summary>
+    /// <summary>
+    /// Whether the property at the reader's position is a <c>ref</c>, or a <c>dependsOn</c> that contains a reference.
+    /// </summary>
     private static bool UsesRefs(Utf8JsonReader reader)
     {
         if (reader.ValueTextEquals("ref"u8)) return reader.Read() && reader.TokenType != JsonTokenType.Null;
-        if (!reader.ValueTextEquals("dependsOn"u8) || !reader.Read() || reader.TokenType != JsonTokenType.StartArray) return false;
+        if (!reader.ValueTextEquals("dependsOn"u8) || !reader.Read() || reader.TokenType != JsonTokenType.StartArray)
+            return false;
         while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
         {
             if (reader.TokenType == JsonTokenType.String && reader.GetString() is ['#', ..]) return true;

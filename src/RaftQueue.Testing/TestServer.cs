@@ -88,8 +88,9 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
         lock (_lock)
         {
             Entry entry = _entries.Single(entry => entry.Job.Id == run.Job.Id);
-            if (outcome.FollowUps?.Any(next => next.Unique?.OnConflict == UniqueConflict.Reject && IsHeldByAnother(next, entry.Job, outcome)) == true)
-                return "unique_conflict";
+            IEnumerable<NewJob> rejecting =
+                outcome.FollowUps?.Where(next => next.Unique?.OnConflict == UniqueConflict.Reject) ?? [];
+            if (rejecting.Any(next => IsHeldByAnother(next, entry.Job, outcome))) return "unique_conflict";
             if (outcome.FollowUps?.Any(next => !AreDependenciesKnown(next)) == true) return "job_not_found";
             entry.Run = null;
             entry.HoldsGroup = outcome is not JobOutcome.Repeat;

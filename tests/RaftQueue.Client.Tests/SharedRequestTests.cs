@@ -93,7 +93,9 @@ public sealed class SharedRequestTests
         }
     }
 
-    /// <summary>A ref is scoped to one request, so in a shared request one caller's job could depend on another caller's.</summary>
+    /// <summary>
+    /// A ref is scoped to one request, so in a shared request one caller's job could depend on another caller's.
+    /// </summary>
     [Fact]
     public async Task AJobWithARefOrAReferenceSharesNoRequest()
     {
@@ -108,8 +110,11 @@ public sealed class SharedRequestTests
         ];
         gate.Open();
         await Task.WhenAll(calls);
-        Assert.DoesNotContain("\"jobs\"", Assert.Single(gate.Requests, request => request.Body.Contains("\"ref\"", StringComparison.Ordinal)).Body, StringComparison.Ordinal);
-        Assert.DoesNotContain("\"jobs\"", Assert.Single(gate.Requests, request => request.Body.Contains("#a", StringComparison.Ordinal)).Body, StringComparison.Ordinal);
+        foreach (string text in new[] { "\"ref\"", "#a" })
+        {
+            FakeRequest request = Assert.Single(gate.Requests, request => request.Body.Contains(text, StringComparison.Ordinal));
+            Assert.DoesNotContain("\"jobs\"", request.Body, StringComparison.Ordinal);
+        }
     }
 
     [Fact]

@@ -75,9 +75,10 @@ public sealed class WorkerFollowUpTests
         Assert.Matches("(?s)unique_conflict.*card declined", nack.GetProperty("error").GetString());
     }
 
-    private static HttpResponseMessage? Refuse(FakeRequest request, string queue) => request.Body.Contains(queue, StringComparison.Ordinal)
-        ? FakeServers.Json(200, """{"jobs":[],"results":[{"token":"t1","status":"invalid","code":"unique_conflict","detail":"then/0"}]}""")
-        : null;
+    private static HttpResponseMessage? Refuse(FakeRequest request, string queue) =>
+        request.Body.Contains(queue, StringComparison.Ordinal)
+            ? FakeServers.Json(200, """{"jobs":[],"results":[{"token":"t1","status":"invalid","code":"unique_conflict"}]}""")
+            : null;
 
     private static async Task<JobOutcome> UntilCancelledAsync(CancellationToken cancellationToken)
     {
@@ -86,10 +87,14 @@ public sealed class WorkerFollowUpTests
     }
 
     private static IEnumerable<string> QueuesOf(JsonElement item) =>
-        item.TryGetProperty("then", out JsonElement jobs) ? jobs.EnumerateArray().Select(job => job.GetProperty("queue").GetString()!) : [];
+        item.TryGetProperty("then", out JsonElement jobs)
+            ? jobs.EnumerateArray().Select(job => job.GetProperty("queue").GetString()!) : [];
 
-    /// <summary>Requests both kinds of follow-up in one run. Returns the accepted verb and the queues of its follow-up jobs.</summary>
-    private async Task<string> RunAsync(FakeQueue queue, Func<CancellationToken, Task<JobOutcome>> end, CancellationToken abort = default)
+    /// <summary>
+    /// Requests both kinds of follow-up in one run. Returns the accepted verb and the queues of its follow-up jobs.
+    /// </summary>
+    private async Task<string> RunAsync(
+        FakeQueue queue, Func<CancellationToken, Task<JobOutcome>> end, CancellationToken abort = default)
     {
         using RaftQueueClient client = queue.Servers.Client();
         var options = new WorkerOptions

@@ -67,7 +67,8 @@ public sealed class RowSenderTests
     public async Task AJobWithAReferenceIsNotWrittenToTheOutbox()
     {
         using var client = new RaftQueueClient(new RaftQueueClientOptions { Servers = [new Uri("http://cluster.test")] });
-        await Assert.ThrowsAsync<ArgumentException>(() => new JobOutbox(client).ToTextAsync("mail", new NewJob { DependsOn = ["#a"] }));
+        await Assert.ThrowsAsync<ArgumentException>(
+            () => new JobOutbox(client).ToTextAsync("mail", new NewJob { DependsOn = ["#a"] }));
     }
 
     private async Task<RaftQueueException?> SendAsync(Func<List<int>, (int Status, string Code)> answer)

@@ -15,7 +15,8 @@ public sealed class FollowUpTests
 
         public Task HandleAsync(Order job, JobContext context, CancellationToken cancel)
         {
-            NewJob Options(string queue) => new() { Delay = TimeSpan.FromDays(1), DependsOn = job.Refused == queue ? ["unknown"] : null };
+            NewJob Options(string queue) =>
+                new() { Delay = TimeSpan.FromDays(1), DependsOn = job.Refused == queue ? ["unknown"] : null };
             context.Then("parcels", "ship", Options("parcels"));
             context.ThenIfDead("apologies", "sorry", Options("apologies"));
             context.Outcome = job.Ending switch
@@ -32,7 +33,10 @@ public sealed class FollowUpTests
         }
     }
 
-    /// <summary>Calls the handler up to <paramref name="calls"/> times, and lets only the last exception through if <paramref name="rethrows"/>.</summary>
+    /// <summary>
+    /// Calls the handler up to <paramref name="calls"/> times, and lets only the last exception through if
+    /// <paramref name="rethrows"/>.
+    /// </summary>
     private sealed class RetryFilter(int calls, bool rethrows) : IJobFilter
     {
         public async Task HandleAsync(JobContext context, Func<Task> next, CancellationToken cancel)
@@ -104,7 +108,8 @@ public sealed class FollowUpTests
     [InlineData("throw", 1, false, "")]
     [InlineData("throw once", 2, true, "parcels")]
     [InlineData("throw", 2, true, "apologies")]
-    public async Task AFilterThatCatchesAnExceptionDoesNotKeepTheFollowUpsOfThatCall(string ending, int calls, bool rethrows, string queues) =>
+    public async Task AFilterThatCatchesAnExceptionDoesNotKeepTheFollowUpsOfThatCall(
+        string ending, int calls, bool rethrows, string queues) =>
         Assert.Equal(queues, (await RunAsync(new Order(ending), maxAttempts: 1, new RetryFilter(calls, rethrows))).FollowUps);
 
     /// <summary>Runs one attempt. Returns the job, and the queues of its follow-up jobs.</summary>
@@ -112,7 +117,8 @@ public sealed class FollowUpTests
     {
         IServiceCollection collection = new ServiceCollection().AddSingleton<TimeProvider, StoppedClock>();
         if (filter is not null) collection.AddSingleton(filter);
-        await using ServiceProvider services = collection.AddJobHandler<Order, OrderHandler>("orders").AddTestQueue().BuildServiceProvider();
+        await using ServiceProvider services =
+            collection.AddJobHandler<Order, OrderHandler>("orders").AddTestQueue().BuildServiceProvider();
         TestQueue queue = services.GetRequiredService<TestQueue>();
         await queue.Client.EnqueueAsync("orders", order, new NewJob { MaxAttempts = maxAttempts });
         Assert.Equal(1, await queue.RunDueJobsAsync());

@@ -61,13 +61,16 @@ public sealed class JobRoutingTests
     private readonly ServiceCollection _services = new();
 
     [Fact]
-    public Task NestedTypesWithOneNameRunInTheirOwnHandlers() => AssertDistinctAsync(new SendInvoice.Command(1), new RefundOrder.Command(2));
+    public Task NestedTypesWithOneNameRunInTheirOwnHandlers() =>
+        AssertDistinctAsync(new SendInvoice.Command(1), new RefundOrder.Command(2));
 
     [Fact]
-    public Task TypesWithOneNameInTwoNamespacesRunInTheirOwnHandlers() => AssertDistinctAsync(new Orders.Created(1), new Users.Created(2));
+    public Task TypesWithOneNameInTwoNamespacesRunInTheirOwnHandlers() =>
+        AssertDistinctAsync(new Orders.Created(1), new Users.Created(2));
 
     [Fact]
-    public Task GenericTypesRunInTheHandlersOfTheirTypeArguments() => AssertDistinctAsync(new Sync<Welcome>(new(1)), new Sync<Invoice>(new(2)));
+    public Task GenericTypesRunInTheHandlersOfTheirTypeArguments() =>
+        AssertDistinctAsync(new Sync<Welcome>(new(1)), new Sync<Invoice>(new(2)));
 
     /// <summary>The consumer does not know the producer's type, so it cannot detect a collision at startup.</summary>
     [Fact]
@@ -79,7 +82,8 @@ public sealed class JobRoutingTests
     }
 
     [Fact]
-    public Task AListDoesNotRunInTheHandlerOfAnotherElementType() => AssertNotHandledAsync<List<Welcome>, List<Invoice>>([new(1)]);
+    public Task AListDoesNotRunInTheHandlerOfAnotherElementType() =>
+        AssertNotHandledAsync<List<Welcome>, List<Invoice>>([new(1)]);
 
     [Fact]
     public async Task AnyCollectionRunsInTheHandlerOfItsElementType()
@@ -110,7 +114,8 @@ public sealed class JobRoutingTests
     }
 
     [Fact]
-    public Task ADerivedTypeDoesNotRunInTheHandlerOfItsBaseType() => AssertNotHandledAsync<Notice, Notice>(new UrgentNotice("fire", "112"));
+    public Task ADerivedTypeDoesNotRunInTheHandlerOfItsBaseType() =>
+        AssertNotHandledAsync<Notice, Notice>(new UrgentNotice("fire", "112"));
 
     [Fact]
     public async Task TheHandlerOfABaseTypeCanBeRegisteredForADerivedType()
@@ -132,7 +137,8 @@ public sealed class JobRoutingTests
         await queue.Client.EnqueueAsync("q", new Card("2"));
         await queue.Client.EnqueueAsync<Payment>("q", new Transfer("3"));
         await queue.RunDueJobsAsync();
-        Assert.Equal([(typeof(Payment), new Card("1")), (typeof(Payment), new Card("2")), (typeof(Transfer), new Transfer("3"))], _runs);
+        Assert.Equal(
+            [(typeof(Payment), new Card("1")), (typeof(Payment), new Card("2")), (typeof(Transfer), new Transfer("3"))], _runs);
         Assert.Equal([new Card("1"), new Card("2"), new Transfer("3")], queue.Payloads<Payment>("q"));
         Assert.Equal("""{"$type":"card","number":"1"}""", queue.Jobs[0].Payload?.Text);
     }

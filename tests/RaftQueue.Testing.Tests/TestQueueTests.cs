@@ -218,7 +218,8 @@ public sealed class TestQueueTests
     public async Task AHandlerTakesTheTypesThatItNames()
     {
         await using ServiceProvider services = new ServiceCollection().AddScoped<Tenant>()
-            .AddJobHandler<Report, ReportHandler>("reports", types: ["report", JobTypes.NameOf(typeof(Report))!]).AddTestQueue().BuildServiceProvider();
+            .AddJobHandler<Report, ReportHandler>("reports", types: ["report", JobTypes.NameOf(typeof(Report))!]).AddTestQueue()
+                .BuildServiceProvider();
         TestQueue queue = services.GetRequiredService<TestQueue>();
         await queue.Client.EnqueueAsync("reports", new Report(2026), new NewJob { Type = "report" });
         await queue.Client.EnqueueAsync("reports", new Report(2027));

@@ -89,7 +89,8 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
             exit {{exitCode}}
             """;
         Assert.Equal(exitCode, (await cluster.CommandAsync("work", queue, "--once", "--", "sh", "-c", script)).Code);
-        string[] jobs = (await cluster.CommandAsync("jobs", $"after-{queue}", "--json")).Ok().Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        string[] jobs = (await cluster.CommandAsync("jobs", $"after-{queue}", "--json")).Ok()
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries);
         if (followUp is null) Assert.Empty(jobs);
         else Assert.Contains($"\"type\":\"{followUp}\"", Assert.Single(jobs), StringComparison.Ordinal);
     }

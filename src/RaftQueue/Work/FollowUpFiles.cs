@@ -5,8 +5,8 @@ using RaftQueue.Client;
 namespace RaftQueue.Work;
 
 /// <summary>
-/// The files into which a command writes its follow-up jobs, as consecutive JSON objects: <c>{"queue":"mail","payload":…}</c> and any other
-/// enqueue fields. Each file is identified by the environment variable that holds its path.
+/// The files into which a command writes its follow-up jobs, as consecutive JSON objects: <c>{"queue":"mail","payload":…}</c> and
+/// any other enqueue fields. Each file is identified by the environment variable that holds its path.
 /// </summary>
 internal sealed class FollowUpFiles : IDisposable
 {
@@ -48,7 +48,8 @@ internal sealed class FollowUpFiles : IDisposable
         try
         {
             await foreach (NewJob? next in JsonSerializer.DeserializeAsyncEnumerable(file, Strict.NewJob, topLevelValues: true))
-                jobs.Add(next?.Queue is not null ? next : throw new FormatException($"{variable}: job {jobs.Count + 1} has no \"queue\"."));
+                jobs.Add(next?.Queue is not null
+                    ? next : throw new FormatException($"{variable}: job {jobs.Count + 1} has no \"queue\"."));
         }
         catch (JsonException exception)
         {

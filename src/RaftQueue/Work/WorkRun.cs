@@ -68,7 +68,9 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
         else Colored.WriteLine(Console.Out, $"{run.Job.Id} ", word, word == "succeeded" ? ConsoleColor.Green : ConsoleColor.Red, error is null ? "" : ": " + Headline(error));
     }
 
-    /// <summary>Reads both files, whatever the exit code: the worker selects the jobs that match the outcome it finally reports.</summary>
+    /// <summary>
+    /// Reads both files, whatever the exit code: the worker selects the jobs that match the outcome it finally reports.
+    /// </summary>
     private async Task<JobOutcome> AddFollowUpsAsync(JobRun run, JobOutcome outcome)
     {
         if (outcome.IsHandBack) return outcome;

@@ -69,19 +69,7 @@ internal sealed class SimulatedCluster : IDisposable
     {
         int life = node.BeginLife();
         var loops = new ManualLoopHost(node.Clock, _streams.SeedOf("loops", node.Id.Value, life));
-        var members = Nodes.Select(each => new MemberOptions(each.Id, $"node{each.Id}:9090", $"http://node{each.Id}:8080")).ToList();
-        NodeOptions options = _configure(new NodeOptions
-        {
-            ClusterId = "test",
-            NodeId = node.Id,
-            DataDirectory = "/data",
-            PeerListen = "127.0.0.1:1",
-            HttpAdvertised = $"http://node{node.Id}:8080",
-            Members = members,
-            Shards = _shards,
-            WalSegmentBytes = 1024 * 1024,
-            ResidentPagesPerShard = 24,
-        });
+        NodeOptions options = OptionsOf(node);
         var environment = new NodeEnvironment(
             node.Disk,
             node.Clock,
@@ -104,6 +92,13 @@ internal sealed class SimulatedCluster : IDisposable
         {
             if (name == Loop.Apply) shared.ApplyBusySinceMicroseconds = stands ? node.Clock.MonotonicMicroseconds : 0;
         };
+    }
+
+    /// <summary>Restores a backup onto the empty disk of a node that is not running. Returns the number of jobs.</summary>
+    public long Restore(SimulatedNode node, byte[] backup)
+    {
+        using var file = new BackupFile(new MemoryStream(backup), "backup");
+        return BackupRestore.Run(file, OptionsOf(node), node.Disk, node.Clock, _streams.Open("restore", node.Id.Value));
     }
 
     /// <summary>The process dies or the power goes; what was not synced may be readable or gone.</summary>
@@ -236,6 +231,19 @@ internal sealed class SimulatedCluster : IDisposable
             node.Disk.Release();
         }
     }
+
+    private NodeOptions OptionsOf(SimulatedNode node) => _configure(new NodeOptions
+    {
+        ClusterId = "test",
+        NodeId = node.Id,
+        DataDirectory = "/data",
+        PeerListen = "127.0.0.1:1",
+        HttpAdvertised = $"http://node{node.Id}:8080",
+        Members = [.. Nodes.Select(each => new MemberOptions(each.Id, $"node{each.Id}:9090", $"http://node{each.Id}:8080"))],
+        Shards = _shards,
+        WalSegmentBytes = 1024 * 1024,
+        ResidentPagesPerShard = 24,
+    });
 
     private bool RunDue()
     {

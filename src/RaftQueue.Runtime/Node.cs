@@ -1,7 +1,6 @@
 using RaftQueue.Jobs;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
-using RaftQueue.Transport;
 
 namespace RaftQueue.Runtime;
 
@@ -12,6 +11,7 @@ public sealed class Node : IAsyncDisposable
 {
     private readonly NodeShared _shared;
     private readonly NodeParts _parts;
+    private readonly BackupService _backups;
     private readonly TaskCompletionSource<Exception?> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _stopGate = new();
     private Task? _stopped;
@@ -20,6 +20,7 @@ public sealed class Node : IAsyncDisposable
     {
         _shared = shared;
         _parts = parts;
+        _backups = new BackupService(parts);
         Shards = [.. parts.Applies.Select(apply => apply.Shard)];
     }
 
@@ -198,19 +199,21 @@ public sealed class Node : IAsyncDisposable
         return answer.Task;
     }
 
-    /// <summary>Whether this node has a checkpoint at this index or behind it that <see cref="WriteBackupAsync"/> may take.</summary>
-    public bool CanBackUp(ShardId shard, LogIndex index)
-    {
-        using ITransferReader? reader = _parts.Source.Open(shard, index);
-        return reader is not null;
-    }
-
     /// <summary>
-    /// Writes the newest checkpoint of each shard as a backup. Throws <see cref="IOException"/> when that cannot be finished: what was written lacks
-    /// its end then, and no restore takes it.
+    /// Writes a backup that is consistent across shards and contains everything that was acknowledged before the call. Delivery
+    /// between shards pauses briefly. <paramref name="onStart"/> receives the checkpoint index of each shard before the first
+    /// byte is written.
     /// </summary>
-    public Task WriteBackupAsync(Stream to, CancellationToken cancel) =>
-        new BackupWriter(_parts.Source, _shared.Options, to).WriteAsync(cancel);
+    /// <returns>
+    /// <see cref="NotAppliedReason.None"/>, or the reason why the backup could not start; then nothing was written.
+    /// </returns>
+    /// <exception cref="IOException">
+    /// The backup could not be completed. The output lacks its end marker and cannot be restored.
+    /// </exception>
+    /// <exception cref="OperationCanceledException">The token was canceled or the node stopped.</exception>
+    public Task<NotAppliedReason> WriteBackupAsync(
+        Stream to, Action<(ShardId Shard, LogIndex Index)[]>? onStart, CancellationToken cancellationToken) =>
+        _backups.WriteAsync(to, onStart, cancellationToken);
 
     /// <summary>What this node knows at this moment; never waits.</summary>
     public NodeStatus Status() => StatusReader.Read(_parts);

@@ -126,6 +126,7 @@ internal sealed record NodeParts(
         for (int i = _loops.Count - 1; i >= 0; i--) _loops[i].Handle.Stop();
         foreach (ShardReplica shard in Replica.Shards) shard.Abandon();
         Replica.Changes.Abandon();
+        Replica.Delays.Abandon();
         foreach (ShardApply shard in Applies) shard.Abandon();
         Shared.Reads.Abandon();
         Shared.Wal.Dispose();

@@ -33,6 +33,7 @@ public sealed class HostileTests
             (CommandType.Change, Bodies.Change(id, ChangedFields.All, new PlainJob { Priority = 3, DelayMs = 5, Tags = ["a"] }, 3, (2, 1))),
             (CommandType.DeadLetter, Bodies.DeadLetter("r", new PlainJob { Tags = ["a"] }, (6, 1))),
             (CommandType.Delivered, Bodies.Delivered(id, new JobId(1, new ShardId(1), 1))),
+            (CommandType.PauseDelivery, DeliveryPauseTests.Pause(holder: 1, durationMs: 0)),
             (CommandType.Purge, Bodies.Operation("q", (3, 1))),
             (CommandType.Redrive, Bodies.Operation("q")),
             (CommandType.Bulk, Bodies.Bulk(BulkAction.Retry, new ModelFilter { Queue = "q", States = [JobState.Dead], Tags = ["t"], CreatedAfter = 5 }, (4, 1))),

@@ -44,6 +44,25 @@ public sealed class RestoringTests
         Assert.Contains("State = Succeeded", shard.Text(leased), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void IdempotencyKeysDoNotAgeBetweenBackupAndRestore()
+    {
+        using var shard = new Shard();
+        byte[] message = Bodies.DeadLetter("dead", _job, (6, 1));
+        shard.Run(CommandType.DeadLetter, message);
+        shard.Advance(HourMs / 2);
+        shard.Now += 24 * HourMs;
+        shard.BeginRestored();
+        shard.Advance((HourMs / 2) - 1);
+        Assert.StartsWith("Ok replayed", shard.Run(CommandType.DeadLetter, message), StringComparison.Ordinal);
+        shard.Advance(1);
+        Assert.Equal(0, shard.Store.IdempotencyKeyCount);
+
+        // New keys have the usual window.
+        shard.Run(CommandType.DeadLetter, message);
+        Assert.Equal(shard.Now + HourMs, shard.Store.NextDueMs);
+    }
+
     /// <summary>Entries 1 and 2: a job that is leased for a day.</summary>
     private Shard Backup(out JobId leased, out LeaseToken token)
     {

@@ -4,7 +4,6 @@ using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Simulation;
 using RaftQueue.TestKit;
-using RaftQueue.Transport;
 
 namespace RaftQueue.Runtime.Tests;
 
@@ -181,30 +180,6 @@ public sealed class BackupTests
         cluster.AwaitSameState();
     }
 
-    /// <summary>Whoever reads slowly meets checkpoints that are not kept any more.</summary>
-    [Fact]
-    public void ABackupGoesOnWithTheNextCheckpoint()
-    {
-        using SimulatedCluster old = Started(77);
-        for (int i = 0; i < 100; i++) old.Enqueue(old[1], "a", new string('1', 3_000));
-        BackUp(old, old[1]);
-        CommandOutcome last = default;
-        var source = new Impatient(old[1].Node!.Parts.Source, reads: 4, onMoved: () =>
-        {
-            for (int i = 0; i < 5; i++) last = old.Enqueue(old[1], "a", new string('2', 3_000));
-            MakeCheckpoints(old, old[1]);
-        });
-        using var stream = new MemoryStream();
-        old.Await(Written(new BackupWriter(source, Options(old[1]), stream).WriteAsync(default)), "the backup is written");
-        Assert.InRange(source.Moved, 1, 99);
-
-        using var fresh = new SimulatedCluster(1, Shards, 78);
-        Restore(fresh, fresh[1], stream.ToArray());
-        fresh.StartAll();
-        fresh.AwaitLeader(last.Shard.Value);
-        Assert.NotNull(JobIn(fresh[1], last.Shard, IdOf(last)));
-    }
-
     [Fact]
     public void WhatIsNotWholeIsRefused()
     {
@@ -238,16 +213,10 @@ public sealed class BackupTests
 
     private static byte[] BackUp(SimulatedCluster cluster, SimulatedNode node)
     {
-        MakeCheckpoints(cluster, node);
         using var stream = new MemoryStream();
-        cluster.Await(Written(node.Node!.WriteBackupAsync(stream, default)), "the backup is written");
+        Task<NotAppliedReason> written = node.Node!.WriteBackupAsync(stream, null, default);
+        Assert.Equal(NotAppliedReason.None, cluster.Await(new ValueTask<NotAppliedReason>(written), "the backup is written"));
         return stream.ToArray();
-    }
-
-    private static async ValueTask<bool> Written(Task writing)
-    {
-        await writing;
-        return true;
     }
 
     private static void MakeCheckpoints(SimulatedCluster cluster, SimulatedNode node)
@@ -260,17 +229,14 @@ public sealed class BackupTests
                 {
                     LogIndex index = cluster.Await(node.Node!.NameCheckpointAsync(id), "a checkpoint is named").Index;
                     cluster.RunFor(500);
-                    return node.Node!.CanBackUp(id, index);
+                    return node.Node!.Parts.Files[id].Newest?.Index >= index;
                 },
                 "a checkpoint is written");
         }
     }
 
-    private static void Restore(SimulatedCluster cluster, SimulatedNode node, byte[] content)
-    {
-        using var backup = new BackupFile(new MemoryStream(content), "backup");
-        Assert.True(BackupRestore.Run(backup, Options(node), node.Disk, node.Clock, new SplitMix64((ulong)cluster.Clock.MonotonicMicroseconds + (ulong)node.Id.Value)) > 0);
-    }
+    private static void Restore(SimulatedCluster cluster, SimulatedNode node, byte[] content) =>
+        Assert.True(cluster.Restore(node, content) > 0);
 
     private static void Again(SimulatedCluster cluster, SimulatedNode node, byte[] content)
     {
@@ -279,18 +245,6 @@ public sealed class BackupTests
         Restore(cluster, node, content);
         cluster.Start(node);
     }
-
-    private static NodeOptions Options(SimulatedNode node) => new()
-    {
-        ClusterId = "test",
-        NodeId = node.Id,
-        DataDirectory = "/data",
-        PeerListen = "",
-        HttpAdvertised = "",
-        Members = [],
-        Shards = Shards,
-        WalSegmentBytes = 1024 * 1024,
-    };
 
     private static void AwaitVoter(SimulatedCluster cluster, SimulatedNode node) =>
         cluster.RunUntil(() => IsVoter(cluster, node), "it is a voter again", 60_000, 100);
@@ -314,38 +268,5 @@ public sealed class BackupTests
         using var buffer = new PooledBuffer();
         bool isThere = node.Node!.Parts.Applies[shard.Value].Store.TryWriteJob(id, withPayload: true, new MessagePackWriter(buffer));
         return isThere ? Convert.ToHexString(buffer.WrittenSpan) : null;
-    }
-
-    /// <summary>Keeps each checkpoint for some reads only.</summary>
-    private sealed class Impatient(ITransferSource inner, int reads, Action onMoved) : ITransferSource
-    {
-        public int Moved { get; private set; }
-
-        public ITransferReader? Open(ShardId shard, LogIndex atLeast) => inner.Open(shard, atLeast) is { } reader ? new Reader(this, reader) : null;
-
-        private sealed class Reader(Impatient source, ITransferReader inner) : ITransferReader
-        {
-            private int _left = source.Reads;
-
-            public ReadOnlyMemory<byte> InfoBytes => inner.InfoBytes;
-
-            public bool TryRead(ReadOnlySpan<PageName> names, Span<bool> found, Span<byte> contents, out int written)
-            {
-                written = 0;
-                if (_left-- > 0) return inner.TryRead(names, found, contents, out written);
-                source.MoveOn();
-                return false;
-            }
-
-            public void Dispose() => inner.Dispose();
-        }
-
-        private int Reads => reads + (4 * Moved);
-
-        private void MoveOn()
-        {
-            Moved++;
-            onMoved();
-        }
     }
 }

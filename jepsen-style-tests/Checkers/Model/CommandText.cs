@@ -14,8 +14,13 @@ internal static class CommandText
     public static string Run(JobModel model, in CommandFrame frame)
     {
         var type = (CommandType)frame.Type;
+        if (model.IsDeliveryPaused && (type.IsShardMessage() || type == CommandType.Delivered))
+            return ResultText.Head(ResultCode.DeliveryPaused, false, model.Index);
         switch (type)
         {
+            case CommandType.PauseDelivery:
+                Require.Readable(PauseDeliveryCommand.TryRead(frame.Body, out PauseDeliveryCommand delivery));
+                return model.PauseDelivery(delivery.Holder, delivery.DurationMs);
             case CommandType.Tick or CommandType.Checkpoint:
                 return ResultText.Head(ResultCode.Ok, false, model.Index);
             case CommandType.Settings:

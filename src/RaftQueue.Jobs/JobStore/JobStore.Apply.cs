@@ -110,6 +110,9 @@ public sealed partial class JobStore
 
     private ResultCode Execute(CommandType type, ReadOnlySpan<byte> body) => type switch
     {
+        _ when (type.IsShardMessage() || type == CommandType.Delivered)
+            && !Root.Delivery.TryExchange(_entry.Index.Value, _entry.Now) => ResultCode.DeliveryPaused,
+        CommandType.PauseDelivery => Root.Delivery.Apply(body, _entry.Now),
         CommandType.Settings => ApplySettings(body),
         CommandType.Tick => ResultCode.Ok,
         CommandType.Checkpoint => NameCheckpoint(),

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Primitives;
@@ -22,6 +23,16 @@ public sealed partial class JobStore
     /// <summary>By so much the clocks of the two clusters may differ.</summary>
     private const long ClocksDifferMs = 60_000;
 
+    /// <summary>Cluster time, Unix ms, before which a backup has paused the exchange of messages with other shards.</summary>
+    public long DeliveryPausedUntilMs => Root.Delivery.UntilMs;
+
+    /// <summary>
+    /// Reads from the root page of a checkpoint the index of the last entry that received a message from another shard or
+    /// confirmed the delivery of one. Returns zero if there was no such entry.
+    /// </summary>
+    public static LogIndex LastExchangeIndexOf(ReadOnlySpan<byte> rootPage) =>
+        new(MemoryMarshal.Read<RootPage>(rootPage).Delivery.LastExchangeIndex);
+
     /// <summary>
     /// Once for a state that comes from a backup, before a log begins behind it. Log indexes, which are the ids of events as well, and versions of jobs
     /// begin where no cluster that goes on from an earlier state can come to.
@@ -43,6 +54,11 @@ public sealed partial class JobStore
         Root.LastSequence += given;
         Root.LastFence += given;
         _operations.SkipNumbers(given);
+        Root.Delivery.UntilMs = 0;
+        // A backup may hold a message both as received and as still pending. The receiver must recognize the repeat at any later
+        // time.
+        _idempotency.SkipTime(_entry.Now - LastTimestampMs);
+        Root.IdempotencyClockOffsetMs = _idempotency.ClockOffsetMs;
         EndLeases();
         // Before it nobody's checkpoint knows the new members.
         _entry.Output.CheckpointStarted = true;

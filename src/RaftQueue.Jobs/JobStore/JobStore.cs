@@ -128,6 +128,7 @@ public sealed partial class JobStore : IDisposable
         ArgumentNullException.ThrowIfNull(pages);
         var store = new JobStore(pages, RootPage.Open(pages));
         store._state.Settings = RootPage.ReadSettings(pages);
+        store._idempotency.ClockOffsetMs = store.Root.IdempotencyClockOffsetMs;
         store._state.Keys.Seed(store.Root.HashSeed);
         store._queues.Open();
         store._state.Schedules.Open();

@@ -35,8 +35,14 @@ internal sealed class IdempotencyKeys
 
     public long Count => _slab.Count - (_reserved == 0 ? 0 : 1);
 
+    /// <summary>
+    /// Total time between backups and their restores, during which keys do not age. Stored expiry times lag cluster time by this
+    /// offset; all members of this class take and return cluster time.
+    /// </summary>
+    public long ClockOffsetMs { get; set; }
+
     /// <summary>When the first is forgotten that goes by time, which is the oldest of them; <see cref="long.MaxValue"/> without any.</summary>
-    public long FirstEndMs => _ends.TryFirst(out TreeEntry first) ? first.Time : long.MaxValue;
+    public long FirstEndMs => _ends.TryFirst(out TreeEntry first) ? first.Time + ClockOffsetMs : long.MaxValue;
 
     /// <summary>False when the key is not remembered.</summary>
     public bool TryFind(in CommandEnvelope envelope, out long slot, out IdempotencyRecord record)
@@ -46,7 +52,9 @@ internal sealed class IdempotencyKeys
         {
             record = _slab.Read<IdempotencyRecord>(candidate);
             slot = candidate;
-            if (record.Key == key) return true;
+            if (record.Key != key) continue;
+            if (record.ExpiresAt != 0) record.ExpiresAt += ClockOffsetMs;
+            return true;
         }
 
         slot = 0;
@@ -93,7 +101,7 @@ internal sealed class IdempotencyKeys
             Body = BinaryPrimitives.ReadUInt128LittleEndian(envelope.BodyHash),
             Index = index.Value,
             Result = _blobs.Write(result),
-            ExpiresAt = expiresAt,
+            ExpiresAt = expiresAt == 0 ? 0 : expiresAt - ClockOffsetMs,
             Type = type,
             Leases = (ushort)leases,
         };
@@ -110,6 +118,15 @@ internal sealed class IdempotencyKeys
         record.Leases--;
         if (record.Leases == 0) Free(slot, record);
         else _slab.Write(slot, record);
+    }
+
+    /// <summary>Postpones the expiry of all keys, in constant time.</summary>
+    public void SkipTime(long durationMs)
+    {
+        bool hasTimer = _ends.TryFirst(out TreeEntry first);
+        if (hasTimer) RemoveTimer(first);
+        ClockOffsetMs += durationMs;
+        if (hasTimer) InsertTimer(first);
     }
 
     /// <summary>Forgets the one that goes first by time.</summary>
@@ -141,7 +158,13 @@ internal sealed class IdempotencyKeys
         Invariant.That(isNew ? _ends.Insert(entry) : _ends.Remove(entry), "a key stands once in the tree of those that go by time");
         _ends.TryFirst(out TreeEntry now);
         if (now == before) return;
-        if (before != default) _timers.Remove(TimerKind.Idempotency, before.Time, (ulong)before.Sequence, before.Value);
-        if (now != default) _timers.Insert(TimerKind.Idempotency, now.Time, (ulong)now.Sequence, now.Value);
+        if (before != default) RemoveTimer(before);
+        if (now != default) InsertTimer(now);
     }
+
+    private void InsertTimer(in TreeEntry end) =>
+        _timers.Insert(TimerKind.Idempotency, end.Time + ClockOffsetMs, (ulong)end.Sequence, end.Value);
+
+    private void RemoveTimer(in TreeEntry end) =>
+        _timers.Remove(TimerKind.Idempotency, end.Time + ClockOffsetMs, (ulong)end.Sequence, end.Value);
 }

@@ -16,6 +16,7 @@ internal sealed class Messages(PageStore pages, int header, BlobStore blobs, Tim
     /// <param name="content">What stands behind the command's envelope.</param>
     public void Add(ulong number, ShardId to, CommandType type, ReadOnlySpan<byte> content)
     {
+        Invariant.That(type.IsShardMessage(), "CommandTypes.IsShardMessage lists every message type, so that backups pause it");
         long slot = _slab.Allocate();
         _slab.Write(slot, new Record { Number = number, Content = blobs.Write(content), To = to.Value, Type = type });
         timers.Insert(TimerKind.Message, Timers.Never, number, slot);

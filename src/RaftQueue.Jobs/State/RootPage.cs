@@ -52,8 +52,14 @@ internal struct RootPage
     public uint RequestsPage;
     public ushort Shard;
 
+    public DeliveryPause Delivery;
+
+    /// <summary>See <see cref="IdempotencyKeys.ClockOffsetMs"/>.</summary>
+    public long IdempotencyClockOffsetMs;
+
     public static RootPage Create(PageStore pages, ShardId shard)
     {
+        Invariant.That(Marshal.SizeOf<RootPage>() <= SettingsField, "the root fields end before the settings");
         var root = new RootPage { _magic = Magic, Shard = shard.Value, RequestsPage = pages.Allocate().Value };
         root.Save(pages);
         return root;

@@ -57,4 +57,7 @@ public enum CommandType : ushort
     Pause = 50,
     Resume = 51,
     DeleteQueue = 52,
+
+    /// <summary>Pauses or resumes the exchange of messages with other shards while a backup selects its checkpoints.</summary>
+    PauseDelivery = 70,
 }

@@ -40,4 +40,9 @@ public enum ResultCode : byte
 
     /// <summary>As many named limits are set as may be.</summary>
     LimitsFull = 23,
+
+    /// <summary>
+    /// A backup has paused the exchange of messages with other shards. Only nodes receive this code; they retry.
+    /// </summary>
+    DeliveryPaused = 30,
 }

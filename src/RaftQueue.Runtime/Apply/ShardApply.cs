@@ -36,6 +36,7 @@ internal sealed class ShardApply
     private (LogIndex Index, long At)? _replayFrom;
     private bool _waitsForSpace;
     private LogIndex _checkpointIndex;
+    private LogIndex _startedCheckpointIndex;
     private bool _toldOfKeys;
     private long _longestPause;
 
@@ -280,6 +281,7 @@ internal sealed class ShardApply
         _checkpointIndex = entry.Index;
         // Pages of one that was given up may still be on their way back. A restart has to apply again what is skipped here: it stays counted.
         if (IsOld(entry.Index) || State.Pages.IsFrozen || !_checkpoints.TryBegin(Shard)) return;
+        _startedCheckpointIndex = entry.Index;
         Link.AppliedMicroseconds = 0;
         // The log counts from here again.
         Replica.Loop.Post(_ => Replica.LogBytesSinceCheckpoint = 0);
@@ -349,6 +351,8 @@ internal sealed class ShardApply
             Store.HasMessages)
         {
             IdempotencyKeys = (Store.IdempotencyKeyCount, Store.Settings.MaxIdempotencyKeys),
+            DeliveryPausedUntilMs = Store.DeliveryPausedUntilMs,
+            StartedCheckpointIndex = _startedCheckpointIndex,
         };
         TellOfKeys(Link.Applied.IdempotencyKeys);
         // The replica loop sleeps until the due time it knew; it must hear of another one, and of work that is due already.

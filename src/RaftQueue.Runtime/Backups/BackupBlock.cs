@@ -28,7 +28,7 @@ internal readonly record struct BackupBlock(BackupBlock.Kinds Kind, ShardId Shar
         /// <summary>Pages and table nodes of a shard, each behind its place. Of several for one place the last counts.</summary>
         Pages = 2,
 
-        /// <summary>The last of a shard: of what checkpoint its pages are, as <see cref="CheckpointInfoCodec"/> writes it.</summary>
+        /// <summary>One for each shard, in order, after all pages: its <see cref="CheckpointInfoCodec"/> record.</summary>
         Checkpoint = 3,
 
         /// <summary>The last of all, empty.</summary>

@@ -22,7 +22,7 @@ public sealed class BackupFile : IDisposable
         _stream.Position = 0;
         if (!TryReadHead(out string clusterId, out int shards)) throw new BackupDamagedException($"'{name}' is no backup that this version of raftqueue can read.");
         ClusterId = clusterId;
-        for (int shard = 0; shard < shards; shard++) _shards.Add(ReadShard(new ShardId((ushort)shard)));
+        ReadShards(shards);
         if (Next().Kind != BackupBlock.Kinds.End || _stream.Position != _stream.Length) throw Damaged(_stream.Position);
     }
 
@@ -62,10 +62,10 @@ public sealed class BackupFile : IDisposable
     internal void ReadPages(ShardId shard, PageTaker take)
     {
         const uint InLeaf = PageName.NodeBytes / sizeof(ulong);
-        _stream.Position = _shards[shard.Value].Begin;
-        while (Next() is { Kind: BackupBlock.Kinds.Pages } block)
+        foreach (long position in _shards[shard.Value].Blocks)
         {
-            ReadPart(block, (place, content) =>
+            _stream.Position = position;
+            ReadPart(Next(), (place, content) =>
             {
                 if (place.Level > 0 || NodeOf(shard, 1, place.Number / InLeaf) is not { Length: > 0 } leaf) return;
                 ulong hash = BinaryPrimitives.ReadUInt64LittleEndian(leaf.AsSpan((int)(place.Number % InLeaf) * sizeof(ulong)));
@@ -94,25 +94,27 @@ public sealed class BackupFile : IDisposable
         return isRead && format == BackupWriter.Format && shards is > 0 and <= ushort.MaxValue + 1;
     }
 
-    private StoredShard ReadShard(ShardId shard)
+    private void ReadShards(int count)
     {
-        var nodes = new Dictionary<(int Level, uint Number), byte[]>();
-        long begin = _stream.Position;
-        while (true)
+        for (int shard = 0; shard < count; shard++) _shards.Add(new StoredShard());
+        for (int checkpoints = 0; checkpoints < count;)
         {
             long position = _stream.Position;
             BackupBlock block = Next();
-            if (block.Shard != shard) throw Damaged(position);
+            if (block.Shard.Value >= count) throw Damaged(position);
+            StoredShard shard = _shards[block.Shard.Value];
             if (block.Kind == BackupBlock.Kinds.Checkpoint)
             {
-                OfferedCheckpoint checkpoint = CheckpointInfoCodec.Decode(PartOf(block)) ?? throw Damaged(position);
-                return checkpoint.Info.Shard == shard ? new StoredShard(checkpoint, nodes, begin) : throw Damaged(position);
+                shard.Checkpoint = CheckpointInfoCodec.Decode(PartOf(block)) ?? throw Damaged(position);
+                if (block.Shard.Value != checkpoints++ || shard.Checkpoint.Info.Shard != block.Shard) throw Damaged(position);
+                continue;
             }
 
-            if (block.Kind != BackupBlock.Kinds.Pages) throw Damaged(position);
+            if (block.Kind != BackupBlock.Kinds.Pages || checkpoints > 0) throw Damaged(position);
+            shard.Blocks.Add(position);
             ReadPart(block, (place, content) =>
             {
-                if (place.Level > 0) nodes[place] = content.ToArray();
+                if (place.Level > 0) shard.Nodes[place] = content.ToArray();
             });
         }
     }
@@ -154,8 +156,14 @@ public sealed class BackupFile : IDisposable
 
     private delegate void PartTaker((int Level, uint Number) place, ReadOnlySpan<byte> content);
 
-    /// <param name="Checkpoint">Of what its pages are.</param>
-    /// <param name="Nodes">The table above them.</param>
-    /// <param name="Begin">Where it begins in the file.</param>
-    private sealed record StoredShard(OfferedCheckpoint Checkpoint, Dictionary<(int Level, uint Number), byte[]> Nodes, long Begin);
+    private sealed class StoredShard
+    {
+        public OfferedCheckpoint Checkpoint { get; set; }
+
+        /// <summary>The nodes of the checkpoint's page table.</summary>
+        public Dictionary<(int Level, uint Number), byte[]> Nodes { get; } = [];
+
+        /// <summary>File positions of the blocks that hold the shard's pages.</summary>
+        public List<long> Blocks { get; } = [];
+    }
 }

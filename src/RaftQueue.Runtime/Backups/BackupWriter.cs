@@ -7,37 +7,52 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Writes the newest checkpoint of each shard, as a peer would fetch it that has nothing. A checkpoint that is not kept any more before all of it is
-/// written is no reason to begin again: of the next one only what differs is written, behind the rest.
+/// Writes the checkpoints of a <see cref="BackupCut"/>. If they are discarded before all pages are written, the backup continues
+/// with a newer cut and appends only the pages that differ.
 /// </summary>
-internal sealed class BackupWriter(ITransferSource source, NodeOptions options, Stream to)
+internal sealed class BackupWriter(NodeShared node, Delays delays, Stream to)
 {
     /// <summary>What this program writes and reads.</summary>
-    public const int Format = 1;
+    public const int Format = 2;
 
     private const int PagesAtOnce = 64;
-    private const int MostCheckpoints = 100; // the state changes faster than it can be written
+
+    /// <summary>How far the writer may be ahead of <see cref="TransferLimits.BytesPerSecond"/>.</summary>
+    private const long BurstMs = 100;
 
     private readonly PageName[] _names = new PageName[PagesAtOnce];
     private readonly bool[] _found = new bool[PagesAtOnce];
     private readonly byte[] _contents = new byte[PagesAtOnce * PageName.PageBytes];
     private readonly byte[] _block = new byte[BackupBlock.HeadBytes + (PagesAtOnce * (BackupBlock.PlaceBytes + PageName.PageBytes))];
-    private readonly TransferBudget _budget = new(TransferLimits.BytesPerSecond);
-    private ShardId _shard;
-    private ulong[] _written = []; // of each page of this shard the hash of what was written last
 
-    public async Task WriteAsync(CancellationToken cancel)
+    /// <summary>By shard and page number, the hash of the content that was written last.</summary>
+    private readonly ulong[][] _written = [.. Enumerable.Repeat(Array.Empty<ulong>(), node.Options.Shards)];
+
+    private ShardId _shard;
+    private bool _hasHead;
+    private long _busyUntilMicroseconds;
+
+    /// <summary>Returns true when the backup is complete, and false if it has to continue with a newer cut.</summary>
+    public async Task<bool> TryWriteAsync(BackupCut cut, CancellationToken cancellationToken)
     {
-        await PutAsync(BackupBlock.Kinds.Head, Head(), cancel).ConfigureAwait(false);
-        for (int shard = 0; shard < options.Shards; shard++)
+        if (!_hasHead) await PutAsync(BackupBlock.Kinds.Head, Head(), cancellationToken).ConfigureAwait(false);
+        _hasHead = true;
+        for (int shard = 0; shard < _written.Length; shard++)
         {
             _shard = new ShardId((ushort)shard);
-            _written = [];
-            await WriteShardAsync(cancel).ConfigureAwait(false);
+            var root = PageName.Root(cut.CheckpointOf(_shard).RootHash);
+            if (!await TryWriteAsync(cut[_shard]!, root, cancellationToken).ConfigureAwait(false)) return false;
         }
 
-        await PutAsync(BackupBlock.Kinds.End, 0, cancel).ConfigureAwait(false);
-        await to.FlushAsync(cancel).ConfigureAwait(false);
+        for (int shard = 0; shard < _written.Length; shard++)
+        {
+            _shard = new ShardId((ushort)shard);
+            await PutAsync(BackupBlock.Kinds.Checkpoint, cut[_shard]!.InfoBytes, cancellationToken).ConfigureAwait(false);
+        }
+
+        await PutAsync(BackupBlock.Kinds.End, 0, cancellationToken).ConfigureAwait(false);
+        await to.FlushAsync(cancellationToken).ConfigureAwait(false);
+        return true;
     }
 
     private ReadOnlyMemory<byte> Head()
@@ -46,29 +61,15 @@ internal sealed class BackupWriter(ITransferSource source, NodeOptions options, 
         var writer = new MessagePackWriter(buffer);
         writer.WriteArrayHeader(3);
         writer.WriteInt64(Format);
-        writer.WriteString(options.ClusterId);
-        writer.WriteInt64(options.Shards);
+        writer.WriteString(node.Options.ClusterId);
+        writer.WriteInt64(node.Options.Shards);
         return buffer.WrittenSpan.ToArray();
     }
 
-    private async Task WriteShardAsync(CancellationToken cancel)
-    {
-        for (int i = 0; i < MostCheckpoints; i++)
-        {
-            using ITransferReader reader = source.Open(_shard, LogIndex.Zero) ?? throw new IOException($"shard {_shard}: this node has no checkpoint to give");
-            ulong root = CheckpointInfoCodec.Decode(reader.InfoBytes.Span)!.Value.RootHash;
-            if (!await TryWriteAsync(reader, PageName.Root(root), cancel).ConfigureAwait(false)) continue;
-            await PutAsync(BackupBlock.Kinds.Checkpoint, reader.InfoBytes, cancel).ConfigureAwait(false);
-            return;
-        }
-
-        throw new IOException($"shard {_shard}: the state changes faster than the backup is taken");
-    }
-
     /// <summary>Writes a node of the table and what is below it. False when the checkpoint is not kept any more.</summary>
-    private async Task<bool> TryWriteAsync(ITransferReader reader, PageName node, CancellationToken cancel)
+    private async Task<bool> TryWriteAsync(ITransferReader reader, PageName parent, CancellationToken cancel)
     {
-        _names[0] = node;
+        _names[0] = parent;
         if (!TryRead(reader, 1, out int bytes)) return false;
         ulong[] below = MemoryMarshal.Cast<byte, ulong>(_contents.AsSpan(0, PageName.NodeBytes)).ToArray();
         await PutAsync(BackupBlock.Kinds.Pages, bytes, cancel).ConfigureAwait(false);
@@ -76,7 +77,7 @@ internal sealed class BackupWriter(ITransferSource source, NodeOptions options, 
         for (int i = 0; i < below.Length; i++)
         {
             if (below[i] == 0) continue;
-            var name = new PageName(node.Level - 1, (node.Number * (uint)below.Length) + (uint)i, below[i]);
+            var name = new PageName(parent.Level - 1, (parent.Number * (uint)below.Length) + (uint)i, below[i]);
             if (name.Level > 0)
             {
                 if (!await TryWriteAsync(reader, name, cancel).ConfigureAwait(false)) return false;
@@ -96,14 +97,15 @@ internal sealed class BackupWriter(ITransferSource source, NodeOptions options, 
     {
         if (!TryRead(reader, count, out int bytes)) return false;
         await PutAsync(BackupBlock.Kinds.Pages, bytes, cancel).ConfigureAwait(false);
-        foreach (PageName page in _names.AsSpan(0, count)) _written[page.Number] = page.Hash;
+        foreach (PageName page in _names.AsSpan(0, count)) _written[_shard.Value][page.Number] = page.Hash;
         return true;
     }
 
     private bool IsWritten(in PageName page)
     {
-        if (page.Number >= _written.Length) Array.Resize(ref _written, Math.Max((int)page.Number + 1, _written.Length * 2));
-        return _written[page.Number] == page.Hash;
+        ref ulong[] written = ref _written[_shard.Value];
+        if (page.Number >= written.Length) Array.Resize(ref written, Math.Max((int)page.Number + 1, written.Length * 2));
+        return written[page.Number] == page.Hash;
     }
 
     /// <summary>Reads what is named into the block, each behind its place. False when the checkpoint is not kept any more.</summary>
@@ -138,6 +140,8 @@ internal sealed class BackupWriter(ITransferSource source, NodeOptions options, 
         new BackupBlock(kind, _shard, length).Seal(_block);
         int bytes = BackupBlock.HeadBytes + length;
         await to.WriteAsync(_block.AsMemory(0, bytes), cancel).ConfigureAwait(false);
-        await _budget.TakeAsync(bytes, cancel).ConfigureAwait(false);
+        long now = node.Clock.MonotonicMicroseconds;
+        _busyUntilMicroseconds = Math.Max(_busyUntilMicroseconds, now) + (bytes * 1_000_000L / TransferLimits.BytesPerSecond);
+        if (_busyUntilMicroseconds - now > BurstMs * 1000) await delays.WaitAsync(BurstMs / 2, cancel).ConfigureAwait(false);
     }
 }

@@ -20,6 +20,9 @@ internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, Chec
     /// <summary>Apply loop: claims the shard for one checkpoint. False while the last one is still being written or installed.</summary>
     public bool TryBegin(ShardId shard) => Interlocked.CompareExchange(ref _busy[shard.Value], 1, 0) == 0;
 
+    /// <summary>Any thread: whether a checkpoint of the shard is being written or installed.</summary>
+    public bool IsBusy(ShardId shard) => Volatile.Read(ref _busy[shard.Value]) != 0;
+
     /// <summary>The claim is over, however it went.</summary>
     public void End(ShardId shard) => Volatile.Write(ref _busy[shard.Value], 0);
 

@@ -23,18 +23,29 @@ internal sealed class CheckpointSource(CheckpointFiles files, IClock clock, INod
 
     public ITransferReader? Open(ShardId shard, LogIndex atLeast)
     {
-        if (Interlocked.Increment(ref _open) <= MaxOpen && files.OpenReader(shard) is { } reader)
-        {
-            // Who took over one of a cluster that has yet to begin would not know its members: the first entry names the next.
-            if (reader.Info.Index >= atLeast && !reader.Info.IsRestored) return new Transfer(this, reader, clock.MonotonicMicroseconds + PinMicroseconds);
-            reader.Dispose();
-        }
-
+        if (Interlocked.Increment(ref _open) <= MaxOpen && Open(shard, atLeast, isForPeer: true) is { } transfer) return transfer;
         Interlocked.Decrement(ref _open);
         return null;
     }
 
-    private sealed class Transfer(CheckpointSource source, CheckpointReader reader, long pinnedUntil) : ITransferReader
+    /// <summary>
+    /// Opens the newest checkpoint if its index is at least <paramref name="atLeast"/>. A backup needs a reader of every shard at
+    /// once, so these readers do not count against the limit for peers; <see cref="BackupService"/> limits the number of backups.
+    /// </summary>
+    public ITransferReader? OpenForBackup(ShardId shard, LogIndex atLeast) => Open(shard, atLeast, isForPeer: false);
+
+    private Transfer? Open(ShardId shard, LogIndex atLeast, bool isForPeer)
+    {
+        if (files.OpenReader(shard) is not { } reader) return null;
+        // Who took over one of a cluster that has yet to begin would not know its members: the first entry names the next.
+        if (reader.Info.Index >= atLeast && !reader.Info.IsRestored)
+            return new Transfer(this, reader, Now + PinMicroseconds, isForPeer);
+        reader.Dispose();
+        return null;
+    }
+
+    private sealed class Transfer(CheckpointSource source, CheckpointReader reader, long pinnedUntil, bool isForPeer)
+        : ITransferReader
     {
         private bool _damageTold;
 
@@ -57,7 +68,7 @@ internal sealed class CheckpointSource(CheckpointFiles files, IClock clock, INod
         public void Dispose()
         {
             reader.Dispose();
-            Interlocked.Decrement(ref source._open);
+            if (isForPeer) Interlocked.Decrement(ref source._open);
         }
     }
 

@@ -33,6 +33,8 @@ internal sealed class OutboxDuty(ShardReplica replica)
     {
         AppliedView applied = replica.Link.Applied;
         if (!applied.HasMessages || _underWay > 0 || _index > applied.Index || nowMicroseconds < _notBefore) return;
+        // The shard would reject the confirmations, and the same messages would be sent again and again.
+        if (replica.NextStampMs() < applied.DeliveryPausedUntilMs) return;
         _underWay = 1;
         replica.Apply.Post(() =>
         {

@@ -33,6 +33,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
 
     public ClusterChanges Changes { get; } = new(node);
 
+    public Delays Delays { get; } = new(node);
+
     public Removal Removal { get; } = new(node);
 
     public StateTransfer Transfers { get; set; } = null!;
@@ -160,6 +162,7 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
             Changes.Sweep(this, now);
             Removal.Sweep(this);
             Publish();
+            Delays.Sweep(now);
             if (now - _namedAt >= NamedMicroseconds) SayNames(now);
             Stopping?.Sweep(this, now);
         }

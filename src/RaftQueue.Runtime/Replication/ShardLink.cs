@@ -100,4 +100,12 @@ internal sealed record AppliedView(
 {
     /// <summary>How many idempotency keys are remembered, and how many may be.</summary>
     public (long Count, long Most) IdempotencyKeys { get; init; }
+
+    /// <inheritdoc cref="Jobs.JobStore.DeliveryPausedUntilMs"/>
+    public long DeliveryPausedUntilMs { get; init; }
+
+    /// <summary>
+    /// Index of the newest checkpoint that this node started to write; <see cref="CheckpointIndex"/> may have been skipped.
+    /// </summary>
+    public LogIndex StartedCheckpointIndex { get; init; }
 }

@@ -19,7 +19,8 @@ internal static class BackupEndpoints
         ProblemCode.OutcomeUnknown, "Some node has not written a checkpoint in time: its disk may be full, or its state in doubt. GET /v1/cluster of each node says more.");
 
     private static readonly Problem NoBackup = new(
-        ProblemCode.Overloaded, "This node has no checkpoint to give: it is stopping, its disk is full, or its state is in doubt. Ask another one.");
+        ProblemCode.Overloaded,
+        "This node has no checkpoint to give: it is stopping, its disk is full or slow, or its state is in doubt. Ask another one.");
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
@@ -32,7 +33,7 @@ internal static class BackupEndpoints
         Problem? wrong = await context.ReceiveNoFieldsAsync().ConfigureAwait(false) ?? context.TryReadKey(out _);
         if (wrong is not null) return wrong;
         context.ReleaseScratch();
-        if (await MakeAsync(context, context.Node.IsCheckpointedAsync, NoCheckpoint).ConfigureAwait(false) is { } problem) return problem;
+        if (await MakeAsync(context).ConfigureAwait(false) is { } problem) return problem;
         return await context.WriteAsync(StatusCodes.Status200OK, new { }).ConfigureAwait(false);
     }
 
@@ -40,34 +41,50 @@ internal static class BackupEndpoints
     {
         if (context.RefuseQuery() is { } wrong) return wrong;
         HttpResponse response = context.Http.Response;
-        if (HttpMethods.IsGet(context.Http.Request.Method))
+        void SetHeaders()
         {
-            Func<ShardId, LogIndex, Task<bool>> isThere = (shard, index) => Task.FromResult(context.Node.CanBackUp(shard, index));
-            if (await MakeAsync(context, isThere, NoBackup).ConfigureAwait(false) is { } problem) return problem;
+            response.ContentType = "application/octet-stream";
+            response.Headers.CacheControl = "no-store";
         }
 
-        response.ContentType = "application/octet-stream";
-        response.Headers.CacheControl = "no-store";
-        if (HttpMethods.IsHead(context.Http.Request.Method)) return null;
+        if (HttpMethods.IsHead(context.Http.Request.Method))
+        {
+            SetHeaders();
+            return null;
+        }
+
         // A node that stops, or cannot go on, breaks the connection: what was sent lacks its end.
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);
         try
         {
-            await context.Node.WriteBackupAsync(response.Body, ends.Token).ConfigureAwait(false);
+            NotAppliedReason failure = await context.Node.WriteBackupAsync(
+                response.Body,
+                positions =>
+                {
+                    context.SetIndexes(positions);
+                    SetHeaders();
+                },
+                ends.Token).ConfigureAwait(false);
+            return failure switch
+            {
+                NotAppliedReason.None => null,
+                NotAppliedReason.CannotAnswer => NoBackup,
+                _ => Outcomes.NotApplied(failure),
+            };
         }
-        catch (OperationCanceledException) when (context.Server.Stopping.IsCancellationRequested)
+        catch (OperationCanceledException) when (!context.Http.RequestAborted.IsCancellationRequested)
         {
+            if (!response.HasStarted) return NoBackup;
             context.Http.Abort();
+            return null;
         }
-
-        return null;
     }
 
     /// <summary>
     /// Names a checkpoint in each shard and waits for it. A node that was still writing the one before has skipped that position: then another is named.
     /// </summary>
     /// <returns>Null when all are there; their positions are in the reply's header.</returns>
-    private static async Task<Problem?> MakeAsync(RequestContext context, Func<ShardId, LogIndex, Task<bool>> isThere, Problem late)
+    private static async Task<Problem?> MakeAsync(RequestContext context)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);
         patience.CancelAfter(TimeSpan.FromMilliseconds(PatienceMs));
@@ -84,7 +101,8 @@ internal static class BackupEndpoints
 
             foreach ((ShardId shard, LogIndex index) in positions)
             {
-                for (long waited = PollMs; !await isThere(shard, index).WaitAsync(patience.Token).ConfigureAwait(false); waited += PollMs)
+                Task<bool> IsWrittenAsync() => context.Node.IsCheckpointedAsync(shard, index).WaitAsync(patience.Token);
+                for (long waited = PollMs; !await IsWrittenAsync().ConfigureAwait(false); waited += PollMs)
                 {
                     await Task.Delay(TimeSpan.FromMilliseconds(PollMs), patience.Token).ConfigureAwait(false);
                     if (waited % AgainMs == 0) await context.Node.NameCheckpointAsync(shard).ConfigureAwait(false);
@@ -93,7 +111,7 @@ internal static class BackupEndpoints
         }
         catch (OperationCanceledException) when (!context.Http.RequestAborted.IsCancellationRequested)
         {
-            return late;
+            return NoCheckpoint;
         }
 
         context.SetIndexes(positions);

@@ -93,7 +93,8 @@ public sealed record ServerOptions
     public RequestLimits Limits { get; init; } = new();
 
     // The leader writes these into the log when its own differ from what stands there.
-    [Range(1000, RequestLimits.MaxDurationMs)]
+    // The window also deduplicates messages between shards, so it must outlast an election and the pause of a backup.
+    [Range(Jobs.JobLimits.LeastIdempotencyMs, RequestLimits.MaxDurationMs)]
     public long IdempotencyWindowMs { get; init; } = 3_600_000;
 
     [Range(0, 1_000_000_000)]

@@ -1,4 +1,5 @@
 using RaftQueue.Checkers.Model;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests.Support;
 
@@ -52,6 +53,10 @@ public sealed class Shard(Replica replica) : IDisposable
         Now += milliseconds;
         Run(CommandType.Tick, Bodies.Empty());
     }
+
+    /// <summary>Applies the first entry of a cluster that was restored from this state.</summary>
+    public void BeginRestored() => Replica.Apply(
+        Entries.Build(++_index, Now, [new Command((CommandType)CommandFrame.RestoredMembershipType, Incarnation.None, 0, [])]));
 
     public string Text(JobId id) => Replica.Job(id) ?? "none";
 

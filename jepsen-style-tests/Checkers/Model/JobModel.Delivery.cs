@@ -1,0 +1,22 @@
+using RaftQueue.Jobs;
+
+namespace RaftQueue.Checkers.Model;
+
+/// <summary>"Delivery between shards may pause during the cut" of a backup.</summary>
+public sealed partial class JobModel
+{
+    private (ulong Holder, long UntilMs) _deliveryPause;
+
+    /// <summary>Messages from other shards, and confirmations of messages to them, are rejected.</summary>
+    public bool IsDeliveryPaused => Now < _deliveryPause.UntilMs;
+
+    /// <summary>
+    /// Starts, extends or, with a duration of 0, ends a pause, unless the pause of another backup is in effect.
+    /// </summary>
+    public string PauseDelivery(ulong holder, long durationMs)
+    {
+        if (IsDeliveryPaused && holder != _deliveryPause.Holder) return Head(ResultCode.DeliveryPaused);
+        _deliveryPause = (holder, Now + durationMs);
+        return Head(ResultCode.Ok);
+    }
+}

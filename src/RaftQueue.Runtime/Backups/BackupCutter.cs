@@ -1,0 +1,162 @@
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Runtime;
+
+/// <summary>
+/// Selects checkpoints of all shards that are consistent with each other. It pauses delivery in every shard, then requests a
+/// checkpoint in every shard, and resumes delivery in a shard as soon as this node has started to write that checkpoint.
+/// </summary>
+/// <remarks>
+/// A cut is accepted only if no checkpoint contains an exchange after its shard's pause. Every receipt and every confirmation in
+/// the cut was then committed before any checkpoint was requested, and so was its cause in the other shard: a received message
+/// was sent, and a confirmed message was received. Consistency depends on this check alone. The pause only makes the check likely
+/// to pass, so it can expire by itself if this node dies.
+/// </remarks>
+internal sealed class BackupCutter(NodeParts parts)
+{
+    private const int MaxAttempts = 40;
+    private const long PollMs = 20;
+    private const long RenewMs = 1_000;
+
+    /// <summary>How long delivery may stay paused while this node is still writing earlier checkpoints.</summary>
+    private const long MaxPauseMs = 30_000;
+
+    /// <summary>How long one cut may take, including all attempts and the time to write its checkpoints.</summary>
+    private const long MaxCutMs = 10 * 60_000;
+
+    private readonly ShardId[] _shards = [.. parts.Applies.Select(apply => apply.Shard)];
+    private readonly ulong _holder = SplitMix64.Mix(parts.Shared.Incarnation.Value ^ parts.Shared.NextRequestNumber());
+    private long _deadlineMs;
+
+    /// <summary>Why <see cref="TakeAsync"/> returned null.</summary>
+    public NotAppliedReason Failure { get; private set; }
+
+    private long NowMs => parts.Shared.Clock.MonotonicMicroseconds / 1000;
+
+    public async Task<BackupCut?> TakeAsync(CancellationToken cancellationToken)
+    {
+        _deadlineMs = NowMs + MaxCutMs;
+        for (int attempt = 0; attempt < MaxAttempts && NowMs < _deadlineMs; attempt++)
+        {
+            Marks? marks = await TryStartCheckpointsAsync(cancellationToken).ConfigureAwait(false);
+            if (marks is not null && await TryOpenAsync(marks, cancellationToken).ConfigureAwait(false) is { } cut) return cut;
+            if (Failure != NotAppliedReason.None) return null;
+            // Delivery catches up meanwhile. The jitter separates backups that blocked each other.
+            long jitterMs = (long)(SplitMix64.Mix(_holder + (ulong)attempt) % RenewMs);
+            await DelayAsync(RenewMs + jitterMs, cancellationToken).ConfigureAwait(false);
+        }
+
+        Failure = NotAppliedReason.CannotAnswer;
+        return null;
+    }
+
+    /// <summary>Returns null if the attempt failed, and sets <see cref="Failure"/> if another attempt would not help.</summary>
+    private async Task<Marks?> TryStartCheckpointsAsync(CancellationToken cancellationToken)
+    {
+        ShardId[] pending = _shards;
+        long endMs = NowMs + MaxPauseMs;
+        try
+        {
+            if (await PauseAsync(pending, cancellationToken).ConfigureAwait(false) is not { } pauses) return null;
+            LogIndex[]? checkpoints = null;
+            while (NowMs < endMs)
+            {
+                LogIndex[]? requested = await SubmitAsync(pending, CommandType.Checkpoint, CommandBodies.Empty, cancellationToken)
+                    .ConfigureAwait(false);
+                if (requested is null) return null;
+                checkpoints ??= requested;
+                await DelayAsync(PollMs, cancellationToken).ConfigureAwait(false);
+                ShardId[] started = Array.FindAll(
+                    pending, shard => parts.Applies[shard.Value].Link.Applied.StartedCheckpointIndex >= checkpoints[shard.Value]);
+                Resume(started);
+                pending = [.. pending.Except(started)];
+                if (pending.Length == 0) return new Marks(pauses, checkpoints);
+
+                // This node skips a checkpoint while it writes the previous one.
+                await DelayAsync(RenewMs, cancellationToken).ConfigureAwait(false);
+                if (await PauseAsync(pending, cancellationToken).ConfigureAwait(false) is null) return null;
+            }
+
+            Failure = NotAppliedReason.CannotAnswer;
+            return null;
+        }
+        finally
+        {
+            Resume(pending);
+        }
+    }
+
+    /// <summary>
+    /// Opens each checkpoint as soon as it is written, before a later one replaces it. Returns null if one is unusable.
+    /// </summary>
+    private async Task<BackupCut?> TryOpenAsync(Marks marks, CancellationToken cancellationToken)
+    {
+        var cut = new BackupCut(_shards.Length);
+        bool isComplete = false;
+        try
+        {
+            while (NowMs < _deadlineMs)
+            {
+                foreach (ShardId shard in _shards.Where(shard => cut[shard] is null))
+                {
+                    bool isWriting = parts.Pages.Checkpoints.IsBusy(shard);
+                    cut[shard] = parts.Source.OpenForBackup(shard, marks.Checkpoints[shard.Value]);
+                    if (cut[shard] is null && isWriting) continue;
+                    if (cut[shard] is null || !(cut.LastExchangeIndex(shard) <= marks.Pauses[shard.Value])) return null;
+                }
+
+                isComplete = Array.TrueForAll(_shards, shard => cut[shard] is not null);
+                if (isComplete) return cut;
+                await DelayAsync(PollMs, cancellationToken).ConfigureAwait(false);
+            }
+
+            return null;
+        }
+        finally
+        {
+            if (!isComplete) cut.Dispose();
+        }
+    }
+
+    private Task<LogIndex[]?> PauseAsync(ShardId[] shards, CancellationToken cancellationToken) =>
+        SubmitAsync(shards, CommandType.PauseDelivery, PauseBody(PauseDeliveryCommand.MaxDurationMs), cancellationToken);
+
+    /// <summary>The outcome does not matter: a pause that is not ended expires.</summary>
+    private void Resume(ShardId[] shards)
+    {
+        foreach (ShardId shard in shards) _ = Submit(shard, CommandType.PauseDelivery, PauseBody(durationMs: 0));
+    }
+
+    /// <summary>
+    /// Submits a command to several shards at once. Returns its index in each, or null unless all of them accepted it.
+    /// </summary>
+    private async Task<LogIndex[]?> SubmitAsync(
+        ShardId[] shards, CommandType type, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
+    {
+        Task<CommandOutcome[]> all = Task.WhenAll(shards.Select(shard => Submit(shard, type, body)));
+        CommandOutcome[] outcomes = await all.WaitAsync(cancellationToken).ConfigureAwait(false);
+        foreach (CommandOutcome outcome in outcomes)
+        {
+            if (outcome.Kind == OutcomeKind.NotApplied) Failure = outcome.Reason;
+        }
+
+        bool areAccepted = Array.TrueForAll(outcomes, outcome => outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok });
+        return areAccepted ? Array.ConvertAll(outcomes, outcome => outcome.Index) : null;
+    }
+
+    private Task<CommandOutcome> Submit(ShardId shard, CommandType type, ReadOnlyMemory<byte> body) =>
+        parts.Replica.Shard(shard).Router.Submit(type, body, out _);
+
+    private ReadOnlyMemory<byte> PauseBody(long durationMs) =>
+        CommandBodies.Write(writer => new PauseDeliveryCommand(_holder, durationMs).Write(writer));
+
+    private Task DelayAsync(long durationMs, CancellationToken cancellationToken) =>
+        parts.Replica.Delays.WaitAsync(durationMs, cancellationToken);
+
+    /// <summary>
+    /// By shard: the index of the pause, and of the first checkpoint that was requested after all pauses were committed.
+    /// </summary>
+    private sealed record Marks(LogIndex[] Pauses, LogIndex[] Checkpoints);
+}

@@ -1,0 +1,41 @@
+namespace RaftQueue.Runtime;
+
+/// <summary>
+/// Replaces <c>Task.Delay</c> in the runtime: delays follow the node's clock and are completed by the replica loop's sweep, so
+/// they also work in virtual time. Thread-safe.
+/// </summary>
+internal sealed class Delays(NodeShared node)
+{
+    private readonly Lock _gate = new();
+    private readonly PriorityQueue<TaskCompletionSource, long> _waiting = new();
+    private bool _isAbandoned;
+
+    /// <summary>Completes in the first sweep after <paramref name="durationMs"/>. Is canceled when the node stops.</summary>
+    public Task WaitAsync(long durationMs, CancellationToken cancellationToken)
+    {
+        var done = new TaskCompletionSource(node.CompletionOptions);
+        lock (_gate)
+        {
+            if (_isAbandoned) done.SetCanceled(CancellationToken.None);
+            else _waiting.Enqueue(done, node.Clock.MonotonicMicroseconds + (durationMs * 1000));
+        }
+
+        return done.Task.WaitAsync(cancellationToken);
+    }
+
+    public void Sweep(long nowMicroseconds)
+    {
+        while (TakeDue(nowMicroseconds) is { } done) done.SetResult();
+    }
+
+    public void Abandon()
+    {
+        lock (_gate) _isAbandoned = true;
+        while (TakeDue(long.MaxValue) is { } done) done.SetCanceled(CancellationToken.None);
+    }
+
+    private TaskCompletionSource? TakeDue(long nowMicroseconds)
+    {
+        lock (_gate) return _waiting.TryPeek(out _, out long at) && at <= nowMicroseconds ? _waiting.Dequeue() : null;
+    }
+}

@@ -1,0 +1,188 @@
+using RaftQueue.Primitives;
+using RaftQueue.Simulation;
+using RaftQueue.TestKit;
+
+namespace RaftQueue.Runtime.Tests;
+
+/// <summary>After a restore, every cross-shard effect has happened exactly once or is still pending.</summary>
+public sealed class ConsistentBackupTests
+{
+    private const long DayMs = 86_400_000;
+
+    /// <summary>After a day, the idempotency window in which a shard recognizes a repeated message would be long over.</summary>
+    [Theory]
+    [InlineData(1, 1_000)]
+    [InlineData(2, 1_000)]
+    [InlineData(3, DayMs)]
+    [InlineData(4, DayMs)]
+    public void EveryEffectHappensOnceAfterARestore(ulong seed, long restoredAfterMs)
+    {
+        using SimulatedCluster cluster = BusyCluster(seed, out CrossShardFlows flows);
+        using var backup = new MemoryStream();
+        Finish(cluster, Start(cluster[2], backup));
+        AssertRestores(cluster, backup, restoredAfterMs);
+        flows.AssertEveryStepHappensOnce();
+    }
+
+    [Fact]
+    public void ABackupSurvivesLeaderChanges()
+    {
+        using SimulatedCluster cluster = BusyCluster(5, out CrossShardFlows flows);
+        Assert.Contains(cluster[3], Enumerable.Range(0, CrossShardFlows.Shards).Select(cluster.Leader));
+        using var backup = new MemoryStream();
+        Task<NotAppliedReason> written = Start(cluster[2], backup);
+        cluster.RunUntil(() => PausedShards(cluster) > 0, "delivery is paused");
+        cluster.Crash(cluster[3], CrashMode.ProcessDeath);
+        Finish(cluster, written);
+        AssertRestores(cluster, backup);
+        flows.AssertEveryStepHappensOnce();
+    }
+
+    [Fact]
+    public void ConcurrentBackupsAreEachConsistent()
+    {
+        using SimulatedCluster cluster = BusyCluster(6, out _);
+        MemoryStream[] backups = [new(), new(), new()];
+        Task<NotAppliedReason>[] written =
+            [Start(cluster[2], backups[0]), Start(cluster[2], backups[1]), Start(cluster[3], backups[2])];
+        foreach (Task<NotAppliedReason> each in written) Finish(cluster, each);
+        foreach (MemoryStream backup in backups) AssertRestores(cluster, backup);
+    }
+
+    /// <summary>
+    /// The node skips a checkpoint and then stalls, so some shards deliver again before their checkpoints are taken.
+    /// </summary>
+    [Fact]
+    public void ACutIsRepeatedIfItsPauseExpired()
+    {
+        using SimulatedCluster cluster = BusyCluster(7, out _);
+        cluster[2].Loops!.Hold(Loop.Checkpoint, cluster.Clock.MonotonicMicroseconds + 500_000);
+        foreach (ShardId shard in cluster[2].Node!.Shards.Where(shard => shard.Value % 2 == 0))
+            cluster.Await(cluster[2].Node!.NameCheckpointAsync(shard), "a checkpoint");
+        using var backup = new MemoryStream();
+        Task<NotAppliedReason> written = Start(cluster[2], backup);
+        cluster.RunFor(900);
+        Assert.Equal(CrossShardFlows.Shards / 2, PausedShards(cluster));
+        cluster[2].Pause(8_000);
+        Finish(cluster, written);
+        AssertRestores(cluster, backup);
+    }
+
+    [Fact]
+    public void DeliveryResumesAfterTheNodeThatTakesABackupDies()
+    {
+        using SimulatedCluster cluster = BusyCluster(8, out CrossShardFlows flows);
+        _ = Start(cluster[2], Stream.Null);
+        cluster.RunUntil(() => PausedShards(cluster) == CrossShardFlows.Shards, "delivery is paused");
+        cluster.Crash(cluster[2], CrashMode.PowerLoss);
+        flows.AssertEveryStepHappensOnce();
+    }
+
+    [Fact]
+    public void DeliveryResumesAtOnceWhenTheClientLeaves()
+    {
+        using SimulatedCluster cluster = BusyCluster(9, out _);
+        using var clientLeft = new CancellationTokenSource();
+        Task<NotAppliedReason> written = cluster[2].Node!.WriteBackupAsync(Stream.Null, null, clientLeft.Token);
+        cluster.RunUntil(() => PausedShards(cluster) == CrossShardFlows.Shards, "delivery is paused");
+        clientLeft.Cancel();
+        cluster.RunUntil(() => PausedShards(cluster) == 0, "delivery resumes before the pause expires", ms: 1_000);
+        Assert.True(written.IsCanceled);
+    }
+
+    [Fact]
+    public void ANodeThatCannotWriteCheckpointsGivesUpAndResumesDelivery()
+    {
+        using SimulatedCluster cluster = BusyCluster(10, out _);
+        cluster[2].Loops!.Hold(Loop.Checkpoint, ManualLoopHost.Forever);
+        cluster.Await(cluster[2].Node!.NameCheckpointAsync(default), "a checkpoint");
+        using var backup = new MemoryStream();
+        var written = new ValueTask<NotAppliedReason>(Start(cluster[2], backup));
+        Assert.Equal(NotAppliedReason.CannotAnswer, cluster.Await(written, "the backup fails", 60_000));
+        Assert.Equal(0, backup.Length);
+        cluster.RunUntil(() => PausedShards(cluster) == 0, "delivery resumes", ms: 1_000);
+    }
+
+    /// <summary>
+    /// The checkpoints of the first cut are discarded while the client reads; delivery is not paused meanwhile.
+    /// </summary>
+    [Fact]
+    public void ASlowClientReceivesANewerCutOfAllShards()
+    {
+        using SimulatedCluster cluster = BusyCluster(11, out CrossShardFlows flows);
+        using var backup = new StallingStream(afterWrites: 20);
+        LogIndex firstCut = default;
+        Task<NotAppliedReason> written =
+            cluster[2].Node!.WriteBackupAsync(backup, positions => firstCut = positions[0].Index, default);
+        flows.AssertAllOrdersAreDone();
+        for (int i = 0; i < 3; i++)
+        {
+            foreach (ShardId shard in cluster[2].Node!.Shards)
+                cluster.Await(cluster[2].Node!.NameCheckpointAsync(shard), "a checkpoint");
+            cluster.RunFor(21_000);
+        }
+
+        backup.Resumed.SetResult();
+        Finish(cluster, written);
+        using (var file = new BackupFile(new MemoryStream(backup.ToArray()), "backup"))
+            Assert.True(file.CheckpointOf(default).Info.Index > firstCut);
+        AssertRestores(cluster, backup);
+    }
+
+    [Fact]
+    public void ANodeRunsALimitedNumberOfBackups()
+    {
+        using SimulatedCluster cluster = BusyCluster(12, out _);
+        Task<NotAppliedReason>[] admitted = [.. Enumerable.Range(0, 4).Select(_ => Start(cluster[2], Stream.Null))];
+        var oneTooMany = new ValueTask<NotAppliedReason>(Start(cluster[2], Stream.Null));
+        Assert.Equal(NotAppliedReason.Overloaded, cluster.Await(oneTooMany, "a refusal"));
+        foreach (Task<NotAppliedReason> each in admitted) Finish(cluster, each);
+        Finish(cluster, Start(cluster[2], Stream.Null));
+    }
+
+    /// <summary>A cluster whose workers are in the middle of the orders, on a network with varying latency.</summary>
+    private static SimulatedCluster BusyCluster(ulong seed, out CrossShardFlows flows)
+    {
+        var cluster = new SimulatedCluster(3, CrossShardFlows.Shards, seed, CrossShardFlows.Configure);
+        cluster.StartAll();
+        for (int shard = 0; shard < CrossShardFlows.Shards; shard++) cluster.AwaitLeader(shard);
+        cluster.RunFor(6_000); // Leaders spread over the nodes.
+        cluster.Network.Weather = new NetworkWeather { LatePerMille = 200, LateMs = 20 };
+        CrossShardFlows started = flows = new CrossShardFlows(cluster);
+        started.Enqueue();
+        started.StartWorkers();
+        cluster.RunUntil(() => started.HasShipped(5), "the first orders are shipped");
+        return cluster;
+    }
+
+    private static Task<NotAppliedReason> Start(SimulatedNode node, Stream to) => node.Node!.WriteBackupAsync(to, null, default);
+
+    private static void Finish(SimulatedCluster cluster, Task<NotAppliedReason> written) =>
+        Assert.Equal(NotAppliedReason.None, cluster.Await(new ValueTask<NotAppliedReason>(written), "a backup", 60_000));
+
+    private static int PausedShards(SimulatedCluster cluster) =>
+        cluster[1].Node!.Parts.Applies.Count(shard => shard.Store.DeliveryPausedUntilMs > shard.Store.LastTimestampMs);
+
+    private static void AssertRestores(SimulatedCluster original, MemoryStream backup, long afterMs = DayMs)
+    {
+        using var restored = new SimulatedCluster(1, CrossShardFlows.Shards, seed: 1, CrossShardFlows.Configure);
+        restored.Clock.JumpWallMs(original.Clock.WallUnixMs + afterMs - restored.Clock.WallUnixMs);
+        restored.Restore(restored[1], backup.ToArray());
+        restored.StartAll();
+        new CrossShardFlows(restored).AssertEveryStepHappensOnce();
+    }
+
+    /// <summary>A client that stops reading until the test resumes it.</summary>
+    private sealed class StallingStream(int afterWrites) : MemoryStream
+    {
+        private int _writes;
+
+        public TaskCompletionSource Resumed { get; } = new();
+
+        public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            if (++_writes > afterWrites) await Resumed.Task.ConfigureAwait(false);
+            Write(buffer.Span);
+        }
+    }
+}

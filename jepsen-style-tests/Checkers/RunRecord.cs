@@ -127,8 +127,13 @@ public sealed class RunRecord
         if (byHand || end == JobState.Succeeded) return byHand;
         IEnumerable<Operation> many = Changing(BulkAction.Retry, job);
         if (end == JobState.Dead) many = many.Concat(Operating(OperationKind.Redrive, job));
-        return many.Any(call => call.IsOpen || call.Index <= through);
+        return many.Any(call => call.IsOpen || call.Index <= through) && MayBeReached(BulkAction.Retry, job, after, through);
     }
+
+    /// <summary>Whether an operation with this action processed the job between two indexes. True if the log is not known.</summary>
+    private bool MayBeReached(BulkAction action, JobId job, LogIndex after, LogIndex through) =>
+        Truth?.Shards[job.Shard.Value].Operations.Any(operation => operation.Action == action && operation.Processed.Exists(
+            step => step.Sequence == job.Sequence && step.Index >= after.Value && step.Index <= through.Value)) ?? true;
 
     /// <summary>A newcomer under its key replaced the job, or a change gave it another time, from one index to another.</summary>
     public bool MayWaitAnew(JobId job, LogIndex from, LogIndex through) =>

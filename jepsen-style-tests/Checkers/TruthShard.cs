@@ -77,6 +77,9 @@ public sealed class TruthShard
     /// <summary>All jobs that ever were.</summary>
     public IReadOnlyCollection<ModelJob> Jobs => _model.Jobs;
 
+    /// <inheritdoc cref="JobModel.AllOperations"/>
+    public IReadOnlyList<ModelOperation> Operations => _model.AllOperations;
+
     /// <inheritdoc cref="JobModel.Sent"/>
     public IReadOnlyList<ModelMessage> Sent => _model.Sent;
 
@@ -96,7 +99,7 @@ public sealed class TruthShard
     {
         using PageStore pages = PageStore.Create(new PageStoreOptions());
         using JobStore store = JobStore.Create(pages, Shard);
-        using var output = new ApplyOutput { Created = [] };
+        using var output = new ApplyOutput { Created = [], OperationSteps = [] };
         _model.GroupNumber = group => store.GroupNumber(Encoding.UTF8.GetBytes(group));
         _model.LineNumber = limits => store.GroupNumber(PlainJob.Encode(limits));
         CompareReads();
@@ -109,7 +112,7 @@ public sealed class TruthShard
             CheckRoom(store, Math.Max(pagesBefore, pages.AllocatedPages), output.Codes);
             if (_audits?.Contains(header.Index.Value) == true) _rootHashes.Add(header.Index.Value, pages.ComputeRootHash());
             NoteFired(store, output);
-            Apply(header, entry.Span, output.Codes, output.Created);
+            Apply(header, entry.Span, output.Codes, output.OperationSteps);
             CompareReads();
             // What was left for a later entry is seen as it is until then.
             if (store.HasDueWork) CompareQueues(store);
@@ -130,11 +133,9 @@ public sealed class TruthShard
         if (most == 0 || pages + PagesOfAnEntry < most) _truth.Differs($"new work is refused at {store.AppliedIndex} for want of room, with {pages} pages of {most}");
     }
 
-    private void Apply(in EntryHeader header, ReadOnlySpan<byte> entry, List<ResultCode> codes, List<JobId> created)
+    private void Apply(in EntryHeader header, ReadOnlySpan<byte> entry, List<ResultCode> codes, List<(ulong, ulong)> operationSteps)
     {
         int place = 0;
-        int known = 0;
-        _model.PlaceOf = sequence => created.Find(job => job.Sequence == sequence).Slot;
         _model.Index = header.Index.Value;
         bool isBetween = _model.AnyRuns;
         _model.Begin(header.TimestampMs);
@@ -146,12 +147,10 @@ public sealed class TruthShard
             if (isBetween && !IsOfNodes((CommandType)frame.Type)) _model.Steered.Between++;
             _model.StateIsFull = codes[place++] == ResultCode.StateFull;
             Run(frame);
-            // In the order of these bulk changes go; nothing that is visible otherwise depends on them.
-            for (; known < created.Count && _model.Ever(created[known].Sequence) is not null; known++) _model.Place(created[known].Sequence, created[known].Slot);
             _model.GoOn();
         }
 
-        _model.End();
+        _model.End(operationSteps);
     }
 
     private void NoteFired(JobStore store, ApplyOutput output)

@@ -24,6 +24,7 @@ public static class Verdicts
         ("P13", static record => FollowUpChecker.Check(record)),
         ("P14", static record => RateChecker.Check(record)),
         ("P15", DependencyChecker.Check),
+        ("P16", BulkChecker.Check),
     ];
 
     /// <summary>Throws what the first checker finds.</summary>

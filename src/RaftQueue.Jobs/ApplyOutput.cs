@@ -55,6 +55,12 @@ public sealed class ApplyOutput : IDisposable
     /// <summary>Jobs that were made, in order, for who follows a whole log; null where nobody asks.</summary>
     public List<JobId>? Created { get; init; }
 
+    /// <summary>
+    /// The jobs that operations processed at the end of the entry, in order, as the operation's number and the job's sequence;
+    /// sequence 0 marks the end of an operation. Null unless a checker asks for them.
+    /// </summary>
+    public List<(ulong Operation, ulong Sequence)>? OperationSteps { get; init; }
+
     /// <summary>Jobs that became succeeded, dead or cancelled, or were deleted before.</summary>
     public List<JobId> Finished { get; } = [];
 
@@ -113,6 +119,7 @@ public sealed class ApplyOutput : IDisposable
         Grants.Clear();
         QueueWakes.Clear();
         Created?.Clear();
+        OperationSteps?.Clear();
         Finished.Clear();
         Waited.Clear();
         Ran.Clear();

@@ -10,7 +10,7 @@ namespace RaftQueue.Jobs;
 public ref struct JobFilter
 {
     private const int FieldCount = 8; // then, where they are given, retrying and the group
-    private const int AllStates = (1 << JobStates.Count) - 1;
+    internal const int AllStates = (1 << JobStates.Count) - 1;
 
     /// <summary>Empty: all queues.</summary>
     public ReadOnlySpan<byte> Queue;

@@ -76,6 +76,9 @@ public static class JobLimits
     public const int MaxScheduleBytes = 14 * 1024 * 1024;
     public const int MaxCronBytes = 1_024;
 
+    /// <summary>Purges, redrives and bulk changes that run at once in a shard. Every change of a job is checked against each.</summary>
+    public const int MaxRunningOperations = 64;
+
     /// <summary>Timers that one entry fires at most.</summary>
     public const int TimersPerEntry = 1_000;
 }

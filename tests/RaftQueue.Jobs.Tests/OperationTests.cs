@@ -163,22 +163,26 @@ public sealed class OperationTests : IDisposable
     }
 
     [Fact]
-    public void ABulkChangePassesOverManyJobsAnEntryAndOverRoomWithoutAny()
+    public void AScanLooksAtABoundedNumberOfJobsInEachEntry()
     {
         for (int i = 0; i < 4; i++) Filled(10_000);
-        OperationId looked = Begin(BulkAction.Cancel, new ModelFilter { States = [JobState.Dead] });
+        OperationId looked = Begin(BulkAction.Cancel, new ModelFilter { CreatedBefore = 1 });
         Assert.InRange(RunToTheEnd(), 9, 11); // of 4,000 jobs each
         Assert.Equal("done 0/0/0", _shard.Replica.Operation(looked));
         Begin(BulkAction.Cancel, new ModelFilter { Type = "mail" });
         Assert.InRange(RunToTheEnd(), 39, 41);
+    }
 
-        Begin(CommandType.Purge);
-        JobId last = _shard.Enqueue("r", new PlainJob())[0];
+    [Fact]
+    public void APurgeLeavesAJobThatWasLeasedWhenItWasAccepted()
+    {
+        Filled(4_000);
+        List<LeaseToken> leased = _shard.Lease("q");
+        OperationId purge = Begin(CommandType.Purge);
+        _shard.Run(CommandType.Release, Bodies.Release(leased));
         RunToTheEnd();
-        Assert.Equal(1, _shard.Store.JobCount);
-        OperationId found = Begin(BulkAction.Cancel, new ModelFilter { Queue = "r" });
-        Assert.Equal("done 1/1/0", _shard.Replica.Operation(found));
-        Assert.Contains("State = Cancelled", _shard.Text(last), StringComparison.Ordinal);
+        Assert.Equal("done 3999/3999/0", _shard.Replica.Operation(purge));
+        Assert.Equal(leased[0].Job, Assert.Single(_shard.Lease("q", 10)).Job);
     }
 
     /// <summary>Ready jobs with payloads; returns how many pages there are then.</summary>

@@ -60,7 +60,11 @@ public sealed class PrefetchTests : IDisposable
     {
         Cold();
         _shard.Run(CommandType.Purge, Bodies.Operation("q"));
-        RequireTogether(least: 250);
+        RequireTogether(least: 100);
+        while (_shard.Store.JobCount == Jobs) _shard.Advance(0);
+        Cold();
+        _shard.Advance(0);
+        RequireTogether(least: 50);
     }
 
     /// <summary>A queue of few jobs, wherever they are, does not cost what the shard holds.</summary>

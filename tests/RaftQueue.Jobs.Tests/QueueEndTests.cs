@@ -73,6 +73,7 @@ public sealed class QueueEndTests : IDisposable
     {
         _shard.Enqueue("q", [.. Enumerable.Range(0, 400).Select(_ => new PlainJob())]);
         _shard.Run(CommandType.Purge, Bodies.Operation("q"));
+        _shard.Advance(0);
         Assert.NotNull(_shard.Replica.Queue("q"));
         _shard.Advance(0);
         Assert.Null(_shard.Replica.Queue("q"));

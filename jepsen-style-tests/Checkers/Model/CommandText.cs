@@ -87,7 +87,8 @@ internal static class CommandText
             case CommandType.MovedJob:
                 Require.Readable(MovedJobCommand.TryRead(body, out MovedJobCommand moved));
                 string origin = Shots.Place(moved.Origin.Id.Sequence, Text(moved.Origin.Queue))!;
-                return model.TakeMoved(new ModelMove(Text(moved.Queue), origin, Plain(moved.Job)), KeyOf(moved.Envelope));
+                Int128? predecessor = KeyOf(new CommandEnvelope { ScopedKey = moved.PredecessorKey, BodyHash = moved.PredecessorKey })?.Key;
+                return model.TakeMoved(new ModelMove(Text(moved.Queue), origin, Plain(moved.Job)), KeyOf(moved.Envelope), predecessor);
             case CommandType.DeadLetter:
                 return DeadLetter(model, body);
             case CommandType.FollowUps:

@@ -3,21 +3,11 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// Changes of all jobs that a filter names. They go from job to job in the order of the places that the store gave them, so who runs them
-/// tells the model these (<see cref="Place"/>).
+/// What operations do to jobs. The model selects an operation's jobs at once when it is accepted. The store reports which job each
+/// entry processed (<see cref="End"/>); <see cref="BulkChecker"/> checks the order and the pace.
 /// </summary>
 public sealed partial class JobModel
 {
-    private const int SlotsOfAStep = 1_024;
-    private const int SlotsOfAPage = 512;
-    private const int LookedIntoCost = 4;
-
-    /// <summary>By their slots, those that the store keeps a record of.</summary>
-    private readonly List<ModelJob?> _places = [null];
-
-    private long _records;
-    private long _highestSlot;
-
     /// <param name="action">What is done.</param>
     /// <param name="filter">With which jobs.</param>
     /// <param name="key">The idempotency key.</param>
@@ -28,82 +18,51 @@ public sealed partial class JobModel
         if (Known(key, out string known, finishes: true)) return known;
         ModelQueue? queue = filter.Queue is null ? null : Queue(filter.Queue);
         if (filter.Queue is not null && queue is null) return Head(ResultCode.QueueNotFound);
-        if (_operations.Count >= Settings.MaxOperations) return Head(ResultCode.OperationsFull);
-        var operation = new ModelOperation
-        {
-            Number = ++_operationNumber,
-            Filter = filter,
-            Filtered = queue,
-            Action = action,
-            To = to,
-            Through = _sequence,
-            LastSlot = _highestSlot,
-            AcceptedAt = Index,
-        };
-        _operations.Add(operation.Number, operation);
-        _running.Enqueue(operation);
-        return Accept(key, Rows([ResultText.Accepted(operation.Number)]));
+        if (OperationsAreFull) return Head(ResultCode.OperationsFull);
+        return Accept(key, Rows([ResultText.Accepted(Begin(CommandType.Bulk, action, queue, filter, to).Number)]));
     }
 
-    /// <summary>Where the store keeps a job; told right after the command that made it, and again at will.</summary>
-    public void Place(ulong sequence, long slot)
+    /// <summary>Whether the job matches if it is in this state.</summary>
+    private static bool Matches(ModelOperation operation, ModelJob job, JobState state) =>
+        job.Sequence <= operation.Through && (operation.Queue ?? job.Queue) == job.Queue
+        && (operation.IsPurge ? state != JobState.Leased : IsFor(operation.Action, state))
+        && operation.Filter.FitsOutside(job, state) && operation.Filter.FitsInside(job);
+
+    /// <summary>The job's turn has come.</summary>
+    private void Process(ModelOperation operation, ModelJob job)
     {
-        ModelJob job = _jobs[sequence];
-        if (job.Slot != 0) return;
-        job.Slot = slot;
-        _highestSlot = Math.Max(_highestSlot, (slot + SlotsOfAPage - 1) / SlotsOfAPage * SlotsOfAPage);
-        while (_places.Count <= slot) _places.Add(null);
-        _places[(int)slot] = job;
+        operation.Processed.Add((job.Sequence, Index));
+        if (SettleClaims(job) && operation.Pending.Remove(job.Sequence)) Change(operation, job);
     }
 
-    /// <summary>A job is forgotten and holds no key. Without any left the store begins anew with the lowest place.</summary>
-    private void LoseRecord(ModelJob job)
+    private void Change(ModelOperation operation, ModelJob job)
     {
-        if (_places[(int)job.Slot] == job) _places[(int)job.Slot] = null;
-        if (--_records == 0) _highestSlot = 0;
-    }
-
-    private ModelJob? NextPlace(long after, long until)
-    {
-        for (long slot = after + 1; slot <= until && slot < _places.Count; slot++)
-        {
-            if (_places[(int)slot] is { } job) return job;
-        }
-
-        return null;
-    }
-
-    /// <summary>The next job by place, null when there is none for a while. False at the end.</summary>
-    private bool TryStepOn(ModelOperation operation, out ModelJob? job)
-    {
-        long until = Math.Min(operation.AfterSlot + SlotsOfAStep, operation.LastSlot);
-        job = NextPlace(operation.AfterSlot, until);
-        if (job is null && until == operation.LastSlot) return false;
-        operation.AfterSlot = job?.Slot ?? until;
-        return true;
-    }
-
-    /// <summary>Returns how much of the entry it cost.</summary>
-    private int StepOfBulk(ModelOperation operation, ModelFilter filter)
-    {
-        if (!TryStepOn(operation, out ModelJob? job))
-        {
-            EndOperation(operation);
-            return PassedPerJob;
-        }
-
-        bool mayFit = job is { Forgotten: false } && job.Sequence <= operation.Through && IsFor(operation.Action, job.State)
-            && (operation.Filtered is null || operation.Filtered == job.Queue) && filter.FitsOutside(job);
-        if (!mayFit) return 1;
-        if (filter.LooksInside && !filter.FitsInside(job!)) return LookedIntoCost;
-        operation.Matched++;
-        string came = $"{operation.Action} of {job!.State}{(job.TouchedAt > operation.AcceptedAt ? ", changed since" : "")}";
+        string came = $"{operation.Action} of {job.State}{(job.TouchedAt > operation.AcceptedAt ? ", changed since" : "")}";
         bool changed = TryChange(operation, job);
-        if (changed) operation.Changed++;
+        if (changed) operation.ChangedJobs.Add(job);
         else operation.Skipped++;
-        Steered.Add(changed ? came : $"{came}, skipped");
+        if (operation.Type == CommandType.Bulk) Steered.Add(changed ? came : $"{came}, skipped");
         TrimAfterFinish();
-        return PassedPerJob;
+    }
+
+    /// <summary>The oldest purge or cancel that has yet to process the job.</summary>
+    private ModelOperation? ClaimOn(ModelJob job) => job.Forgotten
+        ? null
+        : _running.Find(operation => (operation.IsPurge || operation.Action == BulkAction.Cancel) && operation.Pending.Contains(job.Sequence));
+
+    private bool IsClaimed(ModelJob job) => job.Queue.IsDeleted || ClaimOn(job) is not null;
+
+    /// <summary>Purges and cancels take effect before anything else happens to their jobs. False if the job no longer exists.</summary>
+    private bool SettleClaims(ModelJob job)
+    {
+        if (job.Queue.IsDeleted && !job.Forgotten) Delete(job);
+        while (ClaimOn(job) is { } operation)
+        {
+            operation.Pending.Remove(job.Sequence);
+            Change(operation, job);
+        }
+
+        return !job.Forgotten;
     }
 
     /// <summary>"cancel touches unfinished, retry dead and cancelled, delete finished, move unleased jobs"; none that succeeded or was cancelled.</summary>
@@ -117,9 +76,15 @@ public sealed partial class JobModel
 
     private bool TryChange(ModelOperation operation, ModelJob job)
     {
-        if (operation.Action == BulkAction.Cancel) return TryCancel(job);
-        if (operation.Action == BulkAction.Move) return TryMove(job, operation.To!);
-        if (operation.Action == BulkAction.Retry) return BeginAnew(job) == ResultCode.Ok;
+        if (operation.Action == BulkAction.Cancel) return !job.State.IsFinished() && TryCancel(job);
+        if (operation.Action == BulkAction.Move) return IsFor(BulkAction.Move, job.State) && TryMove(job, operation.To!);
+        if (!operation.IsPurge && !Matches(operation, job, job.State)) return false;
+        if (operation.Action == BulkAction.Retry)
+        {
+            bool isOverruled = _running.Exists(cancel => Overrules(cancel, operation) && Matches(cancel, job, JobState.Ready));
+            return !isOverruled && BeginAnew(job) == ResultCode.Ok;
+        }
+
         Delete(job);
         return true;
     }

@@ -109,18 +109,18 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Nobody leased it in time, or a purge has yet to come to it: it dies or goes, if the request may still carry that out, and is granted to
+    /// Nobody leased it in time, or a purge or cancel has yet to come to it: it dies or goes, if the request may still carry that out, and is granted to
     /// nobody.
     /// </summary>
     private bool IsOver(ModelJob job, ref int late, out bool mayGoOn)
     {
         mayGoOn = true;
-        bool isPurged = AwaitsPurge(job);
-        if (!isPurged && !(job.DiesAt <= Now)) return false;
+        bool isClaimed = IsClaimed(job);
+        if (!isClaimed && !(job.DiesAt <= Now)) return false;
         mayGoOn = late > 0;
         if (!mayGoOn) return true;
         late--;
-        if (isPurged) IsPurged(job);
+        if (isClaimed) SettleClaims(job);
         else Happen(job, Dies);
         return true;
     }
@@ -218,7 +218,6 @@ public sealed partial class JobModel
             ScheduledFor = _firing is null ? null : _firedFor,
         };
         _jobs.Add(job.Sequence, job);
-        _records++;
         if (unique is not null && !empty) TakeKey(job);
         queue.Enqueued++;
         bool hasFailed = false;
@@ -274,7 +273,8 @@ public sealed partial class JobModel
     private ModelJob? Holder(ModelQueue queue, string key)
     {
         ModelJob? holder = _holders.GetValueOrDefault((queue, key));
-        if (holder is not null && IsPurged(holder)) holder = _holders.GetValueOrDefault((queue, key));
+        if (holder is not null) SettleClaims(holder);
+        holder = _holders.GetValueOrDefault((queue, key));
         if (holder is null || !IsBehind) return holder;
         Behind.Keys++;
         Settle(holder);

@@ -77,7 +77,6 @@ public sealed partial class JobModel
             Outcome = attempt.Outcome,
             Error = attempt.Error,
         }));
-        if (PlaceOf?.Invoke(job.Sequence) is > 0 and var slot) Place(job.Sequence, slot);
         return Shots.Place(job.Sequence, job.Queue.Name);
     }
 

@@ -169,7 +169,7 @@ public sealed partial class JobModel
         (ulong Sequence, int Shard) next = awaited.Waiting.Min;
         awaited.Waiting.Remove(next);
         if (next.Shard != ModelAwaited.OwnShard) Send(new ShardId((ushort)next.Shard));
-        else if (_jobs[next.Sequence] is { OpenDependencies: > 0 } job && !AwaitsPurge(job)) GoOn(job, awaited);
+        else if (_jobs[next.Sequence] is { OpenDependencies: > 0 } job && SettleClaims(job) && job.OpenDependencies > 0) GoOn(job, awaited);
     }
 
     private void GoOn(ModelJob job, ModelAwaited ended)

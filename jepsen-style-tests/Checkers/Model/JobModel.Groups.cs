@@ -11,7 +11,7 @@ public sealed partial class JobModel
     /// <summary>Who pulls jobs ahead looks past no more of busy groups and full limits.</summary>
     private const int PassedAhead = 100;
 
-    /// <summary>By what the store knows a group: only the order in which a purge goes on depends on it.</summary>
+    /// <summary>By what the store knows a group: only the order in which groups get further places depends on it.</summary>
     public Func<string, long> GroupNumber { get; set; } = static _ => 1;
 
     /// <summary>Whether nothing of its group keeps a job from being started.</summary>

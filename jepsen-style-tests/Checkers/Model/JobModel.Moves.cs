@@ -5,22 +5,23 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>"move: unleased jobs. A moved job is a new job (new id, attempt 0, origin), the old one is cancelled with movedTo."</summary>
 public sealed partial class JobModel
 {
-    /// <summary>A job that was moved in another shard goes on here.</summary>
-    public string TakeMoved(ModelMove move, (Int128 Key, Int128 Body)? key)
+    /// <summary>A job that was moved in another shard goes on here, unless it has overtaken its predecessor.</summary>
+    public string TakeMoved(ModelMove move, (Int128 Key, Int128 Body)? key, Int128? predecessor)
     {
         Last = new ModelEffect();
         if (Known(key, out string known, finishes: true)) return known;
+        if (predecessor is { } before && !_keys.ContainsKey(before)) return Head(ResultCode.WrongState);
         string place = TakeIn(move);
         if (key is { } given) Received.Add((given.Key, Now));
         Steered.Add("moved jobs of another shard");
         return Accept(key, Rows([place]));
     }
 
-    /// <summary>Not one that others wait for, who would miss it, or that depends on others; nor one that a purge has yet to come to.</summary>
+    /// <summary>Not one that others wait for, who would miss it, or that depends on others.</summary>
     private bool TryMove(ModelJob job, string to)
     {
         bool isTied = job.Dependencies.Count > 0 || job.Awaited?.Waiting.Count > 0;
-        if (to == job.Queue.Name || AwaitsPurge(job) || job.IsUnderWay || isTied) return false;
+        if (to == job.Queue.Name || job.IsUnderWay || isTied) return false;
         if (Settings.Shards == 0 || (IsOwn(to) && Queue(to) is null && _queues.Count >= Settings.MaxQueues)) return false;
         var move = new ModelMove(to, Shots.Place(job.Sequence, job.Queue.Name)!, AsEnqueuedNow(job));
         if (!job.State.IsFinished()) Finish(job, JobState.Cancelled, JobReason.None);
@@ -62,7 +63,6 @@ public sealed partial class JobModel
         if (job.Key is not null && Holder(queue, job.Key) is not null) job = job with { Key = null };
         ModelJob made = Create(queue, job, job.Key);
         made.Origin = move.Origin;
-        if (PlaceOf?.Invoke(made.Sequence) is > 0 and var slot) Place(made.Sequence, slot);
         return Shots.Place(made.Sequence, move.Queue)!;
     }
 }

@@ -5,16 +5,17 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>Purges, redrives and the retry of one job.</summary>
 public sealed partial class JobModel
 {
-    /// <summary>So many jobs that an operation passes over cost it as much of an entry as one that it changes.</summary>
-    private const int PassedPerJob = 16;
-
     private readonly Dictionary<ulong, ModelOperation> _operations = [];
-    private readonly Queue<ModelOperation> _running = [];
-    private LinkedListNode<ModelJob>? _nextOfWalk;
+    private readonly List<ModelOperation> _running = [];
     private ulong _operationNumber;
 
     /// <summary>Some purge, redrive or bulk change has something left to do.</summary>
     public bool AnyRuns => _running.Count > 0;
+
+    /// <summary>Every operation that was ever accepted, in order.</summary>
+    public List<ModelOperation> AllOperations { get; } = [];
+
+    private bool OperationsAreFull => _running.Count >= JobLimits.MaxRunningOperations || _operations.Count >= Settings.MaxOperations;
 
     /// <summary>Null when there is none, or none any more.</summary>
     public ModelOperation? Operation(ulong number) => _operations.GetValueOrDefault(number);
@@ -25,8 +26,11 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (Known(key, out string known, finishes: isPurge)) return known;
         if (Queue(name) is not { } queue) return Head(ResultCode.QueueNotFound);
-        if (_operations.Count >= Settings.MaxOperations) return Head(ResultCode.OperationsFull);
-        return Accept(key, Rows([ResultText.Accepted(Begin(queue, isPurge).Number)]));
+        if (OperationsAreFull) return Head(ResultCode.OperationsFull);
+        ModelOperation operation = isPurge
+            ? Begin(CommandType.Purge, BulkAction.Delete, queue, new ModelFilter())
+            : Begin(CommandType.Redrive, BulkAction.Retry, queue, new ModelFilter { States = [JobState.Dead] });
+        return Accept(key, Rows([ResultText.Accepted(operation.Number)]));
     }
 
     /// <summary>"DELETE with unfinished jobs is 409 wrong_state unless ?force=true." What it had goes as in a purge.</summary>
@@ -37,23 +41,39 @@ public sealed partial class JobModel
         if (Queue(name) is not { } queue) return Head(ResultCode.QueueNotFound);
         bool hasWork = queue.Unfinished > 0;
         if (hasWork && !force) return Head(ResultCode.WrongState);
-        if (_operations.Count >= Settings.MaxOperations) return Head(ResultCode.OperationsFull);
+        if (OperationsAreFull) return Head(ResultCode.OperationsFull);
         Steered.Add(hasWork ? "deleted queues with work" : "deleted queues");
         queue.IsPaused = false;
         queue.Settings.Change(replaceAll: true, new ModelMap());
         ChangeRate(queue);
-        Begin(queue, isPurge: true);
+        Begin(CommandType.DeleteQueue, BulkAction.Delete, queue, new ModelFilter());
         queue.IsDeleted = true;
         _queues.Remove(name);
         return Accept(key, "");
     }
 
-    private ModelOperation Begin(ModelQueue queue, bool isPurge)
+    private ModelOperation Begin(CommandType type, BulkAction action, ModelQueue? queue, ModelFilter filter, string? to = null)
     {
-        var operation = new ModelOperation { Number = ++_operationNumber, Queue = queue, IsPurge = isPurge, Through = _sequence };
+        var operation = new ModelOperation
+        {
+            Number = ++_operationNumber,
+            Type = type,
+            Action = action,
+            Queue = queue,
+            Filter = filter,
+            To = to,
+            Through = _sequence,
+            AcceptedAt = Index,
+            FenceBefore = _fence,
+        };
+        List<ModelJob> scope = [.. _jobs.Values.Where(job => !job.Forgotten && (queue ?? job.Queue) == job.Queue)];
+        operation.JobsInScope = scope.Count;
+        operation.Selected.AddRange(scope.Where(job => Matches(operation, job, job.State)));
+        operation.Pending.UnionWith(operation.Selected.Select(job => job.Sequence));
         _operations.Add(operation.Number, operation);
-        _running.Enqueue(operation);
-        if (isPurge) queue.Purge = operation;
+        AllOperations.Add(operation);
+        _running.Add(operation);
+        foreach (ModelOperation running in _running) running.MaxConcurrent = Math.Max(running.MaxConcurrent, _running.Count);
         return operation;
     }
 
@@ -71,24 +91,16 @@ public sealed partial class JobModel
         return code == ResultCode.Ok ? Accept(key, Rows([job.ShotInAnswer(withPayload: true).ToString()])) : Head(code);
     }
 
-    /// <summary>An entry ends: operations go on, one after the other, with so many jobs.</summary>
-    public void End()
+    /// <summary>An entry ends, and operations make the steps that the store reports in <see cref="ApplyOutput.OperationSteps"/>.</summary>
+    public void End(IEnumerable<(ulong Operation, ulong Sequence)> steps)
     {
-        int room = Settings.OperationJobsPerEntry * PassedPerJob;
-        while (room > 0 && _running.TryPeek(out ModelOperation? operation))
+        ArgumentNullException.ThrowIfNull(steps);
+        foreach ((ulong number, ulong sequence) in steps)
         {
-            if (operation.Filter is not null)
-            {
-                room -= StepOfBulk(operation, operation.Filter);
-                continue;
-            }
-
-            operation.Walk ??= Walk(operation).GetEnumerator();
-            bool isOver = !operation.Walk.MoveNext();
-            bool passes = !isOver && operation.Walk.Current.Sequence > operation.Through;
-            room -= passes ? 1 : PassedPerJob;
-            if (isOver) EndOperation(operation);
-            else if (!passes) Change(operation, operation.Walk.Current);
+            // A step for a job that is not selected is ignored, so the store's state then differs from the model's.
+            if (Operation(number) is not { DoneAt: null } operation) continue;
+            if (sequence == 0) EndOperation(operation);
+            else if (operation.Pending.Contains(sequence)) Process(operation, _jobs[sequence]);
         }
 
         foreach (ModelQueue queue in _queues.Values.Where(IsGone).ToList())
@@ -101,105 +113,25 @@ public sealed partial class JobModel
     /// <summary>Nothing is left that somebody enqueued or set, or has yet to be done to it.</summary>
     private bool IsGone(ModelQueue queue) =>
         queue.Enqueued > 0 && queue.Counts.All(count => count == 0) && queue.KeysHeld == 0 && queue.Settings.AreNone
-        && !queue.IsPaused && !queue.IsTrimming && queue.LetInThrough is null && !_running.Any(operation => operation.Queue == queue || operation.Filter?.Queue == queue.Name);
+        && !queue.IsPaused && !queue.IsTrimming && queue.LetInThrough is null && !_running.Any(operation => operation.Queue == queue && operation.DoneAt is null);
 
+    /// <summary>Jobs that the store has left out are processed now, so that the store's state differs from the model's.</summary>
     private void EndOperation(ModelOperation operation)
     {
-        _running.Dequeue();
-        operation.Done = true;
-        if (operation.Queue is { IsDeleted: false } queue && queue.Purge == operation) queue.Purge = null;
-        _calendar.Add((Now + Settings.DefaultKeepMs, OperationIsForgotten, operation.Number, 0));
-    }
-
-    private void Change(ModelOperation operation, ModelJob job)
-    {
-        operation.Matched++;
-        if (operation.IsPurge) Delete(job);
-        else if (BeginAnew(job) != ResultCode.Ok)
+        foreach (ModelJob job in operation.Selected.Where(job => !job.Forgotten && operation.Pending.Contains(job.Sequence)))
+            Process(operation, job);
+        operation.DoneAt = Index;
+        foreach (ModelOperation done in _running.FindAll(one => one.DoneAt is not null && !_running.Exists(other => Overrules(one, other))))
         {
-            operation.Skipped++;
-            return;
-        }
-
-        operation.Changed++;
-    }
-
-    /// <summary>All jobs of the queue but those that are leased; of a redrive the dead ones.</summary>
-    private IEnumerable<ModelJob> Walk(ModelOperation operation)
-    {
-        ModelQueue queue = operation.Queue!;
-        if (operation.IsPurge)
-        {
-            foreach (ModelJob job in Along(queue.Dependent, queue.Counts[(int)JobState.Blocked])) yield return job;
-            foreach (bool retrying in new[] { false, true })
-            {
-                (long, ulong) after = default;
-                while (queue.Waiting(retrying).GetViewBetween(after, (long.MaxValue, 0)).Min is (var runAt, > 0 and var sequence))
-                {
-                    after = (runAt, sequence + 1);
-                    yield return _jobs[sequence];
-                }
-            }
-
-            foreach (LinkedList<ModelJob> line in queue.Ready.Reverse())
-            {
-                (long, ulong) last = default;
-                while (line.TakeWhile(job => job.CameBack).FirstOrDefault(job => job.Turn.CompareTo(last) > 0) is { } next)
-                {
-                    last = next.Turn;
-                    yield return next;
-                }
-            }
-
-            (long, long, ulong) blocked = default;
-            while (queue.Blocked.GetViewBetween(blocked, (long.MaxValue, 0, 0)).Min is (_, > 0, var sequence) next)
-            {
-                blocked = (next.Group, next.Place, ulong.MaxValue);
-                yield return _jobs[sequence];
-            }
-
-            (long, int, bool, long, ulong) limited = (long.MinValue, 0, false, 0, 0);
-            while (queue.Limited.GetViewBetween(limited, (long.MaxValue, 0, false, 0, 0)).Min is { Sequence: > 0 } next)
-            {
-                limited = next with { Sequence = ulong.MaxValue };
-                yield return _jobs[next.Sequence];
-            }
-
-            foreach (LinkedList<ModelJob> line in queue.Ready)
-            {
-                foreach (ModelJob job in Along(line, queue.Counts[(int)JobState.Ready])) yield return job;
-            }
-        }
-
-        foreach (ModelJob job in Along(queue.Dead, queue.Dead.Count)) yield return job;
-        if (!operation.IsPurge) yield break;
-        foreach (ModelJob job in Along(queue.Finished, queue.Finished.Count)) yield return job;
-    }
-
-    /// <summary>A line from its front, without those that came back, as it is at each step; no more jobs than were in it at the first.</summary>
-    private IEnumerable<ModelJob> Along(LinkedList<ModelJob> line, long most)
-    {
-        _nextOfWalk = line.First;
-        while (_nextOfWalk is { Value.CameBack: true }) _nextOfWalk = _nextOfWalk.Next;
-        for (; most > 0 && _nextOfWalk is { } place; most--)
-        {
-            _nextOfWalk = place.Next;
-            yield return place.Value;
+            _running.Remove(done);
+            _calendar.Add((Now + Settings.DefaultKeepMs, OperationIsForgotten, done.Number, 0));
         }
     }
 
-    /// <summary>Who touches a job that a purge has yet to come to finds it gone.</summary>
-    private bool IsPurged(ModelJob job)
-    {
-        if (!AwaitsPurge(job)) return false;
-        Delete(job);
-        job.Queue.Purge!.Matched++;
-        job.Queue.Purge.Changed++;
-        return true;
-    }
-
-    private static bool AwaitsPurge(ModelJob job) =>
-        job.Queue.Purge is { } purge && job.Sequence <= purge.Through && (job.State != JobState.Leased || job.Queue.IsDeleted) && !job.Forgotten;
+    /// <summary>A cancel keeps earlier retries and redrives from bringing matching jobs back, for as long as those run.</summary>
+    private static bool Overrules(ModelOperation cancel, ModelOperation retry) =>
+        cancel.Action == BulkAction.Cancel && retry is { Action: BulkAction.Retry, DoneAt: null } && retry.Number < cancel.Number
+        && (cancel.Queue is null || retry.Queue is null || cancel.Queue == retry.Queue);
 
     private void Delete(ModelJob job)
     {

@@ -19,9 +19,6 @@ public sealed partial class JobModel
     /// </summary>
     public Queue<ResultCode> FireCodes { get; } = [];
 
-    /// <summary>The store's places of jobs that nobody is told of.</summary>
-    public Func<ulong, long>? PlaceOf { get; set; }
-
     /// <summary>Every time that was enqueued for a schedule, in order.</summary>
     public event Action<ModelSchedule, long>? Fired;
 
@@ -121,7 +118,6 @@ public sealed partial class JobModel
         _firing = null;
         if (done.Code != ResultCode.Ok) return done;
         schedule.Last = Last.Enqueued[0].Job;
-        if (PlaceOf?.Invoke(schedule.Last.Sequence) is > 0 and var slot) Place(schedule.Last.Sequence, slot);
         return done;
     }
 }

@@ -10,5 +10,5 @@ public sealed partial class JobModel
             .Concat(queue.Retries.TakeWhile(retry => retry.RunAt <= Now).Select(retry => _jobs[retry.Sequence]).Where(CouldStart))
             .Concat(queue.Scheduled.TakeWhile(job => job.RunAt <= Now).Select(job => _jobs[job.Sequence]).Where(CouldStart))
             .Concat(ForThoseThatPull(queue, Now + pullAhead)))
-        .FirstOrDefault(job => !AwaitsPurge(job) && !(job.DiesAt <= Now));
+        .FirstOrDefault(job => !IsClaimed(job) && !(job.DiesAt <= Now));
 }

@@ -171,7 +171,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     {
         switch (kind)
         {
-            case LeaseEnds when IsPurged(job): break;
+            case LeaseEnds when !SettleClaims(job): break;
+            case Dies when !SettleClaims(job) || job.DiesAt is null: break;
             case LeaseEnds: LeaseRunsOut(job); break;
             case Dies: Finish(job, JobState.Dead, JobReason.Expired); break;
             case BecomesDueAt: BecomesDue(job); break;
@@ -186,7 +187,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     /// <summary>The job unless there is none or it is, or should be, forgotten; as it should be by now.</summary>
     private ModelJob? Touch(ulong sequence)
     {
-        if (Kept(sequence) is not { } job || IsPurged(job)) return null;
+        if (Kept(sequence) is not { } job || !SettleClaims(job)) return null;
         if (IsBehind) Behind.Calls++;
         if (IsBehind) Settle(job);
         return Find(sequence);
@@ -296,7 +297,6 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private void LeaveLine(ModelJob job)
     {
         LeaveLineOfGroup(job);
-        if (_nextOfWalk == job.Place) _nextOfWalk = job.Place.Next;
         job.Place.List?.Remove(job.Place);
         LeaveLimited(job);
         job.CameBack = false;
@@ -398,7 +398,6 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         job.PayloadKind = PayloadKind.None;
         job.StartedAt = job.FinishedAt = null;
         job.Attempts.Clear();
-        if (!job.HoldsKey) LoseRecord(job);
     }
 
     /// <summary>
@@ -437,7 +436,6 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         job.HoldsKey = false;
         job.Queue.KeysHeld--;
         _holders.Remove((job.Queue, job.Key!));
-        if (job.Forgotten) LoseRecord(job);
     }
 
     private long RunAt(long? delayMs, long? runAtMs, long? defaultDelay) =>

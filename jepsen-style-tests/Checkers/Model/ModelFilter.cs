@@ -35,12 +35,15 @@ public sealed record ModelFilter
     [JsonIgnore]
     public bool LooksInside => Type is not null || Key is not null || Tags.Length > 0 || Worker is not null || Group is not null;
 
-    public bool FitsOutside(ModelJob job) =>
+    public bool FitsOutside(ModelJob job) => FitsOutside(job, job.State);
+
+    /// <summary>As if the job were in this state.</summary>
+    public bool FitsOutside(ModelJob job, JobState state) =>
         (Queue is null || Queue == job.Queue.Name)
-        && (States.Length == 0 || States.Contains(job.State))
+        && (States.Length == 0 || States.Contains(state))
         && (CreatedAfter is null || job.CreatedAt > CreatedAfter)
         && (CreatedBefore is null || job.CreatedAt < CreatedBefore)
-        && (Retrying is null || Retrying == (job.State == JobState.Scheduled && job.Retrying));
+        && (Retrying is null || Retrying == (state == JobState.Scheduled && job.Retrying));
 
     public bool FitsInside(ModelJob job) =>
         (Type is null || Type == job.Spec.Type)

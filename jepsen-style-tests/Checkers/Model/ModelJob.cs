@@ -9,9 +9,6 @@ public sealed class ModelJob
 
     public ModelQueue Queue { get; init; } = null!;
 
-    /// <summary>The place that the store gave it: bulk changes go in this order. 0 until the model is told.</summary>
-    public long Slot { get; set; }
-
     public PlainJob Spec { get; set; } = new();
 
     /// <summary>The job's own policy, else its queue's when it was made, else the built-in one.</summary>

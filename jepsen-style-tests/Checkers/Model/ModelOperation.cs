@@ -7,45 +7,55 @@ public sealed class ModelOperation
 {
     public ulong Number { get; init; }
 
-    /// <summary>Null for a bulk change.</summary>
+    /// <summary>The command that started the operation.</summary>
+    public CommandType Type { get; init; }
+
+    public BulkAction Action { get; init; }
+
+    /// <summary>Null for all queues.</summary>
     public ModelQueue? Queue { get; init; }
 
-    /// <summary>Else a redrive, or a bulk change.</summary>
-    public bool IsPurge { get; init; }
-
-    /// <summary>Null but for a bulk change.</summary>
-    public ModelFilter? Filter { get; init; }
-
-    /// <summary>The queue that a bulk change names, null for all: another one may have got its name since.</summary>
-    public ModelQueue? Filtered { get; init; }
-
-    /// <summary>Of a bulk change.</summary>
-    public BulkAction Action { get; init; }
+    public ModelFilter Filter { get; init; } = new();
 
     /// <summary>Of a move.</summary>
     public string? To { get; init; }
 
-    /// <summary>Where a bulk change ends, and where it is.</summary>
-    public long LastSlot { get; init; }
-
-    public long AfterSlot { get; set; }
-
     /// <summary>The newest job when it was accepted.</summary>
     public ulong Through { get; init; }
 
-    /// <summary>Of a bulk change: the index at which it was accepted.</summary>
+    /// <summary>The index of the entry that accepted the operation.</summary>
     public long AcceptedAt { get; init; }
 
-    public bool Done { get; set; }
+    /// <summary>The newest lease at that moment.</summary>
+    public ulong FenceBefore { get; init; }
 
-    public long Matched { get; set; }
+    /// <summary>The index of the entry that finished the operation; null while it runs.</summary>
+    public long? DoneAt { get; set; }
 
-    public long Changed { get; set; }
+    /// <summary>How many jobs the operation's queues held when it was accepted, matching or not.</summary>
+    public int JobsInScope { get; set; }
+
+    /// <summary>The largest number of operations that ran at the same time as this one, itself included.</summary>
+    public int MaxConcurrent { get; set; }
+
+    /// <summary>The jobs that matched when the operation was accepted.</summary>
+    public List<ModelJob> Selected { get; } = [];
+
+    /// <summary>The jobs whose turn came and the index of that entry, in the order that the store reported.</summary>
+    public List<(ulong Sequence, long Index)> Processed { get; } = [];
+
+    public List<ModelJob> ChangedJobs { get; } = [];
+
+    public long Matched => Changed + Skipped;
+
+    public long Changed => ChangedJobs.Count;
 
     public long Skipped { get; set; }
 
-    /// <summary>The jobs that it has yet to look at, as they are by then; null before its turn.</summary>
-    internal IEnumerator<ModelJob>? Walk { get; set; }
+    /// <summary>The sequences of the selected jobs that are not processed yet.</summary>
+    internal HashSet<ulong> Pending { get; } = [];
 
-    public override string ToString() => ResultText.Operation(Done, Matched, Changed, Skipped);
+    internal bool IsPurge => Type is CommandType.Purge or CommandType.DeleteQueue;
+
+    public override string ToString() => ResultText.Operation(DoneAt is not null, Matched, Changed, Skipped);
 }

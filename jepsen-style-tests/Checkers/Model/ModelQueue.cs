@@ -41,9 +41,6 @@ public sealed class ModelQueue
     /// <summary>In the order in which they died.</summary>
     public LinkedList<ModelJob> Dead { get; } = new();
 
-    /// <summary>The newest purge that is not done.</summary>
-    public ModelOperation? Purge { get; set; }
-
     /// <summary>Scheduled and not retrying, by when they are to run and the order of enqueue.</summary>
     public SortedSet<(long RunAt, ulong Sequence)> Scheduled { get; } = [];
 

@@ -11,9 +11,6 @@ public ref struct BulkCommand
     public BulkAction Action;
     public JobFilter Filter;
 
-    /// <summary>The filter as it stands in the command.</summary>
-    public ReadOnlySpan<byte> EncodedFilter;
-
     /// <summary>Where jobs are moved to; empty for another action.</summary>
     public ReadOnlySpan<byte> To;
 
@@ -31,8 +28,8 @@ public ref struct BulkCommand
         bool moves = CommandEnvelope.TryReadStart(body, FieldCount + 1, out MessagePackReader reader, out command.Envelope);
         return (moves || CommandEnvelope.TryReadStart(body, FieldCount, out reader, out command.Envelope))
             && reader.TryReadEnum(out command.Action)
-            && reader.TryReadRaw(out command.EncodedFilter)
-            && JobFilter.TryRead(command.EncodedFilter, out command.Filter)
+            && reader.TryReadRaw(out ReadOnlySpan<byte> filter)
+            && JobFilter.TryRead(filter, out command.Filter)
             && moves == (command.Action == BulkAction.Move)
             && (!moves || reader.TryReadQueueName(out command.To));
     }

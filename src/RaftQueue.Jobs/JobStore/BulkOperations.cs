@@ -1,52 +1,83 @@
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
-using RaftQueue.Jobs.Structures;
 using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Purges, redrives, and changes of all jobs that a filter names: accepted by a command, carried out by this and the following entries, whatever
-/// those hold, a part each. Purges and redrives go through the queue's own trees and lists, so that they cost what the queue holds and not what the
-/// shard does. The others go through the records of all jobs in the order of their slots, which a job keeps whatever happens to it: each is looked at
-/// exactly once. Only so are leased jobs found, which stand in no list of their queue.
+/// Purges, redrives and bulk changes. A command accepts an operation; that entry and the following ones, whatever they hold, each
+/// do a bounded part of the work. An operation first selects the jobs that matched when it was accepted
+/// (<see cref="OperationScan"/>), then processes them in enqueue order. Running operations take turns.
 /// </summary>
-internal sealed class BulkOperations(ShardState state, JobLifecycle lifecycle, JobCommands commands, MovedJobs moved, ReadAhead readAhead) : JobStorePart(state)
+internal sealed class BulkOperations(
+    ShardState state, JobLifecycle lifecycle, CurrentJobs current, JobCommands commands, MovedJobs moved, ReadAhead readAhead)
+    : JobStorePart(state)
 {
-    /// <summary>A job that is only passed over is looked at and no more: so many cost as much as one that is changed.</summary>
-    private const int PassedPerJob = 16;
+    /// <summary>Points for processing one job. An entry has <see cref="ReplicatedSettings.OperationJobsPerEntry"/> times as many.</summary>
+    private const int JobPoints = 16;
 
-    /// <summary>What looking into a job's rare fields costs, as long as it is passed over then.</summary>
-    private const int LookedIntoCost = 4;
+    private readonly OperationScan _scan = new(state, readAhead);
 
     public ResultCode PurgeOrRedrive(CommandType type, ReadOnlySpan<byte> body)
     {
         if (!QueueCommand.TryRead(body, out QueueCommand command)) return ResultCode.InvalidCommand;
         if (_queues.Find(command.Queue) is not { } queue) return ResultCode.QueueNotFound;
-        if (_operations.Count >= _state.Settings.MaxOperations) return ResultCode.OperationsFull;
-        return AcceptOperation(type == CommandType.Purge ? BeginPurge(queue) : BeginOperation(type, queue));
+        if (_operations.IsFull) return ResultCode.OperationsFull;
+        if (type == CommandType.Purge) return Accept(BeginPurge(type, queue));
+        return Accept(Begin(type, BulkAction.Retry, queue, new JobFilter { States = BitOf(JobState.Dead) }));
     }
 
-    private OperationId BeginOperation(CommandType type, QueueState queue) => _operations.Add(_state.Shard, new OperationRecord
-    {
-        Type = type,
-        Queue = queue.Page.Value,
-        Through = _state.Root.LastSequence,
-        Stage = type == CommandType.Redrive ? OperationStage.Dead : OperationStage.Dependent,
-    });
+    /// <summary><paramref name="type"/> is <see cref="CommandType.Purge"/> or <see cref="CommandType.DeleteQueue"/>.</summary>
+    public OperationId BeginPurge(CommandType type, QueueState queue) =>
+        Begin(type, BulkAction.Delete, queue, new JobFilter { States = JobFilter.AllStates & ~BitOf(JobState.Leased) });
 
-    public OperationId BeginPurge(QueueState queue)
+    public ResultCode ApplyBulk(ReadOnlySpan<byte> body)
     {
-        OperationId id = BeginOperation(CommandType.Purge, queue);
-        queue.Record.PurgedThrough = _state.Root.LastSequence;
-        queue.Record.Purge = id.Slot;
-        _queues.MarkDirty(queue);
-        return id;
+        if (!BulkCommand.TryRead(body, out BulkCommand command)) return ResultCode.InvalidCommand;
+        QueueState? queue = null;
+        if (!command.Filter.Queue.IsEmpty && (queue = _queues.Find(command.Filter.Queue)) is null) return ResultCode.QueueNotFound;
+        if (_operations.IsFull) return ResultCode.OperationsFull;
+        int states = 0;
+        for (JobState each = 0; (int)each < JobStates.Count; each++)
+        {
+            if (command.Filter.MayBe(each) && command.Action.Touches(each)) states |= BitOf(each);
+        }
+
+        return Accept(Begin(CommandType.Bulk, command.Action, queue, command.Filter with { States = states }, command.To));
     }
 
-    private ResultCode AcceptOperation(in OperationId id)
+    /// <summary>The entry's part of what operations have to do, after all else that it does.</summary>
+    public void GoOn()
+    {
+        int points = _state.Settings.OperationJobsPerEntry * JobPoints;
+        int share = Math.Max(JobPoints, points / Math.Max(1, _operations.RunningCount));
+        while (points > 0 && _operations.AnyRuns) points -= TakeTurn(_operations.NextTurn(), Math.Min(share, points));
+    }
+
+    private static int BitOf(JobState state) => 1 << (int)state;
+
+    /// <summary><paramref name="filter"/> names every state that matches: without states, no job does.</summary>
+    private OperationId Begin(
+        CommandType type, BulkAction action, QueueState? queue, scoped in JobFilter filter, ReadOnlySpan<byte> target = default)
+    {
+        using var arguments = new PooledBuffer();
+        var writer = new MessagePackWriter(arguments);
+        writer.WriteStringOrNil(target);
+        filter.Write(writer);
+        var record = new OperationRecord
+        {
+            Type = type,
+            Action = action,
+            Queue = queue?.Page.Value ?? 0,
+            ScannedQueue = queue?.DirectorySlot ?? 0,
+            Through = filter.States == 0 ? 0 : _state.Root.LastSequence,
+            Phase = filter.States == 0 ? OperationPhase.Processing : OperationPhase.Scanning,
+        };
+        return _operations.Add(record, arguments.WrittenSpan);
+    }
+
+    private ResultCode Accept(in OperationId id)
     {
         _entry.Note(id.Number);
         if (_entry.IsShown)
@@ -60,204 +91,73 @@ internal sealed class BulkOperations(ShardState state, JobLifecycle lifecycle, J
         return ResultCode.Ok;
     }
 
-    /// <summary>The entry's part of what operations have to do, after all else that it does.</summary>
-    public void GoOn()
+    /// <summary>Works on one operation until its share of points is spent. Returns the points spent.</summary>
+    private int TakeTurn(RunningOperation operation, int share)
     {
-        readAhead.BeginOperations();
-        int room = _state.Settings.OperationJobsPerEntry * PassedPerJob;
-        while (room > 0 && _operations.AnyRuns)
+        ref OperationRecord record = ref operation.Record;
+        JobFilter filter = operation.ReadFilter();
+        readAhead.BeginTurn();
+
+        // One free step for each arrival keeps the scan ahead of producers. The entries that brought the jobs bound this work.
+        int arrivals = record.Arrivals;
+        record.Arrivals = 0;
+        for (; arrivals > 0 && record.Phase == OperationPhase.Scanning; arrivals--) _scan.Step(operation, filter, arrivals);
+
+        int spent = 0;
+        while (spent < share && record.Phase != OperationPhase.Done)
         {
-            _operations.MarkDirty();
-            if (_operations.Running.Type == CommandType.Bulk)
-            {
-                GoOnWithBulk(ref room);
-                continue;
-            }
-
-            QueueState queue = _queues.At(_operations.Running.Queue);
-            if (TryNextOfStage(queue, ref _operations.Running, out long slot, out ulong sequence))
-            {
-                bool passes = sequence > _operations.Running.Through;
-                room -= passes ? 1 : PassedPerJob;
-                if (!passes) Carry(queue, slot, sequence);
-            }
-            else if (IsLastStage(_operations.Running))
-            {
-                room -= PassedPerJob;
-                End(queue);
-            }
-            else
-            {
-                _operations.Running.Stage++;
-                _operations.Running.HasBegun = false;
-            }
-        }
-    }
-
-    /// <summary>A redrive looks at dead jobs only.</summary>
-    private static bool IsLastStage(in OperationRecord operation) =>
-        operation.Stage == (operation.Type == CommandType.Redrive ? OperationStage.Dead : OperationStage.Finished);
-
-    private void End(QueueState queue)
-    {
-        _queues.MarkDirty(queue);
-        if (queue.Record.Purge == _operations.RunningSlot)
-        {
-            queue.Record.Purge = 0;
-            if (!queue.IsDeleted) queue.Record.PurgedThrough = 0;
+            // No client can observe the order in a deleted queue, so its jobs go as they are found and the selection stays small.
+            bool mayProcess = record.Phase == OperationPhase.Processing || record.Type == CommandType.DeleteQueue;
+            if (mayProcess && operation.Selection.TryNext(0, out JobSelection.Entry next)) spent += Process(operation, next, share - spent);
+            else if (record.Phase == OperationPhase.Scanning) spent += _scan.Step(operation, filter, share - spent);
+            else spent += End(operation);
         }
 
-        _operations.EndRunning(_entry.Now + _state.Settings.DefaultKeepMs);
+        return spent;
     }
 
-    private void Carry(QueueState queue, long slot, ulong sequence)
+    private int End(RunningOperation operation)
     {
-        ref OperationRecord operation = ref _operations.Running;
-        operation.Matched++;
-        if (operation.Type == CommandType.Purge)
-        {
-            JobRecord job = _jobs.Load(slot);
-            lifecycle.Delete(queue, slot, ref job);
-        }
-        else if (commands.TryRetry(queue, slot, sequence) != ResultCode.Ok)
-        {
-            operation.Skipped++;
-            return;
-        }
-
-        operation.Changed++;
+        _entry.Output.OperationSteps?.Add((operation.Record.Number, 0));
+        if (operation.Record.Queue != 0) _queues.MarkDirty(_queues.At(operation.Record.Queue));
+        _operations.End(operation);
+        return 1;
     }
 
-    /// <summary>Steps on to the next job of the stage. False at its end.</summary>
-    private bool TryNextOfStage(QueueState queue, ref OperationRecord operation, out long slot, out ulong sequence)
+    /// <summary>Processes the first entry of the selection. Returns the cost in points.</summary>
+    private int Process(RunningOperation operation, in JobSelection.Entry next, int pointsLeft)
     {
-        if (!operation.HasBegun) Begin(queue, ref operation);
-        readAhead.Operation(queue, operation);
-        slot = operation.Cursor;
-        sequence = 0;
-        if (operation.Stage.IsInTree())
+        readAhead.Selected(operation, (pointsLeft / JobPoints) + 1);
+        if (!next.IsSelected || !_jobs.TryLoad(next.Slot, next.Sequence, out JobRecord job) || job.Has(JobFlags.Ghost))
         {
-            if (!queue.TryNext(operation.Stage, operation.Place, out TreeEntry next)) return false;
-            slot = next.Value;
-            sequence = operation.Stage is OperationStage.Blocked or OperationStage.Limited ? _jobs.Load(slot).Sequence : (ulong)next.Sequence;
-            operation.AfterTime = next.Time;
-            operation.AfterSequence = (ulong)next.Sequence;
-            return true;
+            operation.Selection.Remove(next);
+            return 1;
         }
 
-        if (slot == 0 || operation.Left == 0) return false;
-        JobRecord job = _jobs.Load(slot);
-        sequence = job.Sequence;
-        operation.Cursor = job.Next;
-        operation.Left--;
-        return true;
-    }
-
-    private static void Begin(QueueState queue, ref OperationRecord operation)
-    {
-        operation.HasBegun = true;
-        operation.AfterTime = 0L;
-        operation.AfterSequence = 0;
-        operation.Cursor = 0L;
-        if (operation.Stage.IsInTree()) return;
-        operation.Cursor = queue.ListOf(operation.Stage).Head;
-        operation.Left = operation.Stage switch
-        {
-            OperationStage.Dead => queue.Count(JobState.Dead),
-            OperationStage.Finished => queue.KeptFinished,
-            OperationStage.Dependent => queue.Count(JobState.Blocked),
-            _ => queue.Count(JobState.Ready),
-        };
-    }
-
-    public ResultCode ApplyBulk(ReadOnlySpan<byte> body)
-    {
-        if (!BulkCommand.TryRead(body, out BulkCommand command)) return ResultCode.InvalidCommand;
-        uint queue = 0;
-        if (!command.Filter.Queue.IsEmpty)
-        {
-            if (_queues.Find(command.Filter.Queue) is not { } found) return ResultCode.QueueNotFound;
-            queue = found.Page.Value;
-        }
-
-        if (_operations.Count >= _state.Settings.MaxOperations) return ResultCode.OperationsFull;
-        using var target = new PooledBuffer();
-        new MessagePackWriter(target).WriteStringOrNil(command.To);
-        OperationId id = _operations.Add(_state.Shard, new OperationRecord
-        {
-            Type = CommandType.Bulk,
-            Queue = queue,
-            Through = _state.Root.LastSequence,
-            Filter = _jobs.Blobs.Write([.. target.WrittenSpan, .. command.EncodedFilter]),
-            Action = command.Action,
-            LastSlot = _jobs.HighWater,
-        });
-        return AcceptOperation(id);
-    }
-
-    /// <summary>Goes on with the bulk change that runs until it is done or the entry's part is.</summary>
-    private void GoOnWithBulk(ref int room)
-    {
-        ref OperationRecord operation = ref _operations.Running;
-        byte[] encoded = new byte[operation.Filter.Length];
-        _jobs.Blobs.Read(operation.Filter, encoded);
-        var target = new MessagePackReader(encoded);
-        bool isRead = target.TryReadStringOrNil(out ReadOnlySpan<byte> to) & JobFilter.TryRead(encoded.AsSpan(target.Position), out JobFilter filter);
-        Invariant.That(isRead, "a filter that was accepted can be read");
-        while (room > 0)
-        {
-            readAhead.BySlot(operation, filter);
-            if (!TryNextSlot(ref operation, out long slot))
-            {
-                room -= PassedPerJob;
-                _jobs.FreeBlob(operation.Filter);
-                operation.Filter = BlobRef.None;
-                if (operation.Queue != 0) _queues.MarkDirty(_queues.At(operation.Queue));
-                _operations.EndRunning(_entry.Now + _state.Settings.DefaultKeepMs);
-                return;
-            }
-
-            room -= slot == 0 ? 1 : LookAt(slot, filter, to, ref operation);
-        }
-    }
-
-    /// <summary>Steps on by slot: to the next record, 0 when there is none for a while. False at the end.</summary>
-    private bool TryNextSlot(ref OperationRecord operation, out long slot)
-    {
-        long until = Math.Min(operation.AfterSlot + OperationRecord.SlotsPerStep, operation.LastSlot);
-        slot = _jobs.Next(operation.AfterSlot, until);
-        if (slot == 0 && until == operation.LastSlot) return false;
-        operation.AfterSlot = slot == 0 ? until : slot;
-        return true;
-    }
-
-    /// <summary>Changes the job if it is one of those that are meant. Returns what that costs.</summary>
-    private int LookAt(long slot, in JobFilter filter, ReadOnlySpan<byte> to, ref OperationRecord operation)
-    {
-        JobRecord job = _jobs.Load(slot);
-        if (!operation.IsMeant(filter, job)) return 1;
-        if (filter.LooksInside && !_jobs.FitsInside(filter, job)) return LookedIntoCost;
-        operation.Matched++;
-        if (TryChange(operation.Action, slot, ref job, to)) operation.Changed++;
-        else operation.Skipped++;
-        lifecycle.TrimAfterFinish();
-        return PassedPerJob;
-    }
-
-    private bool TryChange(BulkAction action, long slot, ref JobRecord job, ReadOnlySpan<byte> to)
-    {
+        _entry.Output.OperationSteps?.Add((operation.Record.Number, next.Sequence));
         QueueState queue = _queues.At(job.Queue);
-        switch (action)
-        {
-            case BulkAction.Cancel:
-                return commands.TryCancel(queue, slot, ref job);
-            case BulkAction.Move:
-                return moved.TryMove(queue, slot, ref job, to.ToArray());
-            case BulkAction.Retry:
-                return commands.TryRetry(queue, slot, job.Sequence) == ResultCode.Ok;
-            default:
-                lifecycle.Delete(queue, slot, ref job);
-                return true;
-        }
+
+        // This is all that a purge or cancel does. Other operations must not take a job away from a purge or cancel.
+        bool exists = current.TrySettleClaims(queue, next.Slot, ref job);
+        if (operation.Record.ClaimsJobs && exists) return JobPoints;
+        if (operation.Selection.TryFind(next.Sequence, out JobSelection.Entry left)) operation.Selection.Remove(left);
+        if (exists) operation.Count(TryChange(operation, queue, next.Slot, ref job));
+        lifecycle.TrimAfterFinish();
+        return JobPoints;
+    }
+
+    /// <summary>
+    /// A job that was selected for a move may have become due since, and is still moved. A job that was selected for a retry or a
+    /// deletion may have run again since, so it must still match.
+    /// </summary>
+    private bool TryChange(RunningOperation operation, QueueState queue, long slot, ref JobRecord job)
+    {
+        BulkAction action = operation.Record.Action;
+        if (action == BulkAction.Move) return action.Touches(job.State) && moved.TryMove(queue, slot, ref job, operation.Target);
+        if (!_operations.Matches(operation, job)) return false;
+        if (action == BulkAction.Retry)
+            return !_operations.IsOverruled(operation, job) && commands.TryRetry(queue, slot, job.Sequence) == ResultCode.Ok;
+        lifecycle.Delete(queue, slot, ref job);
+        return true;
     }
 }

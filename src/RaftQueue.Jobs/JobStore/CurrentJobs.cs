@@ -44,29 +44,43 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
         queue = null!;
         if (!_jobs.TryLoad(slot, sequence, out job) || job.Has(JobFlags.Ghost)) return false;
         queue = _queues.At(job.Queue);
-        if (IsPurged(queue, job))
-        {
-            DeletePurged(queue, slot, ref job);
-            job = default;
-            return false;
-        }
-
+        if (!TrySettleClaims(queue, slot, ref job)) return false;
         if (!IsBehind) return true;
         Settle(queue, slot, ref job);
         return job.Sequence != 0 && !job.Has(JobFlags.Ghost);
     }
 
-    /// <summary>
-    /// A purge that was accepted has yet to come to this job. Who touches it sees to that first: else a newcomer might be answered with the
-    /// holder of its key, or somebody's retry be done, only to be purged with it.
-    /// </summary>
-    public static bool IsPurged(QueueState queue, in JobRecord job) =>
-        job.Sequence <= queue.Record.PurgedThrough && (job.State != JobState.Leased || queue.IsDeleted) && !job.Has(JobFlags.Ghost);
+    /// <summary>Whether an accepted purge, queue deletion or bulk cancel has yet to process the job.</summary>
+    public bool IsClaimed(QueueState queue, long slot, in JobRecord job) =>
+        queue.IsDeleted || (_operations.AnyRuns && _operations.ClaimOn(slot, job) is not null);
 
-    public void DeletePurged(QueueState queue, long slot, ref JobRecord job)
+    /// <summary>
+    /// Applies the accepted purges and bulk cancels to a job ahead of its turn, and reloads the job. They take effect when they are
+    /// accepted: the job must not be leased, dead-lettered or reported as the holder of a unique key in the meantime.
+    /// </summary>
+    /// <returns>False if the job no longer exists for readers; <paramref name="job"/> is then the default.</returns>
+    public bool TrySettleClaims(QueueState queue, long slot, ref JobRecord job)
     {
-        lifecycle.Delete(queue, slot, ref job);
-        if (queue.Record.Purge != 0) _operations.CountChanged(queue.Record.Purge);
+        if (queue.IsDeleted)
+        {
+            lifecycle.Delete(queue, slot, ref job);
+            job = default;
+            return false;
+        }
+
+        while (_operations.AnyRuns && _operations.ClaimOn(slot, job) is { } operation)
+        {
+            _operations.Deselect(operation, slot, job.Sequence);
+            bool cancels = operation.Record.Action == BulkAction.Cancel;
+            if (!cancels) lifecycle.Delete(queue, slot, ref job);
+            operation.Count(isChanged: !cancels || lifecycle.TryCancel(queue, slot, ref job));
+            lifecycle.TrimAfterFinish();
+            if (_jobs.TryLoad(slot, job.Sequence, out job) && !job.Has(JobFlags.Ghost)) continue;
+            job = default;
+            return false;
+        }
+
+        return true;
     }
 
     /// <summary>The first of a tree, whose time has come, is ready.</summary>
@@ -84,11 +98,11 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
     public long FindHolder(QueueState queue, ReadOnlySpan<byte> key)
     {
         long slot = _keys.Find(queue.Page.Value, key);
-        if (slot == 0 || (!IsBehind && queue.Record.PurgedThrough == 0)) return slot;
+        if (slot == 0 || (!IsBehind && !_operations.AnyRuns)) return slot;
         JobRecord job = _jobs.Load(slot);
-        if (IsPurged(queue, job))
+        if (!job.Has(JobFlags.Ghost) && IsClaimed(queue, slot, job))
         {
-            DeletePurged(queue, slot, ref job);
+            TrySettleClaims(queue, slot, ref job);
             slot = _keys.Find(queue.Page.Value, key); // held for a window, it still is
             if (slot != 0) job = _jobs.Load(slot);
         }

@@ -108,7 +108,7 @@ internal sealed class Dependents(ShardState state, StateChanges states, JobLifec
 
         if (!_jobs.TryLoad(waiting.Value, (ulong)waiting.Sequence, out JobRecord job) || !job.AwaitsOthers) return;
         QueueState queue = _queues.At(job.Queue);
-        if (CurrentJobs.IsPurged(queue, job)) return;
+        if (!current.TrySettleClaims(queue, waiting.Value, ref job) || !job.AwaitsOthers) return;
         if (!succeeded && !new DependencyList(_jobs.Rare(job).DependsOn).RunsAfterFailure)
         {
             lifecycle.Finish(queue, waiting.Value, ref job, JobState.Dead, JobReason.Dependency, runLoaded: false);

@@ -15,7 +15,7 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
         if (type == CommandType.Cancel)
         {
             if (job.State is JobState.Succeeded or JobState.Dead) return ResultCode.WrongState;
-            TryCancel(queue, command.Slot, ref job);
+            lifecycle.TryCancel(queue, command.Slot, ref job);
         }
         else
         {
@@ -28,22 +28,6 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
         if (_entry.IsShown) views.ShowJob(command.Slot);
         lifecycle.TrimAfterFinish();
         return ResultCode.Ok;
-    }
-
-    /// <summary>Ends a job that waits, and asks for the end of one that is leased. False when there is nothing left to do.</summary>
-    public bool TryCancel(QueueState queue, long slot, ref JobRecord job)
-    {
-        if (job.State.IsFinished() || (job.State == JobState.Leased && job.Has(JobFlags.CancelRequested))) return false;
-        if (job.State != JobState.Leased)
-        {
-            lifecycle.Finish(queue, slot, ref job, JobState.Cancelled, JobReason.None, runLoaded: false);
-            return true;
-        }
-
-        job.Set(JobFlags.CancelRequested);
-        job.Version++;
-        _jobs.Save(slot, job);
-        return true;
     }
 
     /// <summary>

@@ -159,7 +159,8 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         }
     }
 
-    private static bool IsMeant(scoped in JobFilter filter, OperationStage stage) => stage switch
+    /// <summary>Whether the stage can hold jobs that match the filter.</summary>
+    public static bool IsMeant(scoped in JobFilter filter, OperationStage stage) => stage switch
     {
         OperationStage.Retries => filter.MayBe(JobState.Scheduled) && filter.Retrying != false,
         _ when filter.Retrying == true => false,

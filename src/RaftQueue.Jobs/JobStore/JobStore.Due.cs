@@ -70,11 +70,10 @@ public sealed partial class JobStore
         switch (kind)
         {
             case TimerKind.LeaseEnd:
-                if (queue.IsDeleted) _current.DeletePurged(queue, slot, ref job);
-                else _lifecycle.ExpireLease(queue, slot, ref job);
+                if (_current.TrySettleClaims(queue, slot, ref job)) _lifecycle.ExpireLease(queue, slot, ref job);
                 break;
             case TimerKind.Expiry:
-                _lifecycle.Kill(queue, slot, ref job);
+                if (_current.TrySettleClaims(queue, slot, ref job) && job.Has(JobFlags.Expires)) _lifecycle.Kill(queue, slot, ref job);
                 break;
             case TimerKind.Retention:
                 _lifecycle.Forget(queue, slot, ref job);

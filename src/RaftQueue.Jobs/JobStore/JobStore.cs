@@ -71,7 +71,7 @@ public sealed partial class JobStore : IDisposable
         _outbox = new Outbox(_state, _current, _deadLetters, _moved);
         _followUps = new FollowUps(_state, _enqueues, _current, _dependents);
         _verbs = new LeaseVerbs(_state, _states, _lifecycle, _current, _followUps);
-        _bulk = new BulkOperations(_state, _lifecycle, _jobCommands, _moved, _readAhead);
+        _bulk = new BulkOperations(_state, _lifecycle, _current, _jobCommands, _moved, _readAhead);
         _queueCommands = new QueueCommands(_state, _states, _limits, _lifecycle, _bulk, _views);
         _recurring = new RecurringJobs(_state, _enqueues);
         _limitCommands = new LimitCommands(_state);
@@ -229,7 +229,7 @@ public sealed partial class JobStore : IDisposable
         _pages.BeginStep();
         if (id.Shard != Shard || !_operations.TryFind(id, out OperationRecord operation)) return false;
         writer.WriteArrayHeader(Views.OperationView.FieldCount);
-        writer.WriteBool(operation.ForgetAt != 0);
+        writer.WriteBool(operation.Phase == OperationPhase.Done);
         writer.WriteInt64(operation.Matched);
         writer.WriteInt64(operation.Changed);
         writer.WriteInt64(operation.Skipped);

@@ -96,7 +96,7 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     private bool TryGrant(QueueState queue, long slot, scoped in LeaseCommand command, scoped ref LeaseRoom room)
     {
         JobRecord job = _jobs.Load(slot);
-        if (IsTooOld(job) || CurrentJobs.IsPurged(queue, job)) return TryEnd(queue, slot, ref job, ref room);
+        if (IsTooOld(job) || current.IsClaimed(queue, slot, job)) return TryEnd(queue, slot, ref job, ref room);
         if (!Fits(job, ref room)) return false;
         long leaseMs = command.LeaseMs ?? queue.Settings.Defaults.LeaseMs ?? _state.Settings.DefaultLeaseMs;
         lifecycle.Grant(queue, slot, ref job, leaseMs, command.Worker, Key);
@@ -112,7 +112,7 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     {
         if (room.Promotions == 0) return false;
         room.Promotions--;
-        if (CurrentJobs.IsPurged(queue, job)) current.DeletePurged(queue, slot, ref job);
+        if (current.IsClaimed(queue, slot, job)) current.TrySettleClaims(queue, slot, ref job);
         else lifecycle.Kill(queue, slot, ref job);
         lifecycle.TrimAfterFinish();
         return true;

@@ -13,12 +13,11 @@ namespace RaftQueue.Jobs;
 internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, CurrentJobs current, Enqueues enqueues, ViewWriter views) : JobStorePart(state)
 {
     /// <summary>
-    /// False for a job that depends on others, whose results it would miss, or that others wait for: they would miss it. Likewise for one that is there already, and for one that a purge
-    /// has yet to come to, which is gone for everybody else.
+    /// False for a job that depends on others, whose results it would miss, or that others wait for: they would miss it. Likewise for one that is there already.
     /// </summary>
     public bool TryMove(QueueState queue, long slot, ref JobRecord job, byte[] to)
     {
-        if (to.AsSpan().SequenceEqual(queue.Name) || CurrentJobs.IsPurged(queue, job)) return false;
+        if (to.AsSpan().SequenceEqual(queue.Name)) return false;
         if (job.IsUnderWay || !_jobs.Rare(job).DependsOn.IsEmpty || _state.Dependencies.IsAwaited(job.Sequence)) return false;
         if (_state.Settings.Shards == 0 || (_state.IsOwn(to) && _queues.Find(to) is null && _queues.Count >= _state.Settings.MaxQueues)) return false;
         using var content = new PooledBuffer();
@@ -42,10 +41,12 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Curren
         return true;
     }
 
-    /// <summary>The result says as which job it goes on.</summary>
+    /// <summary>The result says as which job it goes on. Refused while its predecessor has not arrived; the sender repeats both.</summary>
     public ResultCode Apply(ReadOnlySpan<byte> body)
     {
         if (!MovedJobCommand.TryRead(body, out MovedJobCommand moved)) return ResultCode.InvalidCommand;
+        var predecessor = new CommandEnvelope { ScopedKey = moved.PredecessorKey };
+        if (predecessor.HasKey && !_idempotency.TryFind(predecessor, out _, out _)) return ResultCode.WrongState;
         JobId id = TakeIn(moved);
         if (_entry.IsShown) new JobReference { Id = id, Queue = moved.Queue }.Write(new MessagePackWriter(_entry.Reply));
         return ResultCode.Ok;

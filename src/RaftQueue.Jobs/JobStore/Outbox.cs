@@ -24,8 +24,9 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
     {
         _pages.BeginStep();
         if (!HasMessages) yield break;
+        ulong[] lastMoves = new ulong[_state.Settings.Shards];
         for (TreeEntry timer = default; _timers.TryNextNever(ref timer);)
-            yield return Timers.KindOf(timer) == TimerKind.Message ? MessageOf(timer.Value) : LetterOf(timer.Value);
+            yield return Timers.KindOf(timer) == TimerKind.Message ? MessageOf(timer.Value, lastMoves) : LetterOf(timer.Value);
     }
 
     public ResultCode ApplyDelivered(ReadOnlySpan<byte> body)
@@ -63,13 +64,24 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
         return new ShardMessage(new JobId(job.Sequence, _state.Shard, slot), _state.ShardOf(queue), CommandType.DeadLetter, body.WrittenSpan.ToArray());
     }
 
-    private ShardMessage MessageOf(long slot)
+    /// <summary>
+    /// Messages are sent concurrently, and any of them can be lost or overtaken. To keep their order, each moved job names the
+    /// undelivered one before it, whose number <paramref name="lastMoves"/> tracks for each target shard.
+    /// </summary>
+    private ShardMessage MessageOf(long slot, ulong[] lastMoves)
     {
         (ulong number, ShardId to, CommandType type, byte[] content) = _state.Messages.Read(slot);
         using var body = new PooledBuffer();
         var writer = new MessagePackWriter(body);
-        KeyOf(number, version: 0).WriteStart(writer, 2);
+        KeyOf(number, version: 0).WriteStart(writer, type == CommandType.MovedJob ? MovedJobCommand.FieldCount : 2);
         writer.WriteRaw(content);
+        if (type == CommandType.MovedJob)
+        {
+            if (lastMoves[to.Value] == 0) writer.WriteNil();
+            else writer.WriteBinary(KeyOf(lastMoves[to.Value], version: 0).ScopedKey);
+            lastMoves[to.Value] = number;
+        }
+
         return new ShardMessage(new JobId(number, _state.Shard, slot), to, type, body.WrittenSpan.ToArray());
     }
 

@@ -49,10 +49,10 @@ internal sealed class QueueCommands(ShardState state, StateChanges states, Queue
         if (!DeleteQueueCommand.TryRead(body, out DeleteQueueCommand command)) return ResultCode.InvalidCommand;
         if (_queues.Find(command.Queue) is not { } queue) return ResultCode.QueueNotFound;
         if (!command.Force && queue.Unfinished > 0) return ResultCode.WrongState;
-        if (_operations.Count >= _state.Settings.MaxOperations) return ResultCode.OperationsFull;
+        if (_operations.IsFull) return ResultCode.OperationsFull;
         queue.Record.Paused = false;
         PutSettings(queue, default);
-        bulk.BeginPurge(queue);
+        bulk.BeginPurge(CommandType.DeleteQueue, queue);
         _queues.ForgetName(queue);
         _entry.Note(queue.Page.Value);
         return ResultCode.Ok;

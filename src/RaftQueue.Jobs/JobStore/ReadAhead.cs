@@ -22,7 +22,8 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     private int _timersAhead;    // how many of the next timers were looked at
     private DueTree? _promoting; // of this tree the next so many
     private int _promotionsAhead;
-    private int _operationAhead; // how many of the jobs that an operation comes to next were looked at
+    private int _scanAhead;      // how many of the jobs that a scan reaches next were prefetched
+    private int _selectedAhead;  // the same for the jobs that an operation processes next
 
     public void BeginEntry()
     {
@@ -30,7 +31,9 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         _timersAhead = 0;
     }
 
-    public void BeginOperations() => _operationAhead = 0;
+    public void BeginTurn() => (_scanAhead, _selectedAhead) = (0, 0);
+
+    public void RestartScan() => _scanAhead = 0;
 
     /// <summary>The jobs whose tokens an entry names.</summary>
     public void Tokens(ReadOnlySpan<byte> commands)
@@ -171,11 +174,11 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         FetchTogether();
     }
 
-    /// <summary>The jobs that an operation comes to next, with all that changing them reads.</summary>
-    public void Operation(QueueState queue, in OperationRecord operation)
+    /// <summary>The records of up to <paramref name="maxJobs"/> jobs that a scan reaches next, and the blobs that it needs.</summary>
+    public void Scan(QueueState queue, in OperationRecord operation, in JobFilter filter, int maxJobs)
     {
-        if (_operationAhead-- > 0) return;
-        int depth = _pages.PrefetchDepth;
+        if (_scanAhead-- > 0) return;
+        int depth = Math.Min(_pages.PrefetchDepth, maxJobs);
         if (depth < 2) return;
         int count = 0;
         if (operation.Stage.IsInTree())
@@ -190,30 +193,28 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
             for (long slot = operation.Cursor; slot != 0 && count < depth; slot = _jobs.Load(slot).Next) _soon[count++] = new TreeEntry(0, 0, slot);
         }
 
-        _operationAhead = count - 1;
-        for (int i = 0; i < count; i++) AddBlobs(_jobs.Load(_soon[i].Value), payload: operation.Type == CommandType.Purge);
+        _scanAhead = count - 1;
+        bool deletes = operation.Type == CommandType.DeleteQueue;
+        if (!deletes && !filter.LooksInside) return;
+        for (int i = 0; i < count; i++) AddBlobs(_jobs.Load(_soon[i].Value), payload: deletes);
         FetchTogether();
     }
 
-    /// <summary>The records that an operation by slot comes to next, and what changing those that may be meant reads.</summary>
-    public void BySlot(in OperationRecord operation, in JobFilter filter)
+    /// <summary>Up to <paramref name="maxJobs"/> jobs that an operation processes next, with all that changing them reads.</summary>
+    public void Selected(RunningOperation operation, int maxJobs)
     {
-        if (_operationAhead-- > 0) return;
-        int depth = _pages.PrefetchDepth;
+        if (_selectedAhead-- > 0) return;
+        int depth = Math.Min(_pages.PrefetchDepth, maxJobs);
         if (depth < 2) return;
         int count = 0;
-        long until = Math.Min(operation.AfterSlot + OperationRecord.SlotsPerStep, operation.LastSlot);
-        for (long slot = _jobs.Next(operation.AfterSlot, until); slot != 0 && count < depth; slot = _jobs.Next(slot, until))
-        {
-            _soon[count++] = new TreeEntry(0, 0, slot);
-        }
+        for (ulong after = 0; count < depth && operation.Selection.TryNext(after, out JobSelection.Entry next); after = next.Sequence)
+            _soon[count++] = new TreeEntry(0, (long)next.Sequence, next.Slot);
 
         FetchRecords(count);
-        for (int i = 0; i < count; i++)
+        foreach (ref readonly TreeEntry selected in _soon.AsSpan(0, count))
         {
-            JobRecord job = _jobs.Load(_soon[i].Value);
-            if (!operation.IsMeant(filter, job)) continue;
-            AddBlobs(job, payload: operation.Action == BulkAction.Delete);
+            if (!_jobs.TryLoad(selected.Value, (ulong)selected.Sequence, out JobRecord job)) continue;
+            AddBlobs(job, payload: operation.Record.Action is BulkAction.Delete or BulkAction.Move);
             if (job.State != JobState.Scheduled) continue;
             QueueState queue = _queues.At(job.Queue);
             DueTree tree = job.Has(JobFlags.Retrying) ? queue.Retries : queue.Scheduled;
@@ -222,7 +223,7 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         }
 
         FetchTogether();
-        _operationAhead = count - 1;
+        _selectedAhead = count - 1;
     }
 
     private static bool IsForJob(in TreeEntry timer) =>

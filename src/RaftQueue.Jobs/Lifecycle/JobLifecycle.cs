@@ -115,6 +115,22 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _finishedIn = queue;
     }
 
+    /// <summary>Ends a job that waits, and asks for the end of one that is leased. False when there is nothing left to do.</summary>
+    public bool TryCancel(QueueState queue, long slot, ref JobRecord job)
+    {
+        if (job.State.IsFinished() || (job.State == JobState.Leased && job.Has(JobFlags.CancelRequested))) return false;
+        if (job.State != JobState.Leased)
+        {
+            Finish(queue, slot, ref job, JobState.Cancelled, JobReason.None, runLoaded: false);
+            return true;
+        }
+
+        job.Set(JobFlags.CancelRequested);
+        job.Version++;
+        _jobs.Save(slot, job);
+        return true;
+    }
+
     /// <summary>An attempt is over, and with it the job if its end was asked for meanwhile.</summary>
     public bool EndsCancelled(QueueState queue, long slot, ref JobRecord job)
     {

@@ -24,6 +24,7 @@ internal sealed class StateChanges : JobStorePart
     /// <summary>Takes the job out of what its present state put it in: list, tree, timer, counter.</summary>
     public void Leave(QueueState queue, long slot, ref JobRecord job)
     {
+        _operations.BeforeChange(slot, job);
         switch (job.State)
         {
             case JobState.Scheduled:
@@ -73,6 +74,7 @@ internal sealed class StateChanges : JobStorePart
     public void Enter(QueueState queue, long slot, in JobRecord job)
     {
         queue.Count(job.State)++;
+        _operations.CountArrival(job.Queue);
         Tell(queue, slot, job, job.State);
     }
 
@@ -206,12 +208,7 @@ internal sealed class StateChanges : JobStorePart
     /// <summary>A job leaves a list: an operation that was to look at it next goes on with the one behind it.</summary>
     private void LeaveList(ref JobList list, long slot, ref JobRecord job)
     {
-        if (_operations.Running.Cursor == slot)
-        {
-            _operations.Running.Cursor = job.Next;
-            _operations.MarkDirty();
-        }
-
+        _operations.BeforeUnlink(slot, job.Next);
         _jobs.Unlink(ref list, ref job);
     }
 

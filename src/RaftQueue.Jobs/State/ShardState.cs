@@ -26,7 +26,7 @@ internal sealed class ShardState
             Timers);
         Queues = new QueueTable(pages, new RecordSlab(pages, PageNumber.Root, RootPage.QueuesHeader, QueueTable.DirectoryRecordSize), blobs);
         Requests = new RequestWindows(pages, new PageNumber(root.RequestsPage));
-        Operations = new Operations(pages, RootPage.OperationsHeader, Timers);
+        Operations = new Operations(this, RootPage.OperationsHeader);
         Schedules = new Schedules(pages, RootPage.SchedulesHeader, blobs, Timers);
         Messages = new Messages(pages, RootPage.MessagesHeader, blobs, Timers);
         Dependencies = new Dependencies(pages, RootPage.DependenciesHeader, blobs, Timers);

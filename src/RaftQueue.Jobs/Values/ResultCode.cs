@@ -26,7 +26,7 @@ public enum ResultCode : byte
     /// <summary>The state is above its high-water mark: no new work.</summary>
     StateFull = 13,
 
-    /// <summary>As many purges, redrives and bulk changes run, or are remembered, as may be.</summary>
+    /// <summary>Too many purges, redrives and bulk changes are running, or too many finished ones are kept.</summary>
     OperationsFull = 14,
 
     /// <summary>The batch has more jobs than the queue may hold at all.</summary>

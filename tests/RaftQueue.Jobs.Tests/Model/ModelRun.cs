@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using RaftQueue.Checkers;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.Jobs.Views;
@@ -56,7 +57,6 @@ public sealed partial class ModelRun : IDisposable
         _follower.Output.Local = new Incarnation(0xB0B);
         _model.GroupNumber = group => _local.Store.GroupNumber(Encoding.UTF8.GetBytes(group));
         _model.LineNumber = limits => _local.Store.GroupNumber(PlainJob.Encode(limits));
-        _model.PlaceOf = sequence => _ids.GetValueOrDefault(sequence).Slot;
         Add(CommandType.Settings, Bodies.Settings(Settings), () => ResultText.Head(ResultCode.Ok, false, _index));
         Flush();
     }
@@ -124,7 +124,7 @@ public sealed partial class ModelRun : IDisposable
         }
     }
 
-    /// <summary>So many jobs wait for long in one queue that purges of the others go by their own trees and lists, and not by slot.</summary>
+    /// <summary>So many jobs wait for long in one queue that operations on it span many entries.</summary>
     private void Crowd()
     {
         PlainJob[] jobs = [.. Enumerable.Repeat(new PlainJob { Payload = "1", DelayMs = 100_000_000 }, 130)];
@@ -248,7 +248,9 @@ public sealed partial class ModelRun : IDisposable
         {
             ModelMove moved = _model.Sent.Single(message => message.Number == move.From.Sequence).Moved!.Value.Move;
             Int128 key = (Int128)move.From.Sequence - 1; // some other call may have the same one
-            Add(CommandType.MovedJob, move.Body, () => _model.TakeMoved(moved, (key, key)));
+            ShardMessage[] earlier = [.. moves.TakeWhile(other => other.From != move.From).Where(other => other.Type == move.Type)];
+            Int128? predecessor = earlier.Length == 0 ? null : (Int128)earlier[^1].From.Sequence - 1;
+            Add(CommandType.MovedJob, move.Body, () => _model.TakeMoved(moved, (key, key), predecessor));
             return;
         }
 
@@ -419,7 +421,7 @@ public sealed partial class ModelRun : IDisposable
         _model.Index = _index;
         _model.Begin(_now);
         for (int i = 0; i < results.Count; i++) Compare(_pending[i], results[i]);
-        _model.End();
+        _model.End(_local.Output.OperationSteps!);
         _pending.Clear();
         CompareState();
     }
@@ -448,7 +450,6 @@ public sealed partial class ModelRun : IDisposable
         var ids = new List<JobId>();
         string actual = ResultText.Of(pending.Command.Type, pending.Single, result, ids, _tokens);
         string expected = pending.Expected();
-        foreach (JobId id in ids) _model.Place(id.Sequence, id.Slot);
         _model.GoOn();
         _story.Add($"{_now} {pending.Command.Type}: {expected}");
         Assert.Equal(expected, actual);
@@ -501,6 +502,7 @@ public sealed partial class ModelRun : IDisposable
             HearAllFromOthers();
         }
 
+        BulkChecker.CheckOrderAndPace(_model.AllOperations, _index, queueCount: QueueNames.Length);
         Assert.Equal(long.MaxValue, _local.Store.NextDueMs);
         Assert.Equal(0, _local.Store.JobCount);
         using var fresh = new Replica();

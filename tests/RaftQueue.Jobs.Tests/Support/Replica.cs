@@ -28,7 +28,7 @@ public sealed class Replica : IDisposable
 
     public JobStore Store { get; private set; }
 
-    public ApplyOutput Output { get; } = new() { Local = Local, Created = [], IsAwaited = static _ => true };
+    public ApplyOutput Output { get; } = new() { Local = Local, Created = [], OperationSteps = [], IsAwaited = static _ => true };
 
     public void Apply(byte[] entry)
     {

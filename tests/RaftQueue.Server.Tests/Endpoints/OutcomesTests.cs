@@ -87,6 +87,7 @@ public sealed class OutcomesTests
         CommandOutcome full = Decided(Second, ResultCode.OperationsFull, Pack.Nil);
         CommandOutcome leaderless = CommandOutcome.NotApplied(First, NotAppliedReason.NoLeader);
         Assert.Null(Refused([accepted, accepted]));
+        Assert.Equal(ProblemCode.TooManyOperations, Refused([full, full])!.Code);
         Assert.Equal(ProblemCode.OutcomeUnknown, Refused([accepted, full])!.Code);
         Assert.Equal(ProblemCode.OutcomeUnknown, Refused([leaderless, CommandOutcome.Unknown(Second)])!.Code);
         Assert.Equal(ProblemCode.NoLeader, Refused([leaderless, full])!.Code);

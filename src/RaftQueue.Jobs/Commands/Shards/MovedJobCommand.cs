@@ -3,10 +3,10 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>A job that was moved goes on in another queue: <c>[ envelope, [ queue, origin, job ] ]</c>, see <see cref="JobReference"/> and <see cref="JobSpec"/>.</summary>
+/// <summary>A job that was moved goes on in another queue: <c>[ envelope, [ queue, origin, job ], predecessor? ]</c>, see <see cref="JobReference"/> and <see cref="JobSpec"/>.</summary>
 public ref struct MovedJobCommand
 {
-    private const int FieldCount = 2;
+    internal const int FieldCount = 3;
     private const int ContentFieldCount = 3;
 
     public CommandEnvelope Envelope;
@@ -15,6 +15,9 @@ public ref struct MovedJobCommand
     /// <summary>What it was before.</summary>
     public JobReference Origin;
     public JobSpec Job;
+
+    /// <summary>The idempotency key of the moved job that must arrive before this one; empty for none.</summary>
+    public ReadOnlySpan<byte> PredecessorKey;
 
     /// <summary>What stands behind the envelope.</summary>
     public static void WriteContent(in MessagePackWriter writer, ReadOnlySpan<byte> queue, in JobReference origin, in JobSpec job)
@@ -28,7 +31,8 @@ public ref struct MovedJobCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out MovedJobCommand command)
     {
         MovedJobCommand read = default;
-        bool isRead = CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out read.Envelope) && TryReadContent(ref reader, ref read);
+        bool isRead = CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out read.Envelope) && TryReadContent(ref reader, ref read)
+            && (reader.TryReadNil() || (reader.TryReadBinary(out read.PredecessorKey) && read.PredecessorKey.Length == CommandEnvelope.HashBytes));
         command = read;
         return isRead;
     }

@@ -20,6 +20,8 @@ internal sealed class JobTable : IDisposable
     private readonly JobPlaces _places;
     private readonly ScratchBuffer _rare = new();
     private readonly ScratchBuffer _limits = new();
+    private readonly ScratchBuffer _filteredRare = new();
+    private readonly RunData _filteredRun;
     private readonly PooledBuffer _rareOut = new();
     private long _touched;
 
@@ -30,6 +32,7 @@ internal sealed class JobTable : IDisposable
         _places = new JobPlaces(pages, root, placesHeader);
         Blobs = blobs;
         Run = new RunData(blobs);
+        _filteredRun = new RunData(blobs);
     }
 
     /// <summary>Lets go of what long fields needed.</summary>
@@ -39,6 +42,8 @@ internal sealed class JobTable : IDisposable
         _limits.Trim();
         _rareOut.Clear(ApplyOutput.KeptBytes);
         Run.Trim();
+        _filteredRare.Trim();
+        _filteredRun.Trim();
     }
 
     public void Dispose() => _rareOut.Dispose();
@@ -56,13 +61,13 @@ internal sealed class JobTable : IDisposable
     /// <summary>A slot with an empty record in this district (see <see cref="DueTimeClustering"/>).</summary>
     public long Allocate(int district) => _places.Allocate(Blobs.Write(NewRecord, district));
 
-    /// <summary>Whether what the record does not tell fits.</summary>
+    /// <summary>Whether what the record does not tell fits. Leaves <see cref="Rare"/> and <see cref="Run"/> as they are.</summary>
     public bool FitsInside(scoped in JobFilter filter, in JobRecord job)
     {
-        if (!filter.Fits(Rare(job))) return false;
+        if (!filter.Fits(ReadRare(job, _filteredRare))) return false;
         if (filter.Worker.IsEmpty) return true;
-        Run.Load(job.Run);
-        return Run.LastWorker.SequenceEqual(filter.Worker);
+        _filteredRun.Load(job.Run);
+        return _filteredRun.LastWorker.SequenceEqual(filter.Worker);
     }
 
     /// <summary>Gives back the record and every blob.</summary>
@@ -141,10 +146,12 @@ internal sealed class JobTable : IDisposable
     }
 
     /// <summary>The job's rare fields; the spans are valid until the next call.</summary>
-    public RareFields Rare(in JobRecord job)
+    public RareFields Rare(in JobRecord job) => ReadRare(job, _rare);
+
+    private RareFields ReadRare(scoped in JobRecord job, ScratchBuffer buffer)
     {
         if (job.Rare.IsNone) return default;
-        Span<byte> bytes = _rare.Take(Blobs.Length(job.Rare));
+        Span<byte> bytes = buffer.Take(Blobs.Length(job.Rare));
         Blobs.Read(job.Rare, bytes);
         return RareFields.Read(bytes);
     }

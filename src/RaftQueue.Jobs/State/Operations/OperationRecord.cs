@@ -9,9 +9,6 @@ internal struct OperationRecord
 {
     public const int RecordSize = 108;
 
-    /// <summary>So many slots without a record, some pages that were given back, cost as much as a job that is passed over.</summary>
-    public const int SlotsPerStep = 1_024;
-
     public ulong Number;
 
     /// <summary>The newest job when it was accepted: later ones are not touched.</summary>
@@ -22,17 +19,32 @@ internal struct OperationRecord
 
     /// <summary>Page number of the queue; 0 for a bulk change of all queues.</summary>
     public uint Queue;
+
+    /// <summary>The command that started the operation.</summary>
     public CommandType Type;
-    public OperationStage Stage;
+    public BulkAction Action;
+    public OperationPhase Phase;
 
-    /// <summary>The place in this stage is known: see <see cref="AfterSequence"/> and <see cref="Cursor"/>.</summary>
-    public bool HasBegun;
-
-    /// <summary>Slot of the operation that runs after it, 0 for none.</summary>
+    /// <summary>Slot of the running operation that has the next turn, 0 for none.</summary>
     public UInt48 Next;
 
     /// <summary>Done: when it is forgotten. 0 until then.</summary>
     public UInt48 ForgetAt;
+
+    /// <summary>The target queue of a move or nil, followed by an encoded <see cref="JobFilter"/>. Freed at the end.</summary>
+    public BlobRef Arguments;
+
+    /// <summary>The page that holds the header of the <see cref="JobSelection"/>. Freed at the end.</summary>
+    public uint SelectionPage;
+
+    /// <summary>The directory slot of the queue that is being scanned; 0 before the first.</summary>
+    public UInt48 ScannedQueue;
+
+    /// <summary>The part of that queue that is being scanned.</summary>
+    public OperationStage Stage;
+
+    /// <summary>The place in this stage is known: see <see cref="AfterSequence"/> and <see cref="Cursor"/>.</summary>
+    public bool HasBegun;
 
     /// <summary>In a tree: the last job that was looked at.</summary>
     public UInt48 AfterTime;
@@ -41,21 +53,17 @@ internal struct OperationRecord
     /// <summary>In a list: the job that is looked at next, 0 at the end.</summary>
     public UInt48 Cursor;
 
-    /// <summary>In a list: so many jobs were there when the stage began, so that it ends however many are added.</summary>
-    public UInt48 Left;
-
-    /// <summary>Of a bulk change: where jobs are moved to or nil, and behind it which jobs, an encoded <see cref="JobFilter"/>. Freed when it is done.</summary>
-    public BlobRef Filter;
-
-    /// <summary>Of a bulk change: the slot that was looked at last, and the last one that it looks at.</summary>
-    public UInt48 AfterSlot;
-    public UInt48 LastSlot;
-    public BulkAction Action;
+    /// <summary>How many jobs have entered a state in the operation's queues since its last turn.</summary>
+    public int Arrivals;
 
     /// <summary>In a tree: behind the last job that was looked at.</summary>
     public readonly TreeEntry Place => new(AfterTime, (long)AfterSequence, TreeEntry.MaxValue);
 
-    /// <summary>Whether a bulk change is to look at the job, as far as its record tells.</summary>
-    public readonly bool IsMeant(in JobFilter filter, in JobRecord job) =>
-        job.Sequence <= Through && !job.Has(JobFlags.Ghost) && (Queue == 0 || Queue == job.Queue) && Action.Touches(job.State) && filter.Fits(job);
+    /// <summary>Whether the operation ends unfinished jobs, so that none of its jobs may be leased or changed before it acts.</summary>
+    public readonly bool ClaimsJobs => Action == BulkAction.Cancel || Type is CommandType.Purge or CommandType.DeleteQueue;
+
+    public readonly bool IncludesQueue(uint queue) => Queue == 0 || Queue == queue;
+
+    /// <summary>Whether the job is in one of the operation's queues and was enqueued before the operation was accepted.</summary>
+    public readonly bool Covers(in JobRecord job) => job.Sequence <= Through && IncludesQueue(job.Queue);
 }

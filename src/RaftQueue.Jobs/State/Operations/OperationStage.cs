@@ -1,9 +1,6 @@
 namespace RaftQueue.Jobs.State;
 
-/// <summary>
-/// Where an operation looks for jobs, in this order: whatever happens to a job that is not leased, but for a retry, takes it further down,
-/// so that none is passed over. The numbers stand in pages.
-/// </summary>
+/// <summary>The trees and lists of a queue, in the order in which an operation scans them. The numbers are stored in pages.</summary>
 internal enum OperationStage : byte
 {
     /// <summary>Jobs that wait for others.</summary>
@@ -24,8 +21,6 @@ internal enum OperationStage : byte
     Ready = 6,
     Dead = Ready + QueueState.Priorities,
     Finished,
-
-    /// <summary>Only lists look at them.</summary>
     Leased,
 }
 

@@ -6,55 +6,56 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// Purges, redrives and bulk changes. They run one after the other, in the order in which they were accepted; the one that runs is worked on here and
-/// written to its page at the end of each entry (<see cref="Flush"/>). Those that are done are kept until a timer forgets them.
+/// Purges, redrives and bulk changes. The running ones, at most <see cref="JobLimits.MaxRunningOperations"/>, are held in memory
+/// and written to their pages at the end of each entry (<see cref="Flush"/>). Finished ones are kept until a timer removes them.
 /// </summary>
+/// <remarks>
+/// An operation applies to the jobs that matched when it was accepted. Its scan spans many entries, during which jobs change and
+/// move past the cursor, so every job is evaluated before its first change (<see cref="BeforeChange"/>). A job without an entry in
+/// the selection is therefore unchanged since the operation was accepted.
+/// </remarks>
 internal sealed class Operations
 {
     // Behind the header of the slab.
     private const int FirstField = RecordSlab.HeaderSize;
-    private const int LastField = FirstField + sizeof(long);
-    private const int NumberField = LastField + sizeof(long);
+    private const int NumberField = FirstField + sizeof(long);
 
-    private readonly PageStore _pages;
+    private readonly ShardState _state;
     private readonly int _header;
     private readonly RecordSlab _slab;
-    private readonly Timers _timers;
-    private OperationRecord _running;
-    private long _first; // the slot of the one that runs, 0 for none
-    private long _last;  // of the one that was accepted last, while it is not done
+    private readonly List<RunningOperation> _running = [];
     private ulong _number;
     private bool _dirty;
 
-    public Operations(PageStore pages, int header, Timers timers)
+    public Operations(ShardState state, int header)
     {
         Invariant.That(Unsafe.SizeOf<OperationRecord>() == OperationRecord.RecordSize, "an operation's record has its size");
-        _pages = pages;
+        _state = state;
         _header = header;
-        _slab = new RecordSlab(pages, PageNumber.Root, header, OperationRecord.RecordSize);
-        _timers = timers;
-        using (PageHandle root = pages.Pin(PageNumber.Root, PageIntent.Read))
+        _slab = new RecordSlab(state.Pages, PageNumber.Root, header, OperationRecord.RecordSize);
+        long slot;
+        using (PageHandle root = state.Pages.Pin(PageNumber.Root, PageIntent.Read))
         {
-            _first = root.Read.GetInt64(header + FirstField);
-            _last = root.Read.GetInt64(header + LastField);
+            slot = root.Read.GetInt64(header + FirstField);
             _number = root.Read.GetUInt64(header + NumberField);
         }
 
-        if (_first != 0) _running = _slab.Read<OperationRecord>(_first);
+        while (slot != 0)
+        {
+            var record = _slab.Read<OperationRecord>(slot);
+            byte[] arguments = new byte[state.Jobs.Blobs.Length(record.Arguments)];
+            state.Jobs.Blobs.Read(record.Arguments, arguments);
+            _running.Add(new RunningOperation(state.Pages, slot, record, arguments));
+            slot = record.Next;
+        }
     }
 
-    /// <summary>Those that are done and remembered included.</summary>
-    public long Count => _slab.Count;
+    public bool AnyRuns => _running.Count > 0;
 
-    public bool AnyRuns => _first != 0;
+    public int RunningCount => _running.Count;
 
-    /// <summary>The one that runs. Whoever changes it says so (<see cref="MarkDirty"/>).</summary>
-    public ref OperationRecord Running => ref _running;
-
-    /// <summary>0 when none runs.</summary>
-    public long RunningSlot => _first;
-
-    public void MarkDirty() => _dirty = true;
+    /// <summary>No further operation can be accepted: too many are running, or too many finished ones are kept.</summary>
+    public bool IsFull => _running.Count >= JobLimits.MaxRunningOperations || _slab.Count >= _state.Settings.MaxOperations;
 
     /// <summary>So many numbers were given out elsewhere.</summary>
     public void SkipNumbers(ulong count)
@@ -63,105 +64,170 @@ internal sealed class Operations
         _dirty = true;
     }
 
-    /// <summary>Accepts an operation, which runs when those before it are done.</summary>
-    public OperationId Add(ShardId shard, OperationRecord operation)
+    /// <summary>Accepts an operation. For <paramref name="arguments"/> see <see cref="OperationRecord.Arguments"/>.</summary>
+    public OperationId Add(OperationRecord record, ReadOnlySpan<byte> arguments)
     {
-        operation.Number = ++_number;
+        record.Number = ++_number;
+        record.Arguments = _state.Jobs.Blobs.Write(arguments);
+        record.SelectionPage = _state.Pages.Allocate().Value;
         long slot = _slab.Allocate();
-        if (_first == 0)
-        {
-            _first = slot;
-            _running = operation;
-        }
-        else
-        {
-            OperationRecord before = Load(_last);
-            before.Next = slot;
-            Save(_last, before);
-            _slab.Write(slot, operation);
-        }
-
-        _last = slot;
-        _dirty = true;
-        return new OperationId(operation.Number, shard, slot);
+        _running.Add(new RunningOperation(_state.Pages, slot, record, arguments));
+        return new OperationId(record.Number, _state.Shard, slot);
     }
 
-    /// <summary>False when there is none of this id, whatever it says.</summary>
+    /// <summary>Between entries. False when there is none of this id, whatever it says.</summary>
     public bool TryFind(in OperationId id, out OperationRecord operation)
     {
         operation = default;
         if (!_slab.TryPin(id.Slot, PageIntent.Read, out RecordHandle record)) return false;
         record.Dispose();
-        operation = Load(id.Slot);
+        operation = _slab.Read<OperationRecord>(id.Slot);
         return operation.Number == id.Number;
     }
 
     /// <summary>Whether a purge, redrive or bulk change that is not done names the queue.</summary>
     public bool AnyFor(PageNumber queue)
     {
-        for (long slot = _first; slot != 0;)
+        foreach (RunningOperation operation in _running)
         {
-            OperationRecord operation = Load(slot);
-            if (operation.Queue == queue.Value) return true;
-            slot = operation.Next;
+            if (operation.Record.Queue == queue.Value && operation.Record.Phase != OperationPhase.Done) return true;
         }
 
         return false;
     }
 
-    /// <summary>One job more was changed on behalf of an operation, ahead of its turn.</summary>
-    public void CountChanged(long slot)
+    /// <summary>Returns the operation that has waited longest for a turn, and moves it to the back.</summary>
+    public RunningOperation NextTurn()
     {
-        OperationRecord operation = Load(slot);
-        operation.Matched++;
-        operation.Changed++;
-        Save(slot, operation);
+        RunningOperation next = _running[0];
+        _running.RemoveAt(0);
+        _running.Add(next);
+        return next;
     }
 
-    /// <summary>The one that runs is done and readable for a while; the next one's turn has come.</summary>
-    public void EndRunning(long forgetAt)
+    /// <summary>Must be called before a job leaves its state or changes in any field that a filter can name.</summary>
+    public void BeforeChange(long slot, in JobRecord job)
     {
-        _running.ForgetAt = forgetAt;
-        _timers.Insert(TimerKind.Operation, forgetAt, _running.Number, _first);
-        _slab.Write(_first, _running);
-        _first = _running.Next;
-        if (_first == 0) _last = 0;
-        _running = _first == 0 ? default : _slab.Read<OperationRecord>(_first);
-        _dirty = true;
+        foreach (RunningOperation operation in _running)
+        {
+            if (operation.Record.Phase != OperationPhase.Scanning || !operation.Record.Covers(job)) continue;
+            if (operation.Selection.TryFind(job.Sequence, out _)) continue;
+            operation.Selection.Add(new JobSelection.Entry(job.Sequence, slot, Matches(operation, job)), _state.IsLarge);
+        }
+    }
+
+    /// <summary>A job has entered a state, possibly ahead of a scan's cursor.</summary>
+    public void CountArrival(uint queue)
+    {
+        foreach (RunningOperation operation in _running)
+        {
+            if (operation.Record.Phase == OperationPhase.Scanning && operation.Record.IncludesQueue(queue)) operation.Record.Arrivals++;
+        }
+    }
+
+    /// <summary>A job leaves a list: a scan whose cursor points to the job continues with its successor.</summary>
+    public void BeforeUnlink(long slot, long next)
+    {
+        foreach (RunningOperation operation in _running)
+        {
+            if (operation.Record.Cursor == slot) operation.Record.Cursor = next;
+        }
+    }
+
+    /// <summary>Whether the job in its present state matches the operation's filter.</summary>
+    public bool Matches(RunningOperation operation, in JobRecord job)
+    {
+        JobFilter filter = operation.ReadFilter();
+        return filter.Fits(job) && (!filter.LooksInside || _state.Jobs.FitsInside(filter, job));
+    }
+
+    /// <summary>The oldest purge or cancel that applies to the job and has not processed it yet; null if there is none.</summary>
+    public RunningOperation? ClaimOn(long slot, in JobRecord job)
+    {
+        BeforeChange(slot, job);
+        RunningOperation? oldest = null;
+        foreach (RunningOperation operation in _running)
+        {
+            if (!operation.Record.ClaimsJobs || !operation.Record.Covers(job) || oldest?.Record.Number < operation.Record.Number) continue;
+            if (operation.Selection.TryFind(job.Sequence, out JobSelection.Entry entry) && entry.IsSelected) oldest = operation;
+        }
+
+        return oldest;
+    }
+
+    /// <summary>Removes a selected job from the operation, whose scan will not select it again.</summary>
+    public void Deselect(RunningOperation operation, long slot, ulong sequence)
+    {
+        var entry = new JobSelection.Entry(sequence, slot, IsSelected: true);
+        operation.Selection.Remove(entry);
+        if (operation.Record.Phase == OperationPhase.Scanning) operation.Selection.Add(entry with { IsSelected = false }, _state.IsLarge);
+    }
+
+    /// <summary>Whether a cancel that was accepted after this retry or redrive would match the job once it is ready again.</summary>
+    public bool IsOverruled(RunningOperation retry, JobRecord job)
+    {
+        job.State = JobState.Ready;
+        foreach (RunningOperation cancel in _running)
+        {
+            if (Overrules(cancel.Record, retry.Record) && cancel.Record.Covers(job) && Matches(cancel, job)) return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// Marks the operation as done. A cancel keeps its place among the running operations for as long as an earlier retry or
+    /// redrive needs its filter (<see cref="IsOverruled"/>).
+    /// </summary>
+    public void End(RunningOperation operation)
+    {
+        operation.Record.Phase = OperationPhase.Done;
+        foreach (RunningOperation done in _running.FindAll(IsUnneeded)) Retire(done);
     }
 
     /// <summary>Forgets one that is done and takes its timer back.</summary>
     public void Forget(long slot)
     {
         OperationRecord operation = _slab.Read<OperationRecord>(slot);
-        _timers.Remove(TimerKind.Operation, operation.ForgetAt, operation.Number, slot);
+        _state.Timers.Remove(TimerKind.Operation, operation.ForgetAt, operation.Number, slot);
         _slab.Free(slot);
     }
 
     /// <summary>Writes what changed to the pages.</summary>
     public void Flush()
     {
-        if (!_dirty) return;
+        if (!_dirty && !AnyRuns) return;
         _dirty = false;
-        if (_first != 0) _slab.Write(_first, _running);
-        using PageHandle root = _pages.Pin(PageNumber.Root, PageIntent.Write);
-        root.Write.SetInt64(_header + FirstField, _first);
-        root.Write.SetInt64(_header + LastField, _last);
+        long next = 0;
+        for (int i = _running.Count - 1; i >= 0; i--)
+        {
+            _running[i].Record.Next = next;
+            next = _running[i].Slot;
+            _slab.Write(next, _running[i].Record);
+        }
+
+        using PageHandle root = _state.Pages.Pin(PageNumber.Root, PageIntent.Write);
+        root.Write.SetInt64(_header + FirstField, next);
         root.Write.SetUInt64(_header + NumberField, _number);
     }
 
-    private OperationRecord Load(long slot) => slot == _first ? _running : _slab.Read<OperationRecord>(slot);
+    private static bool Overrules(in OperationRecord cancel, in OperationRecord retry) =>
+        cancel.Action == BulkAction.Cancel && retry.Action == BulkAction.Retry && retry.Phase != OperationPhase.Done
+        && retry.Number < cancel.Number && (retry.Queue == 0 || cancel.IncludesQueue(retry.Queue));
 
-    private void Save(long slot, in OperationRecord operation)
+    private bool IsUnneeded(RunningOperation operation) =>
+        operation.Record.Phase == OperationPhase.Done && !_running.Exists(other => Overrules(operation.Record, other.Record));
+
+    private void Retire(RunningOperation operation)
     {
-        if (slot == _first)
-        {
-            _running = operation;
-            _dirty = true;
-        }
-        else
-        {
-            _slab.Write(slot, operation);
-        }
+        ref OperationRecord record = ref operation.Record;
+        _state.Jobs.Blobs.Free(record.Arguments);
+        _state.Pages.Free(new PageNumber(record.SelectionPage));
+        (record.Arguments, record.SelectionPage, record.Next) = (BlobRef.None, 0, 0L);
+        record.ForgetAt = _state.Entry.Now + _state.Settings.DefaultKeepMs;
+        _state.Timers.Insert(TimerKind.Operation, record.ForgetAt, record.Number, operation.Slot);
+        _slab.Write(operation.Slot, record);
+        _running.Remove(operation);
+        _dirty = true;
     }
 }

@@ -26,12 +26,6 @@ internal struct QueueRecord
     /// <summary>The encoded map; none when nothing was ever set.</summary>
     public BlobRef Settings;
 
-    /// <summary>A purge runs, or waits for its turn: jobs up to this sequence are to go unless they are leased. 0 for no purge.</summary>
-    public ulong PurgedThrough;
-
-    /// <summary>The slot of the newest purge that is not done.</summary>
-    public long Purge;
-
     /// <summary>Unique keys of jobs that are forgotten already.</summary>
     public long HeldKeys;
 

@@ -66,6 +66,18 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
 
     public QueueState At(uint page) => Loaded(_byPage[page]);
 
+    /// <summary>The queue in a slot of the directory, deleted or not; null if the slot is free.</summary>
+    public QueueState? InDirectorySlot(long slot)
+    {
+        if (!directory.TryPin(slot, PageIntent.Read, out RecordHandle record)) return null;
+        uint page = record.Bytes.GetUInt32(0) & ~LetsWaitBit;
+        record.Dispose();
+        return At(page);
+    }
+
+    /// <summary>The next slot of the directory that holds a queue; 0 if there is none.</summary>
+    public long NextDirectorySlot(long after) => directory.NextAllocated(after);
+
     /// <summary>A new queue with nothing in it; there is none of that name.</summary>
     public QueueState Create(ReadOnlySpan<byte> name)
     {

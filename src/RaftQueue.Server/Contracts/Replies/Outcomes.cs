@@ -59,7 +59,9 @@ internal static class Outcomes
         ResultCode.SchedulesFull => new Problem(ProblemCode.TooManySchedules, $"There are {JobLimits.MaxSchedules:N0} schedules, as many as there may be in a shard.") { IsFinal = true },
         ResultCode.LimitNotFound => new Problem(ProblemCode.NotFound, "There is no limit of this name; it may be one of those that a name with * stands for."),
         ResultCode.LimitsFull => Problem.Invalid($"{JobLimits.MaxLimitSettings:N0} limits are set, as many as may be; a name that ends in * stands for many."),
-        ResultCode.OperationsFull => Busy("As many purges, redrives and bulk changes run or are remembered as may be; nothing was applied."),
+        ResultCode.OperationsFull => new Problem(
+            ProblemCode.TooManyOperations,
+            $"A shard runs at most {JobLimits.MaxRunningOperations} operations at once and keeps a limited number of finished ones; retry later."),
         _ => Unknown,
     };
 

@@ -24,6 +24,7 @@ public sealed record ProblemCode(string Text, int Status, string Title)
     public static readonly ProblemCode QueueFull = new("queue_full", 429, "The queue is full");
     public static readonly ProblemCode TooManyQueues = new("too_many_queues", 429, "There are too many queues");
     public static readonly ProblemCode TooManySchedules = new("too_many_schedules", 429, "There are too many schedules");
+    public static readonly ProblemCode TooManyOperations = new("too_many_operations", 429, "There are too many operations");
     public static readonly ProblemCode Internal = new("internal", 500, "Something went wrong here; the outcome is not known");
     public static readonly ProblemCode NotImplemented = new("not_implemented", 501, "Not available yet");
     public static readonly ProblemCode Overloaded = new("overloaded", 503, "Too much at once");

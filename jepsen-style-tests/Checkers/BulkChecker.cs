@@ -1,0 +1,80 @@
+using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Checkers;
+
+/// <summary>
+/// P16: an operation processes jobs in enqueue order, and moved jobs arrive in that order in any shard. How long an operation takes
+/// does not depend on the size of other operations. After a bulk cancel is accepted, no client gets a new lease of a job that
+/// matched, unless the job was retried since. Needs the log, which shows when an operation was accepted and what matched then.
+/// </summary>
+public static class BulkChecker
+{
+    public static void Check(RunRecord record)
+    {
+        ArgumentNullException.ThrowIfNull(record);
+        IReadOnlyList<TruthShard> shards = record.Truth?.Shards ?? [];
+        ILookup<string, ModelJob> copies = shards.SelectMany(shard => shard.Jobs)
+            .Where(job => job.Origin is not null)
+            .ToLookup(job => job.Origin!, StringComparer.Ordinal);
+        foreach (TruthShard shard in shards)
+        {
+            int queueCount = shard.Jobs.Select(job => job.Queue).Concat(shard.Queues).Distinct().Count();
+            CheckOrderAndPace(shard.Operations, shard.LastIndex.Value, queueCount);
+            foreach (ModelOperation operation in shard.Operations)
+            {
+                if (operation.Action == BulkAction.Cancel) CheckNoNewLease(record, shard.Shard, operation);
+                if (operation.Action == BulkAction.Move) CheckArrivals(operation, copies);
+            }
+        }
+    }
+
+    /// <param name="operations">The operations of one shard.</param>
+    /// <param name="lastIndex">The shard's newest entry.</param>
+    /// <param name="queueCount">How many queues the shard has had.</param>
+    public static void CheckOrderAndPace(IEnumerable<ModelOperation> operations, long lastIndex, int queueCount)
+    {
+        ArgumentNullException.ThrowIfNull(operations);
+        foreach (ModelOperation operation in operations)
+        {
+            // No client can see the jobs of a deleted queue.
+            List<ulong> order = operation.Type == CommandType.DeleteQueue ? [] : operation.Processed.ConvertAll(step => step.Sequence);
+            Require.That(order.SequenceEqual(order.Order()), $"P16: {NameOf(operation)} processed jobs in the order {string.Join(' ', order)}");
+
+            // Every entry gives a turn to at least one operation, and a turn finds or processes at least one job or ends a queue.
+            long turns = (2L * operation.JobsInScope) + (operation.Queue is null ? queueCount : 1) + 2;
+            long entries = (operation.DoneAt ?? lastIndex) - operation.AcceptedAt;
+            Require.That(
+                entries <= turns * operation.MaxConcurrent,
+                $"P16: {NameOf(operation)} took {entries} entries for {operation.JobsInScope} jobs; {operation.MaxConcurrent} ran at once");
+        }
+    }
+
+    /// <summary>A repeated delivery after the idempotency window is P13's concern; the first copy counts here.</summary>
+    public static void CheckArrivals(ModelOperation move, ILookup<string, ModelJob> copiesByOrigin)
+    {
+        ArgumentNullException.ThrowIfNull(move);
+        ArgumentNullException.ThrowIfNull(copiesByOrigin);
+        List<ulong> arrivals = [.. move.ChangedJobs.OrderBy(job => job.Sequence)
+            .SelectMany(job => copiesByOrigin[Shots.Place(job.Sequence, job.Queue.Name)!].Select(copy => copy.Sequence).Order().Take(1))];
+        Require.That(arrivals.SequenceEqual(arrivals.Order()), $"P16: the jobs of {NameOf(move)} arrived as {string.Join(' ', arrivals)}");
+    }
+
+    public static void CheckNoNewLease(RunRecord record, ShardId shard, ModelOperation cancel)
+    {
+        ArgumentNullException.ThrowIfNull(record);
+        ArgumentNullException.ThrowIfNull(cancel);
+        foreach (JobId job in cancel.Selected.Select(selected => new JobId(selected.Sequence, shard, 0)))
+        {
+            foreach ((Operation lease, Grant grant) in record.GrantsByJob[job].Where(pair => pair.Grant.Fence > cancel.FenceBefore))
+            {
+                bool isRetried = record.MayBeginAnew(job, JobState.Dead, new LogIndex(cancel.AcceptedAt), lease.Index);
+                Require.That(isRetried, $"P16: {grant} in {lease}, although {NameOf(cancel)} matched the job");
+            }
+        }
+    }
+
+    private static string NameOf(ModelOperation operation) =>
+        $"operation {operation.Number} ({operation.Type}, {operation.Action}, accepted at {operation.AcceptedAt})";
+}

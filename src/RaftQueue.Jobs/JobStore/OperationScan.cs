@@ -1,0 +1,69 @@
+using RaftQueue.Jobs.State;
+using RaftQueue.Jobs.Structures;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>
+/// The first phase of an operation: collects the matching jobs in its <see cref="JobSelection"/>. The scan follows the trees and
+/// lists of the operation's queues, and only those of the filter's states, so other queues and states cost nothing.
+/// </summary>
+internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : JobStorePart(state)
+{
+    /// <summary>Points for a job whose rare fields are read, or that is added to the selection. Any other job costs one.</summary>
+    private const int InspectionPoints = 4;
+
+    /// <summary>Advances the scan by one job or queue and returns the cost in points. Ends the phase after the last queue.</summary>
+    /// <param name="operation">An operation that is scanning.</param>
+    /// <param name="filter">The operation's filter.</param>
+    /// <param name="pointsLeft">What is left of the turn; bounds the read-ahead.</param>
+    public int Step(RunningOperation operation, scoped in JobFilter filter, int pointsLeft)
+    {
+        ref OperationRecord record = ref operation.Record;
+        if (_queues.InDirectorySlot(record.ScannedQueue) is { } queue)
+        {
+            for (; record.Stage <= OperationStage.Leased; record.Stage++, record.HasBegun = false)
+            {
+                if (JobFinder.IsMeant(filter, record.Stage) && TryAdvance(queue, ref record, filter, pointsLeft, out long slot))
+                    return Inspect(operation, filter, slot);
+            }
+        }
+
+        record.ScannedQueue = record.Queue == 0 ? _queues.NextDirectorySlot(record.ScannedQueue) : 0L;
+        (record.Stage, record.HasBegun) = (default, false);
+        if (record.ScannedQueue == 0) record.Phase = OperationPhase.Processing;
+        return InspectionPoints;
+    }
+
+    private int Inspect(RunningOperation operation, scoped in JobFilter filter, long slot)
+    {
+        JobRecord job = _jobs.Load(slot);
+        if (!operation.Record.Covers(job) || !filter.Fits(job)) return 1;
+        if (filter.LooksInside && !_jobs.FitsInside(filter, job)) return InspectionPoints;
+        if (!operation.Selection.TryFind(job.Sequence, out _))
+            operation.Selection.Add(new JobSelection.Entry(job.Sequence, slot, IsSelected: true), _state.IsLarge);
+        return InspectionPoints;
+    }
+
+    /// <summary>Moves the cursor to the next job of the stage. False at the end of the stage.</summary>
+    private bool TryAdvance(QueueState queue, ref OperationRecord record, scoped in JobFilter filter, int pointsLeft, out long slot)
+    {
+        if (!record.HasBegun)
+        {
+            (record.HasBegun, record.AfterTime, record.AfterSequence) = (true, 0L, 0);
+            record.Cursor = record.Stage.IsInTree() ? 0L : queue.ListOf(record.Stage).Head;
+            readAhead.RestartScan();
+        }
+
+        readAhead.Scan(queue, record, filter, pointsLeft);
+        if (!record.Stage.IsInTree())
+        {
+            slot = record.Cursor;
+            if (slot != 0) record.Cursor = _jobs.Load(slot).Next;
+            return slot != 0;
+        }
+
+        bool hasNext = queue.TryNext(record.Stage, record.Place, out TreeEntry next);
+        (slot, record.AfterTime, record.AfterSequence) = (next.Value, next.Time, (ulong)next.Sequence);
+        return hasNext;
+    }
+}

@@ -1,0 +1,40 @@
+using RaftQueue.Jobs.Structures;
+using RaftQueue.Pages;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs.State;
+
+/// <summary>
+/// The jobs that one running operation has yet to process, in enqueue order. This temporary index takes the place of a permanent
+/// one, which would cost bytes for every job. It also records jobs that must not be selected later, because they changed during
+/// the scan.
+/// </summary>
+internal sealed class JobSelection(PageStore pages, PageNumber headerPage)
+{
+    // The key's sequence is twice the job's, plus one for a selected job. The value is the job's slot.
+    private readonly LsmTree _tree = new(pages, headerPage, 0);
+
+    /// <summary>False if the job has no entry.</summary>
+    public bool TryFind(ulong sequence, out Entry entry) =>
+        TryNext(new TreeEntry(0, (long)sequence << 1, 0), out entry) && entry.Sequence == sequence;
+
+    /// <summary>The entry of the oldest job after <paramref name="sequence"/>; 0 for the first. False if there is none.</summary>
+    public bool TryNext(ulong sequence, out Entry entry) => TryNext(new TreeEntry(0, (long)(sequence + 1) << 1, 0), out entry);
+
+    /// <summary>The job must have no entry. For <paramref name="isLarge"/> see <see cref="LsmTree.Insert"/>.</summary>
+    public void Add(in Entry entry, bool isLarge) => _tree.Insert(KeyOf(entry), isLarge);
+
+    public void Remove(in Entry entry) => Invariant.That(_tree.Remove(KeyOf(entry)), "only an existing entry is removed");
+
+    private static TreeEntry KeyOf(in Entry entry) => new(0, ((long)entry.Sequence << 1) | (entry.IsSelected ? 1L : 0L), entry.Slot);
+
+    private bool TryNext(in TreeEntry after, out Entry entry)
+    {
+        bool isFound = _tree.TryNext(after, out TreeEntry key);
+        entry = new Entry((ulong)key.Sequence >> 1, key.Value, (key.Sequence & 1) != 0);
+        return isFound;
+    }
+
+    /// <summary>A job, and whether the operation is to process it.</summary>
+    public readonly record struct Entry(ulong Sequence, long Slot, bool IsSelected);
+}

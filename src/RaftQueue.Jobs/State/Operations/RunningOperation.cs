@@ -1,0 +1,47 @@
+using RaftQueue.MessagePack;
+using RaftQueue.Pages;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs.State;
+
+/// <summary>The in-memory copy of a running operation. <see cref="Operations.Flush"/> writes it back after every entry.</summary>
+internal sealed class RunningOperation
+{
+    private readonly byte[] _filter;
+
+    public OperationRecord Record;
+
+    /// <summary><paramref name="arguments"/> is the content of <see cref="OperationRecord.Arguments"/>.</summary>
+    public RunningOperation(PageStore pages, long slot, in OperationRecord record, ReadOnlySpan<byte> arguments)
+    {
+        var reader = new MessagePackReader(arguments);
+        Invariant.That(reader.TryReadStringOrNil(out ReadOnlySpan<byte> target), "the target of an accepted operation can be read");
+        _filter = arguments[reader.Position..].ToArray();
+        Slot = slot;
+        Record = record;
+        Target = target.ToArray();
+        Selection = new JobSelection(pages, new PageNumber(record.SelectionPage));
+    }
+
+    public long Slot { get; }
+
+    /// <summary>The queue that jobs are moved to; empty for other actions.</summary>
+    public byte[] Target { get; }
+
+    public JobSelection Selection { get; }
+
+    /// <summary>The caller's filter, narrowed to the states that the action applies to. Decoded on every call.</summary>
+    public JobFilter ReadFilter()
+    {
+        Invariant.That(JobFilter.TryRead(_filter, out JobFilter filter), "the filter of an accepted operation can be read");
+        return filter;
+    }
+
+    /// <summary>Counts a job that the operation has processed.</summary>
+    public void Count(bool isChanged)
+    {
+        Record.Matched++;
+        if (isChanged) Record.Changed++;
+        else Record.Skipped++;
+    }
+}

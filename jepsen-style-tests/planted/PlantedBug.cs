@@ -203,6 +203,9 @@ public enum PlantedBug
     /// <summary>A purge, redrive or bulk change that runs when a state is opened begins again where its walk, or the part of it, began.</summary>
     OperationBeginsAgain,
 
+    /// <summary>A lease request takes a job that an accepted bulk cancel has not reached yet.</summary>
+    LeaseIgnoresBulkCancel,
+
     /// <summary>A failed attempt counts towards its queue's <c>concurrency</c> for ever.</summary>
     FailedJobKeepsItsSlot,
 

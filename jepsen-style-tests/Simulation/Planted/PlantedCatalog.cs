@@ -37,6 +37,7 @@ internal static class PlantedCatalog
         new(PlantedBug.KeyFreeWhenLeased, "P4", 20, Often(Die)),
         new(PlantedBug.VersionKeptByTime, "P8", 40, Clients(12, 20, Often(Die))),
         new(PlantedBug.BulkRetriesSucceeded, "P3", 20, Operating(Often(Die))),
+        new(PlantedBug.LeaseIgnoresBulkCancel, "P16", 40, Operating(Busy(Often(Die)))),
         new(PlantedBug.FailedJobKeepsItsSlot, "P10", 20, Limiting(Often(Die))),
         new(PlantedBug.ExpiredLeaseKeepsItsPlace, "P10", 20, Limiting(Often(Die))),
         new(PlantedBug.FailedJobLeavesItsGroup, "P7", 20, Often(Die)),

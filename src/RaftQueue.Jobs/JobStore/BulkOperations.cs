@@ -39,7 +39,7 @@ internal sealed class BulkOperations(
         if (!command.Filter.Queue.IsEmpty && (queue = _queues.Find(command.Filter.Queue)) is null) return ResultCode.QueueNotFound;
         if (_operations.IsFull) return ResultCode.OperationsFull;
         int states = 0;
-        for (JobState each = 0; (int)each < JobStates.Count; each++)
+        foreach (JobState each in Enum.GetValues<JobState>())
         {
             if (command.Filter.MayBe(each) && command.Action.Touches(each)) states |= BitOf(each);
         }

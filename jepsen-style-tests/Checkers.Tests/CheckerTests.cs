@@ -353,18 +353,19 @@ public sealed partial class CheckerTests
         Fails("P8", "became Ready", MonotoneChecker.Check, risen);
     }
 
-    [Fact]
-    public void P8ADeadJobSucceedsByALateAckOnly()
+    [Theory]
+    [InlineData(OperationKind.Ack, AttemptOutcome.Expired, true)]
+    [InlineData(OperationKind.Ack, AttemptOutcome.Failed, false)]
+    [InlineData(OperationKind.Nack, AttemptOutcome.Expired, false)]
+    public void P8ADeadJobSucceedsByALateAckOnly(OperationKind kind, AttemptOutcome lastAttempt, bool holds)
     {
-        foreach (OperationKind kind in new[] { OperationKind.Ack, OperationKind.Nack })
-        {
-            Made made = new();
-            made.Read(1, (0, 10), 5, JobState.Dead, 4);
-            made.OnLease(kind, 1, (20, 30), 6, 1);
-            made.Read(1, (40, 50), 7, JobState.Succeeded, 5);
-            if (kind == OperationKind.Ack) MonotoneChecker.Check(made.Record());
-            else Fails("P8", "became Succeeded", MonotoneChecker.Check, made);
-        }
+        Made made = new();
+        Operation dead = made.Read(1, (0, 10), 5, JobState.Dead, 4);
+        dead.Found = dead.Found! with { Attempts = [new SeenAttempt("w", lastAttempt)] };
+        made.OnLease(kind, 1, (20, 30), 6, 1);
+        made.Read(1, (40, 50), 7, JobState.Succeeded, 5);
+        if (holds) MonotoneChecker.Check(made.Record());
+        else Fails("P8", "became Succeeded", MonotoneChecker.Check, made);
     }
 
     [Fact]

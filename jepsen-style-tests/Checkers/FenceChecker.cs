@@ -40,8 +40,7 @@ public static class FenceChecker
         for (int i = 0; i < grants.Count; i++)
         {
             (Operation Call, Grant Grant)? earlier = i == 0 ? null : grants[i - 1];
-            // Another payload: the job was replaced or changed since, perhaps with another schedule.
-            bool sameJob = earlier is { } before && before.Grant.Payload == grants[i].Grant.Payload && !record.MayWaitAnew(job, before.Call.Index, grants[i].Call.Index)
+            bool sameJob = earlier is { } before && !record.MayWaitAnew(job, before.Call.Index, grants[i].Call.Index)
                 && !record.WasLeasedBetween(job, before.Grant, grants[i].Grant);
             CheckAhead(record, job, grants[i].Call, grants[i].Grant, sameJob ? byFence[earlier!.Value.Grant.Fence] : []);
             if (earlier is { } known) CheckLease(record, job, known, grants[i], [.. byFence[known.Grant.Fence]], sameJob);

@@ -5,12 +5,14 @@ namespace RaftQueue.Checkers;
 /// <summary>
 /// P7: of a group no more jobs are under way at a time than it has places, from the first lease until the end, back-off included; and they are first leased
 /// in the order in which they became due, those that were pulled ahead aside. By what clients asked for and were told alone. O(n log n).
+/// Calls show this only for some jobs; if the log is known, <see cref="Model.GroupWatch"/> checks every lease.
 /// </summary>
 public static class GroupChecker
 {
     public static void Check(RunRecord record)
     {
         ArgumentNullException.ThrowIfNull(record);
+        record.Truth?.RequireSame("P7");
         Dictionary<string, long> places = record.History.Operations
             .Where(call => call is { Kind: OperationKind.PutQueue, GroupConcurrency: not null })
             .GroupBy(call => call.Queue, StringComparer.Ordinal)
@@ -67,11 +69,10 @@ public static class GroupChecker
         }
     }
 
-    /// <summary>The job failed, and nothing but that made it wait.</summary>
+    /// <summary>The job failed and was not finished in between. A new due time does not end its turn.</summary>
     private static bool IsNextAttempt(RunRecord record, JobId job, (Operation Call, Grant Grant) one, (Operation Call, Grant Grant) next) =>
         next.Grant.Attempt == one.Grant.Attempt + 1
-        && !record.MayBeginAnew(job, JobState.Dead, one.Call.Index, next.Call.Index)
-        && !record.MayWaitAnew(job, one.Call.Index, next.Call.Index);
+        && !record.MayBeginAnew(job, JobState.Dead, one.Call.Index, next.Call.Index);
 
     private static void CheckOrder(RunRecord record, IGrouping<(string Queue, string Group), JobId> group)
     {

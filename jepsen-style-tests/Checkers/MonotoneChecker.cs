@@ -43,7 +43,8 @@ public static class MonotoneChecker
                 Require.That(
                     now.Version != was.Version || now.State == was.State, $"P8: version {now.Version} is {was.State} in {before} and {now.State} in {read}");
                 bool stays = was.IsFinished && !record.MayBeginAnew(read.Job!.Value, was.State, before.Index, read.Index);
-                bool isLate = stays && was.State == JobState.Dead && now.State == JobState.Succeeded && MayBeAcked(record, before, read);
+                bool isLate = stays && was is { State: JobState.Dead, Attempts: [.., { Outcome: AttemptOutcome.Expired }] }
+                    && now.State == JobState.Succeeded && MayBeAcked(record, before, read);
                 bool isMoved = was.State == JobState.Dead && now is { State: JobState.Cancelled, MovedTo: not null }; // to the dead letter queue, in another shard
                 Require.That(!stays || now.State == was.State || isLate || isMoved, $"P8: {was.State} in {before} became {now.State} in {read}");
             }

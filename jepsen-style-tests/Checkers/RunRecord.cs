@@ -108,6 +108,9 @@ public sealed class RunRecord
     public IEnumerable<Operation> Changing(BulkAction action, JobId job)
     {
         Operation? made = EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Asked.Created).Call;
+        bool isSelected = Truth?.Shards[job.Shard.Value].Operations.Any(operation =>
+            operation.Action == action && operation.Selected.Exists(selected => selected.Sequence == job.Sequence)) ?? true;
+        if (!isSelected) return [];
         return _bulks.Value[(action, job.Shard)].Where(change =>
             made is null || (change.Filter?.Queue is not { } queue || queue == made.Queue && (change.IsOpen || change.Index >= made.Index)));
     }
@@ -136,12 +139,19 @@ public sealed class RunRecord
             step => step.Sequence == job.Sequence && step.Index >= after.Value && step.Index <= through.Value)) ?? true;
 
     /// <summary>A newcomer under its key replaced the job, or a change gave it another time, from one index to another.</summary>
-    public bool MayWaitAnew(JobId job, LogIndex from, LogIndex through) =>
-        EnqueuesByJob[job].Any(pair => pair.Asked.Replaced == true && pair.Call.Index >= from && pair.Call.Index <= through)
-        || CallsByJob[job].Any(call => call is { Kind: OperationKind.Change, IsTimed: true }
+    /// <remarks>The call <paramref name="except"/> does not count.</remarks>
+    public bool MayWaitAnew(JobId job, LogIndex from, LogIndex through, Operation? except = null) =>
+        EnqueuesByJob[job].Any(pair => pair.Call != except && pair.Asked.Replaced == true && pair.Call.Index >= from && pair.Call.Index <= through)
+        || CallsByJob[job].Any(call => call != except && call is { Kind: OperationKind.Change, IsTimed: true }
             && (call.IsOpen || (call.IsOk && call.Index >= from && call.Index <= through)))
-        || _replacing.Value.Any(call =>
-            (call.IsOpen || call.Job?.Shard != job.Shard || (call.IsOk && call.Index >= from && call.Index <= through)) && MayReplace(call, job));
+        || (WasReplacedByFollowUp(job, from, through, except) ?? _replacing.Value.Any(call =>
+            (call.IsOpen || call.Job?.Shard != job.Shard || (call.IsOk && call.Index >= from && call.Index <= through)) && MayReplace(call, job)));
+
+    /// <summary>Whether the log shows a replacement that is not the call <paramref name="except"/>. Null if the log is not known.</summary>
+    private bool? WasReplacedByFollowUp(JobId job, LogIndex from, LogIndex through, Operation? except) =>
+        Truth?.Shards[job.Shard.Value].ReplacementsOf(job).Count(index => index >= from.Value && index <= through.Value) is { } count
+            ? count > (except?.Jobs.Count(asked => asked.Replaced == true && asked.Job?.Key() == job) ?? 0)
+            : null;
 
     /// <summary>A job that follows another one, also one of another shard, may take the place of this one. Which has which key only an enqueue tells.</summary>
     private bool MayReplace(Operation call, JobId job) => call.FollowUps.Any(followUp => followUp.Job.OnConflict == ConflictChoice.Replace

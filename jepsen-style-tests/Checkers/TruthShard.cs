@@ -35,6 +35,8 @@ public sealed class TruthShard
         _model = new JobModel(new ReplicatedSettings()) { Shard = shard };
         _reads = new Queue<Operation>(reads.OrderBy(read => read.Index.Value));
         _model.LeaseEnded += NoteEnd;
+        GroupWatch.Attach(_model, violation => truth.Differs($"in shard {shard} {violation}", "P7"));
+        UniqueWatch.Attach(_model, violation => truth.Differs($"in shard {shard} {violation}", "P4"));
         _model.CameDue += job => _due.Add((new LogIndex(_model.Index), _model.Now, _model.Now - Math.Max(job.RunAt, job.WaitedUntil ?? 0)));
         Replay(log);
     }
@@ -59,8 +61,8 @@ public sealed class TruthShard
     /// <summary>The jobs that recurring schedules made, in order.</summary>
     public IReadOnlyList<FiredJob> Fired => _fired;
 
-    /// <summary>How many times of recurring schedules the store refused a job.</summary>
-    public int RefusedFires { get; private set; }
+    /// <inheritdoc cref="JobModel.RefusedFires"/>
+    public IReadOnlyList<FiredJob> RefusedFires => _model.RefusedFires;
 
     /// <summary>How often more was due than an entry may carry out.</summary>
     public ModelBehind Behind => _model.Behind;
@@ -73,6 +75,9 @@ public sealed class TruthShard
 
     /// <summary>How the job's failed attempts are tried again, also when it is forgotten by now; null when it never was.</summary>
     public RetryPolicy? RetryOf(JobId job) => _model.Ever(job.Sequence)?.Retry;
+
+    /// <inheritdoc cref="ModelJob.ReplacedAt"/>
+    public IReadOnlyList<long> ReplacementsOf(JobId job) => _model.Ever(job.Sequence)?.ReplacedAt ?? [];
 
     /// <summary>All jobs that ever were.</summary>
     public IReadOnlyCollection<ModelJob> Jobs => _model.Jobs;
@@ -159,7 +164,6 @@ public sealed class TruthShard
         foreach (ResultCode code in output.FireCodes) _model.FireCodes.Enqueue(code);
         _model.MoveCodes.Clear();
         foreach (ResultCode code in output.MoveCodes) _model.MoveCodes.Enqueue(code);
-        RefusedFires += output.FireCodes.Count(code => code != ResultCode.Ok);
         using var buffer = new PooledBuffer();
         foreach (JobId id in output.Created!)
         {

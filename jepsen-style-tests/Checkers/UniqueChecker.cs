@@ -6,11 +6,13 @@ namespace RaftQueue.Checkers;
 /// P4: at most one holder of a key and queue. Each accepted job holds its key for certain from the return of its enqueue to the
 /// invocation of the first call, or the earliest time, that may end the hold, by its <c>until</c>; these intervals are disjoint. A
 /// "duplicate" answer names a job with that key which may hold it then. O(n log n).
+/// Calls show this only for some jobs; if the log is known, <see cref="Model.UniqueWatch"/> checks every change of a job.
 /// </summary>
 public static class UniqueChecker
 {
     public static void Check(RunRecord record)
     {
+        record.Truth?.RequireSame("P4");
         var keyed = record.History.Ok(OperationKind.Enqueue)
             .Where(call => !call.Replayed)
             .SelectMany(call => call.Jobs.Where(asked => asked is { UniqueKey: not null, Job: not null }).Select(asked => (Call: call, Asked: asked)));

@@ -45,6 +45,32 @@ public sealed class GroupTests
         Assert.Equal([ids[2], ids[0]], shard.Lease("q", 10).Select(token => token.Job));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void AStartedJobKeepsItsTurnWhenItIsPulledAheadAndReleased(bool hasFailed)
+    {
+        using var shard = new Shard();
+        List<JobId> ids = shard.Enqueue("q", Of("g"), Of("g"));
+        List<LeaseToken> first = shard.Lease("q");
+        if (hasFailed)
+        {
+            shard.Run(CommandType.Nack, Bodies.Nack(first));
+            shard.Run(CommandType.Change, Bodies.Change(ids[0], ChangedFields.Schedule, new PlainJob { DelayMs = 500 }));
+        }
+        else
+        {
+            shard.Run(CommandType.Release, Bodies.Release(first, delayMs: 500));
+        }
+
+        List<LeaseToken> ahead = shard.Lease("q", pullAheadMs: 1_000);
+        Assert.Equal(ids[0], Assert.Single(ahead).Job);
+        shard.Run(CommandType.Release, Bodies.Release(ahead));
+        Assert.Empty(shard.Lease("q", 10));
+        shard.Advance(500);
+        Assert.Equal(ids[0], Assert.Single(shard.Lease("q", 10)).Job);
+    }
+
     [Fact]
     public void NothingBehindAFailedJobStartsUntilItIsFinished()
     {

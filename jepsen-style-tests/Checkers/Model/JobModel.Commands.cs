@@ -149,6 +149,7 @@ public sealed partial class JobModel
         ModelQueue queue = Queue(name) ?? AddQueue(name);
         long places = queue.Settings.GroupConcurrency;
         queue.Settings.Change(replaceAll, patch);
+        queue.FormerGroupConcurrency.Add((places, Now));
         ChangeRate(queue);
         LetInLater(queue, places);
         TrimLater(queue);
@@ -157,9 +158,11 @@ public sealed partial class JobModel
 
     private void Grant(ModelJob job, long? leaseMs, string worker)
     {
+        Granting?.Invoke(job);
         Limits.Take(job.Limits, starts: true);
         LeaveLine(job);
-        if (job is { Group: not null, HasPlace: false }) TakePlace(job);
+        job.BorrowsPlace = job is { Group: not null, HasPlace: false };
+        if (job.BorrowsPlace) TakePlace(job);
         job.State = JobState.Leased;
         job.DiesAt = null;
         job.StartedThisRun = true;
@@ -244,6 +247,7 @@ public sealed partial class JobModel
         holder.Spec = holder.Spec with { Content = holder.Queue.Settings.Complete(spec.Content) };
         holder.Priority = (int)(spec.Priority ?? holder.Queue.Settings.Default("priority") ?? 0);
         holder.Version++;
+        holder.ReplacedAt.Add(Index);
         holder.Retrying = false;
         (holder.Schedule, holder.ScheduledFor) = (_firing?.Name, _firing is null ? null : _firedFor);
         WaitUntil(holder, RunAt(spec.DelayMs, spec.RunAtMs, holder.Queue.Settings.Default("delayMs")), retry: false);

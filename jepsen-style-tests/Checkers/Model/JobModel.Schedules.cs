@@ -1,4 +1,5 @@
 using RaftQueue.Jobs;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
@@ -19,8 +20,8 @@ public sealed partial class JobModel
     /// </summary>
     public Queue<ResultCode> FireCodes { get; } = [];
 
-    /// <summary>Every time that was enqueued for a schedule, in order.</summary>
-    public event Action<ModelSchedule, long>? Fired;
+    /// <summary>The fires that their queue refused, in order.</summary>
+    public List<FiredJob> RefusedFires { get; } = [];
 
     public string PutSchedule(string name, PlainSchedule spec)
     {
@@ -103,7 +104,7 @@ public sealed partial class JobModel
         (ResultCode code, _) = EnqueueFor(schedule, time);
         if (code != ResultCode.Ok) (schedule.ErrorAt, schedule.Error) = (Now, code);
         (Last, StateIsFull) = (lastOfCommand, wasFull);
-        Fired?.Invoke(schedule, time);
+        if (code != ResultCode.Ok) RefusedFires.Add(new FiredJob(schedule.Name, time, new LogIndex(Index)));
     }
 
     /// <summary>"skip means: not while any job of this schedule is unfinished, however it was started"; not one that was deleted and had the name.</summary>

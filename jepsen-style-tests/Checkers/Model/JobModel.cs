@@ -54,6 +54,12 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     /// <summary>Every grant, in order.</summary>
     public event Action<ModelJob>? Granted;
 
+    /// <summary>A job is about to be leased and has not changed yet.</summary>
+    public event Action<ModelJob>? Granting;
+
+    /// <summary>A job was created or has changed.</summary>
+    public event Action<ModelJob>? Changed;
+
     /// <summary>Every end of a lease, in order, right before the job changes; with the verb that ended it.</summary>
     public event Action<ModelJob, string>? LeaseEnded;
 
@@ -211,6 +217,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private void Touched(ModelJob job)
     {
         job.TouchedAt = Index;
+        Changed?.Invoke(job);
         Book(job, LeaseEnds, job is { State: JobState.Leased } ? job.LeaseEnd : null);
         Book(job, Dies, job.DiesAt);
         Book(job, BecomesDueAt, job.State == JobState.Scheduled ? job.RunAt : null);
@@ -406,6 +413,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private void WaitUntil(ModelJob job, long runAt, bool retry)
     {
         job.RunAt = runAt;
+        job.IsReleasedHead = false;
         if (job.OpenDependencies > 0)
         {
             job.State = JobState.Blocked;

@@ -31,6 +31,15 @@ public sealed class ModelJob
     /// <summary>It is the group's turn with this job: it may start, or has begun and is not finished.</summary>
     public bool HasPlace { get; set; }
 
+    /// <summary>The last lease pulled the job ahead while it had no place in its group.</summary>
+    public bool BorrowsPlace { get; set; }
+
+    /// <summary>The job was released after its turn had come, and has not been given another time since.</summary>
+    public bool IsReleasedHead { get; set; }
+
+    /// <summary>The indexes at which a newer job with the same unique key replaced this job.</summary>
+    public List<long> ReplacedAt { get; } = [];
+
     /// <summary>Where it stands in its group's line; 0 when it does not.</summary>
     public long PlaceInLine { get; set; }
 

@@ -20,6 +20,9 @@ public sealed class ModelQueue
     /// <summary>The last turn that one of them got.</summary>
     public long LastLimited { get; set; }
 
+    /// <summary>Earlier values of <c>groupConcurrency</c>, and when each was replaced (Unix ms).</summary>
+    public List<(long Value, long UntilMs)> FormerGroupConcurrency { get; } = [];
+
     /// <summary>How many jobs of each group have a place.</summary>
     public Dictionary<string, int> Places { get; } = [];
 

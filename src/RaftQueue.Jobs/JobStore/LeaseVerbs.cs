@@ -121,7 +121,8 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
             if (item.DelayMs > 0) job.RunAt = _entry.Now + item.DelayMs.Value;
             states.Leave(queue, slot, ref job);
             lifecycle.SaveRun(ref job, _state.DistrictOf(job.RunAt));
-            if (item.DelayMs is null or 0) states.Groups.LeaveGroup(queue, slot, ref job); // its time has not come: it is not before those whose has
+            // A job that had its place only because it was pulled ahead must not hold up the jobs that are due.
+            if (item.DelayMs is null or 0 && job.BorrowsPlace) states.Groups.LeaveGroup(queue, slot, ref job);
             states.Wait(queue, slot, ref job, retry: false);
         }
         else

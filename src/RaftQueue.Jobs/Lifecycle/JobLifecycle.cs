@@ -33,7 +33,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _states.Limited.Take(job, starts: true); // before it leaves its line, and the next is looked at
         _states.Leave(queue, slot, ref job);
         _states.DisarmExpiry(slot, ref job);
-        if (job.Has(JobFlags.Grouped) && !job.Has(JobFlags.HasPlace)) JobGroups.TakePlace(queue, _groups.GroupOf(job), slot, ref job); // ahead of its time
+        job.BorrowsPlace = job.Has(JobFlags.Grouped) && !job.Has(JobFlags.HasPlace);
+        if (job.BorrowsPlace) JobGroups.TakePlace(queue, _groups.GroupOf(job), slot, ref job);
         job.State = JobState.Leased;
         job.Set(JobFlags.Started);
         if (job.Attempt < uint.MaxValue) job.Attempt++;

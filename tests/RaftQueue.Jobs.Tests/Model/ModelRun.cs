@@ -57,6 +57,8 @@ public sealed partial class ModelRun : IDisposable
         _follower.Output.Local = new Incarnation(0xB0B);
         _model.GroupNumber = group => _local.Store.GroupNumber(Encoding.UTF8.GetBytes(group));
         _model.LineNumber = limits => _local.Store.GroupNumber(PlainJob.Encode(limits));
+        GroupWatch.Attach(_model, Assert.Fail);
+        UniqueWatch.Attach(_model, Assert.Fail);
         Add(CommandType.Settings, Bodies.Settings(Settings), () => ResultText.Head(ResultCode.Ok, false, _index));
         Flush();
     }

@@ -13,6 +13,8 @@ internal struct JobRecord
     public const int RecordSize = 96;
 
     private const byte LimitedBit = 0x80;
+    private const byte BorrowsPlaceBit = 0x40;
+    private const byte PriorityMask = 0x0f;
 
     /// <summary>Where <see cref="Previous"/> stands, for a neighbour to be relinked in place.</summary>
     public const int PreviousOffset = 50;
@@ -80,8 +82,15 @@ internal struct JobRecord
 
     public byte Priority
     {
-        readonly get => (byte)(_priority & ~LimitedBit);
-        set => _priority = (byte)(value | (_priority & LimitedBit));
+        readonly get => (byte)(_priority & PriorityMask);
+        set => _priority = (byte)(value | (_priority & ~PriorityMask));
+    }
+
+    /// <summary>The last lease pulled the job ahead while it had no place in its group, so a release gives the place back.</summary>
+    public bool BorrowsPlace
+    {
+        readonly get => (_priority & BorrowsPlaceBit) != 0;
+        set => _priority = (byte)(value ? _priority | BorrowsPlaceBit : _priority & ~BorrowsPlaceBit);
     }
 
     /// <summary>Has named limits, which stand among its <see cref="RareFields"/>.</summary>

@@ -1,0 +1,41 @@
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Checkers.Tests;
+
+/// <summary>P12 for a schedule that is put at 100 ms with a period of a second. Entry N has the time N · 100 ms.</summary>
+public sealed class ScheduleCheckerTests
+{
+    private static readonly Operation Put = Call(OperationKind.PutSchedule, 1, everyMs: 1_000);
+
+    [Theory]
+    [InlineData(2_100, true)]
+    [InlineData(1_100, false)]
+    public void ATimeHasNoJobOnlyIfThatFireWasRefused(long refusedMs, bool holds) => Expect(holds, [Put], [11, 31], refusedMs);
+
+    [Theory]
+    [InlineData(25, true)]
+    [InlineData(20, false)]
+    public void ATimeHasNoJobOnlyIfThePauseLastedUntilThen(int resumedAt, bool holds) =>
+        Expect(holds, [Put, Call(OperationKind.PauseSchedule, 15), Call(OperationKind.ResumeSchedule, resumedAt)], [11, 31]);
+
+    [Fact]
+    public void APausedScheduleDoesNotFire() => Expect(holds: false, [Put, Call(OperationKind.PauseSchedule, 15)], [11, 21]);
+
+    [Theory]
+    [InlineData(new[] { 11, 15, 21 }, true)]
+    [InlineData(new[] { 11, 21 }, false)]
+    [InlineData(new[] { 11, 15, 15, 21 }, false)]
+    public void AManualRunMakesOneJobAndShiftsNoTime(int[] firedAt, bool holds) =>
+        Expect(holds, [Put, Call(OperationKind.RunSchedule, 15)], firedAt);
+
+    private static Operation Call(OperationKind kind, int index, long? everyMs = null) =>
+        new() { Id = index, Kind = kind, Shard = default, InvokedNs = index, Schedule = "s", EveryMs = everyMs, Index = new LogIndex(index) };
+
+    private static void Expect(bool holds, Operation[] calls, int[] firedAt, long refusedMs = 0)
+    {
+        FiredJob[] jobs = [.. firedAt.Select(index => new FiredJob("s", index * 100, new LogIndex(index)))];
+        void Check() => ScheduleChecker.CheckSchedule(calls, jobs, new HashSet<long> { refusedMs }, index => index.Value * 100);
+        if (holds) Check();
+        else Assert.Equal("P12", Assert.Throws<PropertyViolatedException>(Check).Property);
+    }
+}

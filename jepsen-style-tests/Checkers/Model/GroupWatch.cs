@@ -1,0 +1,54 @@
+using RaftQueue.Jobs;
+
+namespace RaftQueue.Checkers.Model;
+
+/// <summary>
+/// P7 for every job, whatever path it took: a job starts only if fewer jobs of its group are ahead of it than may run at once. A
+/// job is ahead if it has started and is not finished, or if it became due earlier. The rule uses only what clients can see of
+/// jobs, and none of the model's own bookkeeping of groups.
+/// </summary>
+public static class GroupWatch
+{
+    /// <summary>Checks every lease that the model grants from now on, and reports violations.</summary>
+    public static void Attach(JobModel model, Action<string> report)
+    {
+        ArgumentNullException.ThrowIfNull(model);
+        var unfinished = new Dictionary<(ModelQueue Queue, string Group), HashSet<ModelJob>>();
+        model.Changed += job =>
+        {
+            if (job.Group is null) return;
+            if (!unfinished.TryGetValue((job.Queue, job.Group), out HashSet<ModelJob>? group)) unfinished[(job.Queue, job.Group)] = group = [];
+            if (job.State.IsFinished()) group.Remove(job);
+            else group.Add(job);
+        };
+        model.Granting += job =>
+        {
+            if (job.Group is not null && FindViolation(job, unfinished[(job.Queue, job.Group)], model.Now) is { } violation)
+                report($"at {model.Index} {violation}");
+        };
+    }
+
+    /// <summary>Returns why the job must not be leased now, or null if it may. <paramref name="group"/> holds the unfinished jobs.</summary>
+    public static string? FindViolation(ModelJob job, IEnumerable<ModelJob> group, long nowMs)
+    {
+        ArgumentNullException.ThrowIfNull(job);
+        if (HasStarted(job)) return null; // checked at its first lease; since then it has counted against the others
+        long dueMs = Math.Min(DueMs(job), nowMs + 1);
+        List<ulong> ahead =
+        [
+            .. group.Where(other => other != job && (HasStarted(other) || (other.OpenDependencies == 0 && DueMs(other) < dueMs)))
+                .Select(other => other.Sequence),
+        ];
+
+        // A lower groupConcurrency does not take a turn away from a job that was already due.
+        long limit = job.Queue.FormerGroupConcurrency.Where(former => former.UntilMs >= dueMs).Select(former => former.Value)
+            .Append(job.Queue.Settings.GroupConcurrency).Max();
+        return ahead.Count < limit
+            ? null
+            : $"job {job.Sequence} of group {job.Group} starts behind {string.Join(' ', ahead)}, and {limit} may run at once";
+    }
+
+    private static bool HasStarted(ModelJob job) => job.Attempt > 0 || job.IsReleasedHead;
+
+    private static long DueMs(ModelJob job) => Math.Max(job.RunAt, job.WaitedUntil ?? 0);
+}

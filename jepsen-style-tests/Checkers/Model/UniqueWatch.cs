@@ -1,0 +1,34 @@
+using RaftQueue.Jobs;
+
+namespace RaftQueue.Checkers.Model;
+
+/// <summary>
+/// P4 for every job, whatever path it took: at most one holder of a key per queue. Who holds a key follows from the job's
+/// <c>until</c> and what clients can see of the job, and not from the model's own index of keys.
+/// </summary>
+public static class UniqueWatch
+{
+    /// <summary>Checks every change that the model makes from now on, and reports violations.</summary>
+    public static void Attach(JobModel model, Action<string> report)
+    {
+        ArgumentNullException.ThrowIfNull(model);
+        var holders = new Dictionary<(ModelQueue Queue, string Key), ModelJob>();
+        model.Changed += job =>
+        {
+            if (!Holds(job, model.Now)) return;
+            if (holders.TryGetValue((job.Queue, job.Key!), out ModelJob? other) && other != job && Holds(other, model.Now))
+                report($"at {model.Index} jobs {other.Sequence} and {job.Sequence} of {job.Queue.Name} both hold the key {job.Key}");
+            holders[(job.Queue, job.Key!)] = job;
+        };
+    }
+
+    /// <summary>The key of a dead letter or a moved job "is shown but not held".</summary>
+    public static bool Holds(ModelJob job, long nowMs)
+    {
+        ArgumentNullException.ThrowIfNull(job);
+        if (job.Key is null || job.Origin is not null) return false;
+        if (job.WindowEnd is { } endMs) return nowMs < endMs;
+        bool isUntilLeased = job.Spec is { Key: not null, Until: UniqueUntil.Leased };
+        return !job.State.IsFinished() && (!isUntilLeased || job.Fence == 0);
+    }
+}

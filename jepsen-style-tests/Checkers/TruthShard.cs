@@ -37,6 +37,7 @@ public sealed class TruthShard
         _model.LeaseEnded += NoteEnd;
         GroupWatch.Attach(_model, violation => truth.Differs($"in shard {shard} {violation}", "P7"));
         UniqueWatch.Attach(_model, violation => truth.Differs($"in shard {shard} {violation}", "P4"));
+        Permits = new PermitRecorder(_model).Permits;
         _model.CameDue += job => _due.Add((new LogIndex(_model.Index), _model.Now, _model.Now - Math.Max(job.RunAt, job.WaitedUntil ?? 0)));
         Replay(log);
     }
@@ -57,6 +58,9 @@ public sealed class TruthShard
 
     /// <summary>Every lease of the log in order.</summary>
     public IReadOnlyList<LogGrant> Grants => _grants;
+
+    /// <summary>Every limit that applied to a lease of the log, in order.</summary>
+    public IReadOnlyList<LogPermit> Permits { get; }
 
     /// <summary>The jobs that recurring schedules made, in order.</summary>
     public IReadOnlyList<FiredJob> Fired => _fired;
@@ -298,9 +302,9 @@ public sealed class TruthShard
             string expected = read.Kind switch
             {
                 OperationKind.Read => _model.Find(read.Job!.Value.Sequence)?.Shot(withPayload: true).ToString() ?? "",
-                OperationKind.ReadQueue => _model.Queue(read.Queue)?.Text(_model.Now) ?? "",
+                OperationKind.ReadQueue => _model.Queue(read.Queue) is { } queue ? _model.TextOf(queue) : "",
                 OperationKind.ReadOperation => _model.Operation(read.Operated!.Value.Number)?.ToString() ?? "",
-                _ => string.Join('\n', Page(read).Select(queue => queue.Text(_model.Now))),
+                _ => string.Join('\n', Page(read).Select(_model.TextOf)),
             };
             bool waited = read is { Kind: OperationKind.Read, WaitMs: > 0 } && read.Answer == _model.Bygone(read.Job!.Value.Sequence)?.ToString();
             if (read.Answer != expected && !waited) Differs($"{read} saw", read.Answer!, expected);
@@ -348,7 +352,7 @@ public sealed class TruthShard
         }
 
         string stored = string.Join('\n', has);
-        string expected = string.Join('\n', InOrder(_model.Queues).Select(queue => queue.Text(_model.Now)));
+        string expected = string.Join('\n', InOrder(_model.Queues).Select(_model.TextOf));
         if (stored != expected) Differs($"at {store.AppliedIndex} the store has queues", stored, expected);
     }
 }

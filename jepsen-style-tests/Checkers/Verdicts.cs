@@ -23,6 +23,7 @@ public static class Verdicts
         ("P13", static record => DeadLetterChecker.Check(record)),
         ("P13", static record => FollowUpChecker.Check(record)),
         ("P14", static record => RateChecker.Check(record)),
+        ("P14", LimitChecker.Check),
         ("P15", DependencyChecker.Check),
         ("P16", BulkChecker.Check),
     ];

@@ -63,6 +63,7 @@ internal sealed partial class ClientRequests
         if (OneIn(2)) patch.Limits.Add(("concurrency", OneIn(3) ? null : 1 + _random.NextBelow(4)));
         if (OneIn(3)) patch.Limits.Add(("groupConcurrency", operation.GroupConcurrency = 1 + _random.NextBelow(3)));
         if (OneIn(4)) patch = patch with { OtherDefaults = [("group", OneIn(2) ? null : Groups[0])] };
+        if (workload.HasNamedLimits && OneIn(2)) patch.OtherDefaults.Add(("limits", OneIn(4) ? null : SomeLimits()));
         if (OneIn(2)) patch.Limits.Add(("rate", OneIn(3) ? null : Rate()));
         if (OneIn(4)) patch.Limits.Add(("maxJobs", OneIn(3) ? null : 1 + _random.NextBelow(40)));
         if (OneIn(2)) patch.Limits.Add(("onFull", OneIn(3) ? null : OneIn(4) ? "reject" : "wait"));

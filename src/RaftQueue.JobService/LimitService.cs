@@ -1,3 +1,4 @@
+using System.Text;
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Views;
@@ -10,9 +11,6 @@ namespace RaftQueue.JobService;
 /// <summary>Named limits. Each shard has all that are set, and counts by itself. Thread-safe.</summary>
 public sealed class LimitService(Node node)
 {
-    /// <summary>Lists come from this shard.</summary>
-    public static readonly ShardId First = new(0);
-
     /// <summary>Sets a limit, or takes it back when it is null. Where not all shards answered, a repeat completes it.</summary>
     public async Task<ShardOutcomes> PutAsync(byte[] name, Limit? limit)
     {
@@ -25,17 +23,42 @@ public sealed class LimitService(Node node)
     public Task<ReadOutcome[]> ReadAsync(byte[] name, ReadConsistency consistency) => Task.WhenAll(node.Shards.Select(shard => node.ReadAsync(
         shard, consistency, name, static (store, wanted, into) => store.TryWriteLimit(wanted, new MessagePackWriter(into))).AsTask()));
 
-    /// <summary>How many jobs that name the limit are leased, in all shards.</summary>
-    public static long Running(IEnumerable<ReadOutcome> reads)
+    /// <summary>
+    /// Turns the <see cref="LimitView"/>s of all shards into one read with one view per name, in ordinal order.
+    /// </summary>
+    public static ReadOutcome[] Combine(ReadOutcome[] reads) =>
+        [reads[0] with { Result = Sum(reads.Select(read => read.Result)) }];
+
+    /// <summary>The <see cref="LimitView"/> of a limit that every shard has just set.</summary>
+    public static byte[] ViewAfterPut(ShardOutcomes outcomes) => Sum(outcomes.Decided.Select(static outcome =>
     {
-        long running = 0;
-        foreach (ReadOutcome read in reads.Where(read => read.Found))
+        bool isRead = CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result)
+            && result.Body.TryReadArrayHeader(out _)
+            && result.Body.TryReadBool(out _);
+        Invariant.That(isRead & result.Body.TryReadRaw(out ReadOnlySpan<byte> view), "the result of setting a limit can be read");
+        return new ReadOnlyMemory<byte>(view.ToArray());
+    }));
+
+    /// <summary>
+    /// Adds up the leased jobs of views with the same name. The setting is that of the first shard that has one.
+    /// </summary>
+    private static byte[] Sum(IEnumerable<ReadOnlyMemory<byte>> viewsOfShards)
+    {
+        var limits = new SortedDictionary<string, (Limit Limit, long Running)>(StringComparer.Ordinal);
+        foreach (ReadOnlyMemory<byte> views in viewsOfShards)
         {
-            var reader = new MessagePackReader(read.Result.Span);
-            Invariant.That(LimitView.TryRead(ref reader, out LimitView view), "a limit can be read");
-            running += view.Running;
+            for (var reader = new MessagePackReader(views.Span); !reader.IsAtEnd;)
+            {
+                Invariant.That(LimitView.TryRead(ref reader, out LimitView view), "a limit can be read");
+                string name = Encoding.UTF8.GetString(view.Name);
+                (Limit limit, long running) = limits.GetValueOrDefault(name, (view.Limit, 0));
+                limits[name] = (limit, running + view.Running);
+            }
         }
 
-        return running;
+        using var sum = new PooledBuffer();
+        foreach ((string name, (Limit limit, long running)) in limits)
+            LimitView.Write(new MessagePackWriter(sum), Encoding.UTF8.GetBytes(name), limit, running);
+        return sum.WrittenSpan.ToArray();
     }
 }

@@ -19,6 +19,19 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
     }
 
     [Fact]
+    public async Task TheLimitsOfAQueueHoldForJobsThatWerePushedBefore()
+    {
+        using FaktoryClient client = await node.ConnectAsync("w1");
+        await client.PushAsync("""{"jid":"limit-001","queue":"limited","jobtype":"t","args":[]}""");
+        await client.PushAsync("""{"jid":"limit-002","queue":"limited","jobtype":"t","args":[]}""");
+        await node.Http.SendAsync(HttpMethod.Put, "/v1/limits/api", """{"concurrency":1}"""u8.ToArray(), "application/json");
+        byte[] settings = """{"defaults":{"limits":["api"]}}"""u8.ToArray();
+        await node.Http.SendAsync(HttpMethod.Patch, "/v1/queues/limited", settings, "application/json");
+        Assert.NotNull(await client.FetchAsync("limited"));
+        Assert.Null(await client.FetchAsync("limited"));
+    }
+
+    [Fact]
     public async Task WhatIsLeftOutHasFaktorysDefaults()
     {
         using FaktoryClient client = await node.ConnectAsync("w1");

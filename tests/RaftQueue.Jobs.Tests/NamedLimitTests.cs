@@ -246,7 +246,7 @@ public sealed class NamedLimitTests : IDisposable
         }
     }
 
-    /// <summary>Whatever happens, a request gets a job exactly when one is ready that no limit holds back, and no limit is exceeded.</summary>
+    /// <summary>Whatever happens, a request that could take more leaves no job that has room.</summary>
     [Fact]
     public void ARequestGetsAJobWheneverOneHasRoom()
     {
@@ -287,9 +287,11 @@ public sealed class NamedLimitTests : IDisposable
                     shard.Advance(random.Next(40));
                     break;
                 default:
+                    // Looked at afterwards, because the request itself may reserve or release permits.
+                    int maxJobs = random.Next(1, 4);
+                    List<LeaseToken> tokens = shard.Lease(queue, maxJobs, leaseMs: 100_000);
                     bool hasRoom = jobs.Any(job => job.Queue == queue && IsFree(shard, job.Id));
-                    List<LeaseToken> tokens = shard.Lease(queue, random.Next(1, 4), leaseMs: 100_000);
-                    Assert.True(hasRoom == tokens.Count > 0, $"seed {seed}, step {step}: {tokens.Count} jobs, and one that has room: {hasRoom}");
+                    Assert.True(tokens.Count == maxJobs || !hasRoom, $"seed {seed}, step {step}: a job that has room was left");
                     leased.AddRange(tokens);
                     break;
             }

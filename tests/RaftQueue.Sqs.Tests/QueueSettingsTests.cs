@@ -10,6 +10,18 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
     private readonly HttpClient _http = node.Http;
 
     [Fact]
+    public async Task TheLimitsOfAQueueHoldForMessagesThatWereSentBefore()
+    {
+        await _http.SendTextAsync("limited", "first");
+        await _http.SendTextAsync("limited", "second");
+        await _http.SendAsync(HttpMethod.Put, "/v1/limits/api", """{"concurrency":1}"""u8.ToArray(), "application/json");
+        byte[] settings = """{"defaults":{"limits":["api"]}}"""u8.ToArray();
+        await _http.SendAsync(HttpMethod.Patch, "/v1/queues/limited", settings, "application/json");
+        Assert.NotNull(await _http.ReceiveAsync("limited"));
+        Assert.Null(await _http.ReceiveAsync("limited"));
+    }
+
+    [Fact]
     public async Task AMessageThatFailsTooOftenGoesToTheDeadLetterQueue()
     {
         Reply set = await _http.JsonAsync("SetQueueAttributes", $$"""

@@ -266,6 +266,10 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         Job job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["charges"])));
         Assert.Equal(["provider", "anything"], job.Limits);
         Assert.Matches("provider +1 at once, 100/s, over all shards +1(\n|$)", (await cluster.CommandAsync("limits")).Ok());
+        Assert.Empty(await client.LeaseAsync(new LeaseRequest(["payouts"])));
+        Assert.Equal(
+            new HoldingLimit { Limit = "provider", Jobs = 1 }, Assert.Single((await client.GetQueueAsync("payouts"))!.HeldBy));
+        Assert.Contains("1 held back by provider", (await cluster.CommandAsync("queues")).Ok(), StringComparison.Ordinal);
         Assert.Contains("ready, held back by provider", (await cluster.CommandAsync("jobs", "payouts")).Ok(), StringComparison.Ordinal);
         Assert.Contains("ready, held back by provider", (await cluster.CommandAsync("job", held)).Ok(), StringComparison.Ordinal);
 

@@ -80,6 +80,7 @@ public sealed partial class JobModel
     {
         if (IsBehind) Behind.Leases++;
         for (bool behind = IsBehind; behind && late > 0 && queue.FirstDue(Now) is { } due; late--) Happen(_jobs[due], BecomesDueAt);
+        if (LeasesLeft(queue) > 0) Nominate(queue);
         while (granted.Count < max && LeasesLeft(queue) > 0 && NextReady(queue) is { } job)
         {
             if (IsOver(job, ref late, out bool mayGoOn))
@@ -148,18 +149,21 @@ public sealed partial class JobModel
         if (created && _queues.Count >= Settings.MaxQueues) return Head(ResultCode.TooManyQueues);
         ModelQueue queue = Queue(name) ?? AddQueue(name);
         long places = queue.Settings.GroupConcurrency;
+        IReadOnlyList<string> limits = queue.Settings.DefaultLimits;
         queue.Settings.Change(replaceAll, patch);
         queue.FormerGroupConcurrency.Add((places, Now));
+        ChangeLimits(queue, limits);
         ChangeRate(queue);
         LetInLater(queue, places);
         TrimLater(queue);
-        return Accept(key, Rows([$"{created} {queue.Text(Now)}"]));
+        return Accept(key, Rows([$"{created} {TextOf(queue)}"]));
     }
 
     private void Grant(ModelJob job, long? leaseMs, string worker)
     {
         Granting?.Invoke(job);
-        Limits.Take(job.Limits, starts: true);
+        Limits.Take(job.AllLimits, starts: true);
+        NoteOvertaking(job);
         LeaveLine(job);
         job.BorrowsPlace = job is { Group: not null, HasPlace: false };
         if (job.BorrowsPlace) TakePlace(job);
@@ -213,7 +217,7 @@ public sealed partial class JobModel
             KeepMs = spec.KeepMs ?? settings.Default("keepMs"),
             Key = unique,
             Group = spec.Group ?? settings.DefaultText("group"),
-            Limits = spec.Limits.Count > 0 ? spec.Limits : settings.DefaultLimits,
+            Limits = spec.Limits,
             LimitsTaken = Limits,
             WindowEnd = spec is { Key: not null, Until: UniqueUntil.Window } ? Now + spec.WindowMs : null,
             CreatedAt = Now,
@@ -366,7 +370,7 @@ public sealed partial class JobModel
     private void EndLease(ModelJob job, string by)
     {
         LeaseEnded?.Invoke(job, by);
-        Limits.GiveBack(job.Limits);
+        Limits.GiveBack(job.AllLimits);
         if (job.LeasedUnder is { } key && --_keys[key].Living == 0) _keys.Remove(key);
         job.LeasedUnder = null;
     }

@@ -19,7 +19,7 @@ public sealed partial class JobModel
         job.Group is not { } group || job.HasPlace || (HasRoom(job.Queue, group) && FirstInLine(job.Queue, GroupNumber(group)) is null);
 
     /// <summary>Nor any of its limits.</summary>
-    private bool CouldStart(ModelJob job) => MayStart(job) && Limits.HaveRoom(job.Limits);
+    private bool CouldStart(ModelJob job) => MayStart(job) && Limits.HaveRoom(job);
 
     private ModelJob? FirstInLine(ModelQueue queue, long number) =>
         queue.Blocked.GetViewBetween((number, 0, 0), (number, long.MaxValue, 0)).Min is (_, > 0, var sequence) ? _jobs[sequence] : null;

@@ -15,7 +15,8 @@ public sealed partial class JobModel
         if (created && _queues.Count >= Settings.MaxQueues) return Head(ResultCode.TooManyQueues);
         ModelQueue queue = Queue(name) ?? AddQueue(name);
         queue.IsPaused = isPause;
-        return Accept(key, Rows([$"{created} {queue.Text(Now)}"]));
+        if (isPause) Withdraw(queue);
+        return Accept(key, Rows([$"{created} {TextOf(queue)}"]));
     }
 
     /// <summary>How many jobs more may be leased now.</summary>

@@ -11,6 +11,9 @@ public sealed partial class JobModel
     /// <summary>By what the store knows jobs with the same limits: only the order in which a purge goes on depends on it.</summary>
     public Func<IReadOnlyList<string>, long> LineNumber { get; set; } = static _ => 1;
 
+    /// <summary>A late extend has given a worker its lease back.</summary>
+    public event Action<ModelJob>? Resumed;
+
     /// <summary>What named limits allow, and how much of them is taken.</summary>
     public ModelLimits Limits { get; } = new();
 
@@ -28,16 +31,37 @@ public sealed partial class JobModel
         return Accept(key, limit is null ? "" : Rows([ResultText.Limit(isNew, name, limit, Limits.Running(name))]));
     }
 
+    /// <summary>
+    /// The queue as a read shows it. "Jobs that a limit holds back count in oldestReadyAgeMs"; heldBy "names up to ten limits".
+    /// </summary>
+    public string TextOf(ModelQueue queue)
+    {
+        ArgumentNullException.ThrowIfNull(queue);
+        IEnumerable<ModelJob> firsts = queue.Limited.GroupBy(place => (place.Priority, place.IsNew))
+            .Select(places => _jobs[places.MinBy(place => place.Turn).Sequence])
+            .Concat(queue.Ready.Where(line => line.Count > 0).Select(line => line.First!.Value));
+        IEnumerable<(string Limit, long Jobs)> ofJobs = queue.Limited.SelectMany(place => _jobs[place.Sequence].Limits)
+            .CountBy(name => name)
+            .OrderBy(limit => (-limit.Value, GroupNumber(limit.Key)))
+            .Select(limit => (limit.Key, (long)limit.Value));
+        IEnumerable<(string Limit, long Jobs)> heldBy = queue.Settings.DefaultLimits
+            .Select(name => (Limit: name, Jobs: queue.Counts[(int)JobState.Ready]))
+            .UnionBy(ofJobs, held => held.Limit)
+            .Where(held => held.Jobs > 0 && !Limits.HasRoom(held.Limit));
+        return queue.Text(firsts.Min(job => (long?)Math.Min(job.RunAt, Now)), heldBy.Take(10));
+    }
+
     private void EnterLimited(ModelJob job)
     {
         long turn = job.CameBack ? (long)job.Sequence : ++job.Queue.LastLimited;
         job.LimitedPlace = (LineNumber(job.Limits), -job.Priority, !job.CameBack, turn, job.Sequence);
         job.Queue.Limited.Add(job.LimitedPlace.Value);
-        Steered.Add(Limits.HaveRoom(job.Limits) ? "jobs whose limits had room" : "jobs that a limit held back");
+        Steered.Add(Limits.HaveRoom(job) ? "jobs whose limits had room" : "jobs that a limit held back");
     }
 
-    private static void LeaveLimited(ModelJob job)
+    private void LeaveLimited(ModelJob job)
     {
+        if (job.Queue.Nominee == job) Withdraw(job.Queue);
         if (job.LimitedPlace is { } place) job.Queue.Limited.Remove(place);
         job.LimitedPlace = null;
     }
@@ -46,13 +70,15 @@ public sealed partial class JobModel
     private IEnumerable<ModelJob> FreeOfLimits(ModelQueue queue) => queue.Limited
         .OrderBy(place => (place.Priority, place.IsNew, place.Turn))
         .Select(place => _jobs[place.Sequence])
-        .Where(job => Limits.HaveRoom(job.Limits));
+        .Where(job => Limits.HaveRoom(job));
 
     /// <summary>The next to be delivered; null for none.</summary>
     private ModelJob? NextReady(ModelQueue queue)
     {
+        if (queue is { IsNomineeOvertaken: true, Nominee: { } nominee } && Limits.HaveRoom(nominee)) return nominee;
         ModelJob? free = FreeOfLimits(queue).FirstOrDefault();
-        if (free is null || queue.FirstReady is not { } other) return free ?? queue.FirstReady;
+        ModelJob? other = queue.FirstReady is { } first && Limits.HaveRoom(first) ? first : null;
+        if (free is null || other is null) return free ?? other;
         return PlaceOfReady(free).CompareTo(PlaceOfReady(other)) < 0 ? free : other;
     }
 

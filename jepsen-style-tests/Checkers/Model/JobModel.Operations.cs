@@ -44,7 +44,9 @@ public sealed partial class JobModel
         if (OperationsAreFull) return Head(ResultCode.OperationsFull);
         Steered.Add(hasWork ? "deleted queues with work" : "deleted queues");
         queue.IsPaused = false;
+        IReadOnlyList<string> limits = queue.Settings.DefaultLimits;
         queue.Settings.Change(replaceAll: true, new ModelMap());
+        ChangeLimits(queue, limits);
         ChangeRate(queue);
         Begin(CommandType.DeleteQueue, BulkAction.Delete, queue, new ModelFilter());
         queue.IsDeleted = true;

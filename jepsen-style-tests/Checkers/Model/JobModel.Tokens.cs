@@ -145,6 +145,7 @@ public sealed partial class JobModel
         if (!isLate) return true;
         Steered.Add($"late {verb} of {job!.State}");
         Revive(job);
+        if (verb == "extend") Resumed?.Invoke(job);
         // It stands in the totals as the failure that the end of its lease was.
         if (verb == "nack") job.Queue.Failed--;
         return true;
@@ -158,7 +159,7 @@ public sealed partial class JobModel
         if (job.State == JobState.Leased) return true;
         bool mayStill = job.State is JobState.Scheduled or JobState.Ready || (job.State == JobState.Dead && verb == "ack" && !job.IsUnderWay);
         if (!mayStill || job.EndedBy != Expiry) return false;
-        isLate = verb != "extend" || (SlotsLeft(job.Queue) > 0 && Limits.HaveRoom(job.Limits, starts: false) && job.LatestEnd > Now);
+        isLate = verb != "extend" || (SlotsLeft(job.Queue) > 0 && Limits.HaveRoom(job, starts: false) && job.LatestEnd > Now);
         if (!isLate) Steered.Add("late extend without a free slot or time");
         return isLate;
     }
@@ -166,7 +167,7 @@ public sealed partial class JobModel
     /// <summary>As if the lease had not run out, but for the version, the totals, and a key that its death freed.</summary>
     private void Revive(ModelJob job)
     {
-        Limits.Take(job.Limits, starts: false);
+        Limits.Take(job.AllLimits, starts: false);
         LeaveLine(job);
         job.State = JobState.Leased;
         job.Reason = JobReason.None;

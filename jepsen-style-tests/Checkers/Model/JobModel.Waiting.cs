@@ -5,7 +5,7 @@ public sealed partial class JobModel
 {
     /// <summary>A job of these queues that a lease request could have now; null when there is none.</summary>
     public ModelJob? AnyFor(IEnumerable<string> names, long pullAhead) => names.Select(Queue).OfType<ModelQueue>().Where(queue => LeasesLeft(queue) > 0)
-        .SelectMany(queue => queue.Ready.SelectMany(line => line)
+        .SelectMany(queue => queue.Ready.SelectMany(line => line).Where(job => Limits.HaveRoom(job))
             .Concat(FreeOfLimits(queue))
             .Concat(queue.Retries.TakeWhile(retry => retry.RunAt <= Now).Select(retry => _jobs[retry.Sequence]).Where(CouldStart))
             .Concat(queue.Scheduled.TakeWhile(job => job.RunAt <= Now).Select(job => _jobs[job.Sequence]).Where(CouldStart))

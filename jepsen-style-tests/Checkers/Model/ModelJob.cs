@@ -46,6 +46,10 @@ public sealed class ModelJob
     /// <summary>Named limits that must each have room before it starts.</summary>
     public IReadOnlyList<string> Limits { get; init; } = [];
 
+    /// <summary>Its own limits, then those that its queue names now.</summary>
+    public IReadOnlyList<string> AllLimits =>
+        Queue.Settings.DefaultLimits.Count == 0 ? Limits : [.. Limits.Union(Queue.Settings.DefaultLimits)];
+
     /// <summary>While it is ready and has limits: where it stands in <see cref="ModelQueue.Limited"/>.</summary>
     internal (long Line, int Priority, bool IsNew, long Turn, ulong Sequence)? LimitedPlace { get; set; }
 
@@ -53,7 +57,7 @@ public sealed class ModelJob
     internal ModelLimits LimitsTaken { get; init; } = new();
 
     /// <summary>The first of its limits that keeps it from starting.</summary>
-    private string? HeldBackBy => State == JobState.Ready ? LimitsTaken.FirstFull(Limits) : null;
+    private string? HeldBackBy => State == JobState.Ready ? LimitsTaken.FirstFull(this) : null;
 
     /// <summary>What it depends on, in the order given.</summary>
     public List<ModelDependency> Dependencies { get; } = [];

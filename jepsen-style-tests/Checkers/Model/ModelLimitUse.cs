@@ -16,12 +16,18 @@ public sealed class ModelLimitUse
     /// <summary>Leased jobs that name the limit.</summary>
     public long Running { get; private set; }
 
-    public bool HasRoom(Limit limit, long now, bool starts)
+    public bool HasSlot(Limit limit, int reserved)
     {
         ArgumentNullException.ThrowIfNull(limit);
-        if (Running >= limit.Concurrency) return false;
-        if (!starts || limit.Rate is not { } rate) return true;
-        return _starts.Since(now - rate.PerMs) < rate.Permits && ((Int128)rate.Burst * rate.PerMs) - Owed(rate, now) >= rate.PerMs;
+        return !(Running + reserved >= limit.Concurrency);
+    }
+
+    public bool HasStart(Limit limit, long now, int reserved)
+    {
+        ArgumentNullException.ThrowIfNull(limit);
+        if (limit.Rate is not { } rate) return true;
+        return _starts.Since(now - rate.PerMs) + reserved < rate.Permits
+            && ((Int128)(rate.Burst - reserved) * rate.PerMs) - Owed(rate, now) >= rate.PerMs;
     }
 
     /// <summary>A job is leased, anew or because its lease did not end after all.</summary>

@@ -24,22 +24,39 @@ public sealed class ModelLimits
     {
         if (limit is null) _settings.Remove(name);
         else _settings[name] = limit;
+        Claims.Clear();
     }
 
     /// <summary>What holds for a job that names it.</summary>
     public Limit? For(string name) => Get(name)
         ?? _settings.Where(set => set.Key.EndsWith('*') && name.StartsWith(set.Key[..^1], StringComparison.Ordinal)).OrderBy(set => set.Key.Length).LastOrDefault().Value;
 
-    /// <summary>The first of these limits that has no room for one more job; null when each has.</summary>
-    /// <param name="names">The job's.</param>
-    /// <param name="starts">It starts anew, else it only goes on.</param>
-    public string? FirstFull(IReadOnlyList<string> names, bool starts = true)
+    /// <summary>Whether the limit has a permit for a job.</summary>
+    /// <param name="name">The limit's name.</param>
+    /// <param name="job">The job, which may use a permit that is reserved for it; null for any job.</param>
+    /// <param name="starts">False if the job only continues, so that the rate does not apply.</param>
+    public bool HasRoom(string name, ModelJob? job = null, bool starts = true)
     {
-        ArgumentNullException.ThrowIfNull(names);
-        return names.FirstOrDefault(name => For(name) is { } limit && !UseOf(name).HasRoom(limit, Now, starts));
+        if (For(name) is not { } limit) return true;
+        ModelClaim? claim = ClaimOn(name) is { } any && any.Job != job ? any : null;
+        return UseOf(name).HasSlot(limit, claim is { ReservesSlot: true } ? 1 : 0)
+            && (!starts || UseOf(name).HasStart(limit, Now, claim is { ReservesStart: true } ? 1 : 0));
     }
 
-    public bool HaveRoom(IReadOnlyList<string> names, bool starts = true) => FirstFull(names, starts) is null;
+    /// <summary>The first limit of the job or its queue that has no permit for it; null if each has one.</summary>
+    public string? FirstFull(ModelJob job, bool starts = true)
+    {
+        ArgumentNullException.ThrowIfNull(job);
+        return job.AllLimits.FirstOrDefault(name => !HasRoom(name, job, starts));
+    }
+
+    public bool HaveRoom(ModelJob job, bool starts = true) => FirstFull(job, starts) is null;
+
+    /// <summary>The claims by limit, including those that have lapsed.</summary>
+    internal Dictionary<string, ModelClaim> Claims { get; } = new(StringComparer.Ordinal);
+
+    internal ModelClaim? ClaimOn(string name) =>
+        Claims.GetValueOrDefault(name) is { } claim && claim.UntilMs > Now ? claim : null;
 
     public void Take(IReadOnlyList<string> names, bool starts)
     {

@@ -102,9 +102,13 @@ public sealed class ModelQueue
     /// <summary>The next to be delivered of those without named limits.</summary>
     public ModelJob? FirstReady => Ready.LastOrDefault(line => line.Count > 0)?.First!.Value;
 
-    public string Text(long now)
-    {
-        var heads = Ready.Where(line => line.Count > 0).Select(line => Math.Min(line.First!.Value.RunAt, now)).ToList();
-        return Shots.Queue(Name, Counts, heads.Count == 0 ? null : heads.Min(), Enqueued, Succeeded, Failed, Retries.Count, IsPaused) + Settings;
-    }
+    /// <summary>The ready job that may claim permits because it needs several.</summary>
+    internal ModelJob? Nominee { get; set; }
+
+    /// <summary>A younger job that needs fewer permits has overtaken the nominee.</summary>
+    internal bool IsNomineeOvertaken { get; set; }
+
+    internal string Text(long? oldestReadyAt, IEnumerable<(string Limit, long Jobs)> heldBy) =>
+        Shots.Queue(Name, Counts, oldestReadyAt, Enqueued, Succeeded, Failed, Retries.Count, IsPaused) + Shots.HeldBy(heldBy)
+        + Settings;
 }

@@ -81,9 +81,19 @@ public static class Shots
     {
         var counts = new List<long>();
         for (int state = 0; state < JobStates.Count; state++) counts.Add(view.CountOf((JobState)state));
+        var heldBy = new List<(string, long)>();
+        for (MessagePackReader rows = view.HeldBy; heldBy.Count < view.HeldByCount;)
+        {
+            Require.Readable(HeldByRow.TryRead(ref rows, out HeldByRow row));
+            heldBy.Add((Encoding.UTF8.GetString(row.Limit), row.Jobs));
+        }
+
         return Queue(Encoding.UTF8.GetString(view.Name), counts, view.OldestReadyAtMs, view.EnqueuedTotal, view.SucceededTotal, view.FailedTotal, view.Retrying, view.Paused)
-            + ModelSettings.Text(ModelMap.Read(view.Settings));
+            + HeldBy(heldBy) + ModelSettings.Text(ModelMap.Read(view.Settings));
     }
+
+    internal static string HeldBy(IEnumerable<(string Limit, long Jobs)> rows) =>
+        string.Join(',', rows.Select(row => $"{row.Limit}={row.Jobs}")) is { Length: > 0 } text ? $" held by {text}" : "";
 
     public static string Of(scoped in ScheduleView view) => ModelSchedule.Text(
         Encoding.UTF8.GetString(view.Name),

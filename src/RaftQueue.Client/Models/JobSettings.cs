@@ -20,7 +20,8 @@ public abstract record JobSettings
 
     /// <summary>
     /// Named limits, at most 8, such as <c>stripe</c> or <c>customer:42</c>: the job starts when each of them has room. They are set with
-    /// <see cref="RaftQueueClient.PutLimitAsync"/>; a name without a setting limits nothing.
+    /// <see cref="RaftQueueClient.PutLimitAsync"/>; a name without a setting limits nothing. In a queue's defaults, they apply at
+    /// lease time to all jobs of the queue, in addition to each job's own.
     /// </summary>
     public IReadOnlyList<string>? Limits { get; init; }
 

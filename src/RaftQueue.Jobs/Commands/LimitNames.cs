@@ -26,6 +26,37 @@ public ref struct LimitNames
         return true;
     }
 
+    internal static int Count(ReadOnlySpan<byte> encoded) => new LimitNames(encoded)._left;
+
+    internal static bool Contains(ReadOnlySpan<byte> encoded, ReadOnlySpan<byte> name)
+    {
+        for (var names = new LimitNames(encoded); names.MoveNext();)
+        {
+            if (names.Current.SequenceEqual(name)) return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>The names of <paramref name="first"/>, then those that only <paramref name="second"/> has.</summary>
+    internal static byte[] Union(ReadOnlySpan<byte> first, byte[] second)
+    {
+        if (first.IsEmpty) return second;
+        if (second.Length == 0) return first.ToArray();
+        int count = Count(first);
+        for (var names = new LimitNames(second); names.MoveNext();) count += Contains(first, names.Current) ? 0 : 1;
+        using var union = new PooledBuffer();
+        var writer = new MessagePackWriter(union);
+        writer.WriteArrayHeader(count);
+        for (var names = new LimitNames(first); names.MoveNext();) writer.WriteString(names.Current);
+        for (var names = new LimitNames(second); names.MoveNext();)
+        {
+            if (!Contains(first, names.Current)) writer.WriteString(names.Current);
+        }
+
+        return union.WrittenSpan.ToArray();
+    }
+
     /// <summary>Reads an array of names, or nil, as it stands. False when it is none, too long, or names one twice.</summary>
     public static bool TryRead(scoped ref MessagePackReader reader, out ReadOnlySpan<byte> encoded)
     {

@@ -190,6 +190,8 @@ public sealed partial class JobStore : IDisposable
     {
         QueueState? queue = _queues.Find(queueName);
         if (queue is null || _limits.LeasesLeft(queue) <= taken) return false;
+        if (taken == 0 && _states.Limited.NextReserved(queue) != 0) return true;
+        if (_states.Limited.QueueWide.ExpectedPermits(queue) <= taken) return false;
         if (taken > 0)
         {
             long missing = taken + 1 - queue.Deliverable;
@@ -212,7 +214,7 @@ public sealed partial class JobStore : IDisposable
 
     /// <summary>How many jobs that are ready may be leased now; 0 for an unknown queue.</summary>
     public long LeasableCount(ReadOnlySpan<byte> queueName) =>
-        _queues.Find(queueName) is { } queue ? Math.Min(queue.Deliverable, _limits.LeasesLeft(queue)) : 0;
+        _queues.Find(queueName) is { } queue ? Math.Min(_states.Limited.Deliverable(queue), _limits.LeasesLeft(queue)) : 0;
 
     /// <summary>Writes the queue as a <see cref="Views.QueueView"/>. False and nothing written when there is no such queue.</summary>
     public bool TryWriteQueue(ReadOnlySpan<byte> name, in MessagePackWriter writer)

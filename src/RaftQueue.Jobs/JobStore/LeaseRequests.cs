@@ -41,6 +41,7 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     private void GrantAll(scoped in LeaseCommand command)
     {
         var room = new LeaseRoom { Jobs = command.MaxJobs, Bytes = command.MaxBytes, Promotions = JobLimits.TimersPerEntry };
+        states.Limited.Reservations.Released.Clear();
         GrantFromAll(command, ref room, isAhead: false);
         if (Granted.Count == 0 && command.PullAheadMs > 0) GrantFromAll(command, ref room, isAhead: true);
     }
@@ -60,6 +61,7 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     private void GrantReady(QueueState queue, scoped in LeaseCommand command, scoped ref LeaseRoom room)
     {
         if (current.IsBehind) CatchUp(queue, ref room);
+        if (PermitReservations.MayHaveNominee(queue) && limits.LeasesLeft(queue) > 0) states.Limited.Reservations.Nominate(queue);
         while (room.Jobs > 0 && limits.LeasesLeft(queue) > 0 && NextReady(queue, ref room) is not 0 and long slot)
         {
             if (!TryGrant(queue, slot, command, ref room)) return;
@@ -69,8 +71,10 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     /// <summary>The slot of the ready job that is delivered next, 0 when there is none: of those with limits the first that may start, or one without.</summary>
     private long NextReady(QueueState queue, scoped ref LeaseRoom room)
     {
+        if (states.Limited.NextReserved(queue) is not 0 and long reserved) return reserved;
         long next = queue.NextReady();
-        long limited = states.Limited.Next(queue, ref room.Promotions);
+        long limited = states.Limited.Next(queue, ref room.Promotions, room.Jobs);
+        if (limited + next != 0 && !states.Limited.QueueWide.CheckOrHold(queue, room.Jobs)) return 0;
         if (limited == 0 || next == 0) return limited + next;
         return PlaceOf(_jobs.Load(limited)).CompareTo(PlaceOf(_jobs.Load(next))) < 0 ? limited : next;
     }

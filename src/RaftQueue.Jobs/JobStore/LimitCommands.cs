@@ -37,10 +37,7 @@ internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
     public bool TryWrite(ReadOnlySpan<byte> name, in MessagePackWriter writer)
     {
         if (_state.Limits.Get(name) is not { } limit) return false;
-        writer.WriteArrayHeader(LimitView.FieldCount);
-        writer.WriteString(name);
-        limit.Write(writer);
-        writer.WriteInt64(_state.LimitUses.Running(_state.NumberOf(name)));
+        LimitView.Write(writer, name, limit, _state.LimitUses.Running(_state.NumberOf(name)));
         return true;
     }
 

@@ -21,10 +21,10 @@ internal sealed class QueueCommands(ShardState state, StateChanges states, Queue
         using var merged = new PooledBuffer();
         if (!MapMerge.TryMerge(before, command.Settings, new MessagePackWriter(merged))) return ResultCode.InvalidCommand;
         if (merged.Length > JobLimits.MaxSettingsBytes) return ResultCode.InvalidCommand;
-        if (!QueueSettings.TryParse(merged.WrittenSpan, out _)) return ResultCode.InvalidCommand;
+        if (!QueueSettings.TryParse(merged.WrittenSpan, out QueueSettings parsed)) return ResultCode.InvalidCommand;
 
         queue ??= _queues.Create(command.Queue);
-        PutSettings(queue, merged.WrittenSpan);
+        PutSettings(queue, merged.WrittenSpan, parsed.Defaults.Limits);
         lifecycle.TrimLater(queue);
         _entry.Wake(queue); // it may give more than before
         return views.ShowQueue(queue, created);
@@ -39,6 +39,7 @@ internal sealed class QueueCommands(ShardState state, StateChanges states, Queue
         if (created && _queues.Count >= _state.Settings.MaxQueues) return ResultCode.TooManyQueues;
         queue ??= _queues.Create(command.Queue);
         queue.Record.Paused = type == CommandType.Pause;
+        if (queue.Record.Paused) states.Limited.Reservations.Withdraw(queue);
         _queues.MarkDirty(queue);
         _entry.Wake(queue);
         return views.ShowQueue(queue, created);
@@ -51,7 +52,7 @@ internal sealed class QueueCommands(ShardState state, StateChanges states, Queue
         if (!command.Force && queue.Unfinished > 0) return ResultCode.WrongState;
         if (_operations.IsFull) return ResultCode.OperationsFull;
         queue.Record.Paused = false;
-        PutSettings(queue, default);
+        PutSettings(queue, default, default);
         bulk.BeginPurge(CommandType.DeleteQueue, queue);
         _queues.ForgetName(queue);
         _entry.Note(queue.Page.Value);
@@ -59,11 +60,18 @@ internal sealed class QueueCommands(ShardState state, StateChanges states, Queue
     }
 
     /// <summary>Replaces the settings by an encoded map that can be parsed; empty for none.</summary>
-    private void PutSettings(QueueState queue, ReadOnlySpan<byte> map)
+    /// <param name="queue">The queue to change.</param>
+    /// <param name="map">The new settings.</param>
+    /// <param name="newLimits">Their <c>defaults.limits</c>.</param>
+    private void PutSettings(QueueState queue, ReadOnlySpan<byte> map, ReadOnlySpan<byte> newLimits)
     {
         RateLimit? rateBefore = queue.Settings.Rate;
         int placesBefore = queue.Settings.GroupConcurrency;
+        byte[] limitsBefore = queue.Settings.Defaults.Limits;
+        bool changesLimits = !newLimits.SequenceEqual(limitsBefore);
+        if (changesLimits) states.Limited.Reservations.Withdraw(queue);
         _queues.SetSettings(queue, map);
+        if (changesLimits) states.Limited.QueueWide.Change(queue, limitsBefore);
         limits.ChangeRate(queue, rateBefore);
         states.Groups.LetInLater(queue, placesBefore);
     }

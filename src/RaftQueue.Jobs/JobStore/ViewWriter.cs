@@ -27,9 +27,10 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         if (rare.MovedTo.Id.Sequence == 0) rare.MovedTo = default; // on its way to another shard
         bool isMoved = !rare.Origin.IsNone || !rare.MovedTo.IsNone;
         bool hasGroup = !rare.Group.IsEmpty;
-        ReadOnlySpan<byte> heldBackBy = job.State == JobState.Ready && job.IsLimited ? limited.FirstFull(job) : default;
+        ReadOnlySpan<byte> heldBackBy = job.State == JobState.Ready ? limited.HeldBackBy(job) : default;
+        bool showsLimits = job.IsLimited || !heldBackBy.IsEmpty;
         bool depends = parts.HasFlag(JobParts.Dependencies) && (!rare.DependsOn.IsEmpty || _state.Dependencies.IsAwaited(job.Sequence));
-        writer.WriteArrayHeader(job.IsLimited ? JobView.LimitedFieldCount : depends ? JobView.DependentFieldCount : hasGroup ? JobView.GroupedFieldCount : isMoved ? JobView.MovedFieldCount : JobView.FieldCount);
+        writer.WriteArrayHeader(showsLimits ? JobView.LimitedFieldCount : depends ? JobView.DependentFieldCount : hasGroup ? JobView.GroupedFieldCount : isMoved ? JobView.MovedFieldCount : JobView.FieldCount);
         writer.WriteUInt64(job.Sequence);
         writer.WriteInt64(slot);
         writer.WriteString(_queues.At(job.Queue).Name);
@@ -51,15 +52,15 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         WriteRun(writer, job, parts, mostBytes);
         writer.WriteStringOrNil(rare.Schedule);
         writer.WriteInt64OrNil(rare.Schedule.IsEmpty ? null : rare.ScheduledForMs);
-        if (!isMoved && !hasGroup && !depends && !job.IsLimited) return;
+        if (!isMoved && !hasGroup && !depends && !showsLimits) return;
         rare.Origin.Write(writer);
         rare.MovedTo.Write(writer);
-        if (!hasGroup && !depends && !job.IsLimited) return;
+        if (!hasGroup && !depends && !showsLimits) return;
         writer.WriteString(rare.Group);
-        if (!depends && !job.IsLimited) return;
+        if (!depends && !showsLimits) return;
         WriteDependencies(writer, slot, job, depends, rare.DependsOn, mostBytes);
-        if (!job.IsLimited) return;
-        writer.WriteRaw(rare.Limits);
+        if (!showsLimits) return;
+        writer.WriteRawOrNil(rare.Limits);
         writer.WriteStringOrNil(heldBackBy);
     }
 
@@ -188,12 +189,20 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         writer.WriteInt64(queue.Record.SucceededTotal);
         writer.WriteInt64(queue.Record.FailedTotal);
         writer.WriteInt64(queue.Retrying);
+        List<(byte[] Name, long Jobs)> heldBy = limited.HeldBy(queue);
+        writer.WriteArrayHeader(heldBy.Count);
+        foreach ((byte[] name, long jobs) in heldBy)
+        {
+            writer.WriteArrayHeader(HeldByRow.FieldCount);
+            writer.WriteString(name);
+            writer.WriteInt64(jobs);
+        }
     }
 
     /// <summary>When the earliest of the jobs that are delivered next, one of each priority, became due; null when no job is ready.</summary>
     private long? OldestReadyAt(QueueState queue)
     {
-        long? oldest = null;
+        long? oldest = limited.OldestRunAt(queue) is { } runAt ? Math.Min(runAt, _state.Now) : null;
         for (int priority = 0; priority < QueueState.Priorities; priority++)
         {
             long next = queue.NextReady(priority);

@@ -1,7 +1,6 @@
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Structures;
-using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs;
 
@@ -14,7 +13,16 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     // An order: 4 bits for the priority, the highest first; 1 bit that jobs which were handed back lack; 51 bits of a turn, or of their sequence.
     private const int TurnBits = 51;
 
+    private const int MaxHeldBy = 10;
+
+    /// <summary>A read examines no more than this many limits of a queue's jobs.</summary>
+    private const int MaxLimitsExamined = 100;
+
     private readonly LimitUses _uses = state.LimitUses;
+
+    public QueueWideLimits QueueWide { get; } = new(state);
+
+    public PermitReservations Reservations { get; } = new(state);
 
     /// <summary>The job is ready: it takes its place in its line.</summary>
     public void Enter(QueueState queue, long slot, ref JobRecord job)
@@ -24,7 +32,9 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         TreeEntry entry = EntryOf(job, slot);
         bool hasFirst = queue.Limited.TryFirst(entry.Time, out TreeEntry first);
         queue.Limited.Add(entry);
+        CountReady(queue, job, 1);
         if (hasFirst && first.IsBefore(entry)) return;
+        if (hasFirst) queue.Limited.RemoveHead(first);
         bool wasOpen = hasFirst && Close(queue, first, job);
         OpenOrHold(queue, entry, job);
         if (wasOpen) PassOn(queue, job);
@@ -37,6 +47,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         bool wasFirst = queue.Limited.TryFirst(entry.Time, out TreeEntry first) && first == entry;
         bool wasOpen = wasFirst && Close(queue, entry, job);
         queue.Limited.Remove(entry);
+        if (wasFirst) queue.Limited.RemoveHead(entry);
+        CountReady(queue, job, -1);
         queue.Record.ReadyLimited--;
         job.Previous = 0L;
         job.Clear(JobFlags.Returned);
@@ -47,84 +59,167 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     /// <summary>The slot of the first ready job with limits that may start, 0 when there is none. Lines that it finds without room are held from then on.</summary>
     /// <param name="queue">Where it stands.</param>
     /// <param name="steps">So many lines may be looked at.</param>
-    public long Next(QueueState queue, ref int steps)
+    /// <param name="wantedJobs">How many more jobs the lease request takes.</param>
+    public long Next(QueueState queue, ref int steps, int wantedJobs)
     {
-        for (; queue.Record.ReadyLimited > 0 && steps > 0 && queue.Limited.TryFirstOpen(out TreeEntry open); steps--)
+        if (queue.Record.ReadyLimited == 0) return 0;
+        foreach (byte[] name in Reservations.Released)
+        {
+            if (_uses.FreePermits(name, _entry.Now) > 0) OpenNext(queue, _state.NumberOf(name));
+        }
+
+        for (; steps > 0 && queue.Limited.TryFirstOpen(out TreeEntry open); steps--)
         {
             JobRecord job = _jobs.Load(open.Value);
-            if (HasRoom(job)) return open.Value;
+            byte[] full = FirstFullOfLine(job).ToArray();
+            if (full.Length == 0) return open.Value;
             TreeEntry first = EntryOf(job, open.Value);
             Close(queue, first, job);
-            Hold(queue, first, FirstFull(job));
+            Hold(queue, first, full);
+            _uses.Request(full, Math.Min(wantedJobs, queue.Limited.Counts.Ready(_state.NumberOf(full))), _entry.Now);
             PassOn(queue, job);
         }
 
         return 0;
     }
 
-    /// <summary>Whether each limit of the job has room. <paramref name="starts"/>: for a new start, not only for one more that runs.</summary>
-    public bool HasRoom(in JobRecord job, bool starts = true) => !job.IsLimited || FirstFull(job, starts).IsEmpty;
+    /// <summary>
+    /// The slot of the job for which permits are reserved, if it has all of them; otherwise 0. Its line may be held.
+    /// </summary>
+    public long NextReserved(QueueState queue) =>
+        PermitReservations.OvertakenJob(queue) is not 0 and long slot && HasRoom(_jobs.Load(slot)) ? slot : 0;
 
-    /// <summary>The first of the job's limits that has no room; empty when each has.</summary>
-    public ReadOnlySpan<byte> FirstFull(in JobRecord job, bool starts = true)
+    /// <summary>How many ready jobs the limits may let start; too many rather than too few.</summary>
+    public long Deliverable(QueueState queue) =>
+        Math.Max(NextReserved(queue) == 0 ? 0 : 1, Math.Min(queue.Deliverable, QueueWide.ExpectedPermits(queue)));
+
+    /// <summary>
+    /// Whether each limit of the job and its queue has a permit. Without <paramref name="starts"/>, rates are ignored.
+    /// </summary>
+    public bool HasRoom(in JobRecord job, bool starts = true)
     {
-        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext();)
+        for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext();)
         {
-            if (!_uses.HasRoom(_state.NumberOf(names.Current), names.Current, Now, starts)) return names.Current;
+            long free = starts
+                ? _uses.FreePermits(names.Current, _state.Now, job.Sequence)
+                : _uses.FreeSlots(names.Current, _state.Now, job.Sequence);
+            if (free <= 0) return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>The first limit of a ready job or its queue that holds the job back; empty for none.</summary>
+    public ReadOnlySpan<byte> HeldBackBy(in JobRecord job)
+    {
+        for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext();)
+        {
+            if (_uses.IsShownAsFull(names.Current, _state.Now, job.Sequence)) return names.Current;
         }
 
         return default;
     }
 
+    /// <summary>The full limits that ready jobs of the queue need: those of the queue, then those with the most jobs.</summary>
+    public List<(byte[] Name, long Jobs)> HeldBy(QueueState queue)
+    {
+        long ready = queue.Count(JobState.Ready);
+        byte[] ofQueue = queue.Settings.Defaults.Limits;
+        if (ready == 0 || (ofQueue.Length == 0 && queue.Record.ReadyLimited == 0)) return [];
+        var needed = new List<(byte[] Name, long Jobs)>();
+        for (var names = new LimitNames(ofQueue); names.MoveNext();) needed.Add((names.Current.ToArray(), ready));
+        needed.AddRange(queue.Limited.Counts.ByReadyJobs(_jobs.Blobs)
+            .Take(MaxLimitsExamined)
+            .Where(own => !LimitNames.Contains(ofQueue, own.Name)));
+        return [.. needed.Where(limit => _uses.IsShownAsFull(limit.Name, _state.Now)).Take(MaxHeldBy)];
+    }
+
+    /// <summary>When the longest-waiting ready job with limits became due; null if there is none.</summary>
+    public long? OldestRunAt(QueueState queue)
+    {
+        long? oldest = null;
+        // Turns are comparable within one priority, and separately for jobs that were handed back.
+        for (long from = 0; queue.Record.ReadyLimited > 0 && queue.Limited.TryFirstFrom(from, out TreeEntry first);)
+        {
+            oldest = Math.Min(oldest ?? long.MaxValue, _jobs.Load(first.Value).RunAt);
+            from = ((first.Sequence >> TurnBits) + 1) << TurnBits;
+        }
+
+        return oldest;
+    }
+
+    /// <summary>Whether jobs of the queue wait for permits that another shard is about to lend or refuse.</summary>
+    public bool AwaitsResponse(QueueState queue, long now) =>
+        (queue.HasLimits && _uses.AwaitsResponse(queue.Limited.QueueHeldBy, now))
+        || (queue.Record.ReadyLimited > 0
+            && queue.Limited.HoldingLimits().Take(MaxLimitsExamined).Any(limit => _uses.AwaitsResponse(limit, now)));
+
     /// <summary>A worker gets the job, or has it after all.</summary>
     public void Take(in JobRecord job, bool starts)
     {
-        if (!job.IsLimited) return;
-        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext();) _uses.Take(_state.NumberOf(names.Current), names.Current, _entry.Now, starts);
+        byte[] limits = _state.AllLimitsOf(job);
+        if (limits.Length == 0) return;
+        QueueState queue = _queues.At(job.Queue);
+        CountLeased(queue, job, 1);
+        for (var names = new LimitNames(limits); names.MoveNext();)
+        {
+            if (starts) _uses.Start(names.Current, _entry.Now, backlog: queue.Count(JobState.Ready) - 1);
+            else _uses.AddRunning(names.Current, 1, _entry.Now);
+        }
+
+        if (starts) Reservations.NoteStart(job, limits);
     }
 
     /// <summary>No worker has the job any more.</summary>
     public void GiveBack(in JobRecord job)
     {
-        if (!job.IsLimited) return;
-        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext();)
-        {
-            if (_uses.GiveBack(_state.NumberOf(names.Current), _entry.Now)) Tell(_state.ShardOf(names.Current), names.Current, LimitPlaceStep.Return);
-        }
+        if (job.IsLimited) CountLeased(_queues.At(job.Queue), job, -1);
+        for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext();)
+            _uses.AddRunning(names.Current, -1, _entry.Now);
     }
 
     /// <summary>A limit may have room: the jobs that it holds back are looked at, those of one queue at a time.</summary>
     public void LookAgain(in TreeEntry timer)
     {
-        LimitUses.NextStep next = _uses.LookAt(timer, _entry.Now);
-        if (next.GiveTo is { } shard) Tell(shard, next.Name, LimitPlaceStep.Give);
-        if (next.Asks) Tell(_state.ShardOf(next.Name), next.Name, LimitPlaceStep.Ask);
-        if (next.Returns) Tell(_state.ShardOf(next.Name), next.Name, LimitPlaceStep.Return);
-        if (next.Queue.Value == 0) return;
-        QueueState queue = _queues.At(next.Queue.Value);
-        OpenNext(queue, next.Limit);
+        LimitUses.Offer offer = _uses.LookAt(timer, _entry.Now);
+        if (offer.ReservedFor != 0) _entry.Wake(_queues.At(_jobs.Load(offer.ReservedFor).Queue));
+        if (offer.Queue.Value == 0) return;
+        QueueState queue = _queues.At(offer.Queue.Value);
+        if (offer.IsWholeQueue) queue.Limited.QueueHeldBy = 0;
+        else OpenNext(queue, offer.Limit);
         _entry.Wake(queue);
     }
 
     /// <summary>Another shard says something about a place of a limit that holds over all of them.</summary>
     public ResultCode ApplyPlace(ReadOnlySpan<byte> body)
     {
-        if (!LimitPlaceCommand.TryRead(body, out LimitPlaceCommand place)) return ResultCode.InvalidCommand;
-        long limit = _state.NumberOf(place.Name);
-        if (place.Step == LimitPlaceStep.Ask) _uses.Ask(limit, place.Name, place.From, _entry.Now);
-        else if (place.Step == LimitPlaceStep.Give) _uses.TakeIn(limit, place.Name, _entry.Now);
-        else _uses.GiveBack(limit, _entry.Now);
+        if (!LimitPlaceCommand.TryRead(body, out LimitPlaceCommand message)) return ResultCode.InvalidCommand;
+        _uses.Receive(message, _entry.Now);
         return ResultCode.Ok;
     }
 
-    private void Tell(Primitives.ShardId shard, ReadOnlySpan<byte> name, LimitPlaceStep step)
+    /// <summary>The first of the job's own limits that has no permit for the jobs of its line; empty if each has one.</summary>
+    private ReadOnlySpan<byte> FirstFullOfLine(in JobRecord job)
     {
-        using var body = new PooledBuffer();
-        LimitPlaceCommand.WriteContent(new MessagePackWriter(body), name, step, _state.Shard);
-        _state.Send(shard, CommandType.LimitPlace, body.WrittenSpan);
+        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext();)
+        {
+            if (_uses.FreePermits(names.Current, _entry.Now) <= 0) return names.Current;
+        }
+
+        return default;
     }
 
-    private long Now => Math.Max(_entry.Now, _state.Root.LastTimestampMs); // a view is asked for between entries
+    private void CountReady(QueueState queue, in JobRecord job, int jobs)
+    {
+        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext();)
+            queue.Limited.Counts.AddReady(_state.NumberOf(names.Current), names.Current, jobs, _jobs.Blobs);
+    }
+
+    private void CountLeased(QueueState queue, in JobRecord job, int jobs)
+    {
+        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext();)
+            queue.Limited.Counts.AddLeased(_state.NumberOf(names.Current), jobs);
+    }
 
     private TreeEntry EntryOf(in JobRecord job, long slot)
     {
@@ -135,7 +230,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
 
     private void OpenOrHold(QueueState queue, in TreeEntry first, in JobRecord job)
     {
-        ReadOnlySpan<byte> full = FirstFull(job);
+        queue.Limited.AddHead(first, LimitNames.Count(_jobs.LimitsOf(job)) > 1);
+        ReadOnlySpan<byte> full = FirstFullOfLine(job);
         // A place of another shard is asked for when there is a worker for it.
         if (full.IsEmpty || _uses.LivesElsewhere(full)) queue.Limited.Open(first);
         else Hold(queue, first, full);
@@ -145,7 +241,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     {
         long limit = _state.NumberOf(full);
         queue.Limited.Hold(limit, first);
-        _uses.Hold(limit, full, queue.Page, _entry.Now);
+        _uses.Hold(full, queue.Page, _entry.Now);
     }
 
     /// <summary>The first of a line is that no longer, or its line is looked at anew. True when it was open.</summary>
@@ -174,8 +270,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         {
             long limit = _state.NumberOf(names.Current);
             if (!queue.Limited.TryFirstHeld(limit, out _)) continue;
-            if (_uses.HasRoom(limit, names.Current, _entry.Now)) OpenNext(queue, limit);
-            else _uses.Hold(limit, names.Current, queue.Page, _entry.Now);
+            if (_uses.FreePermits(names.Current, _entry.Now) > 0) OpenNext(queue, limit);
+            else _uses.Hold(names.Current, queue.Page, _entry.Now);
         }
     }
 

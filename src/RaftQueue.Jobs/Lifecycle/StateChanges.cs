@@ -25,6 +25,7 @@ internal sealed class StateChanges : JobStorePart
     public void Leave(QueueState queue, long slot, ref JobRecord job)
     {
         _operations.BeforeChange(slot, job);
+        if (job.State == JobState.Ready) Limited.Reservations.Leave(queue, slot, job);
         switch (job.State)
         {
             case JobState.Scheduled:

@@ -37,7 +37,7 @@ public sealed class JobDefaults
 
     public byte[] Group { get; private set; } = [];
 
-    /// <summary>See <see cref="Commands.LimitNames"/>.</summary>
+    /// <summary>See <see cref="Commands.LimitNames"/>. Not copied to jobs: these limits apply at lease time.</summary>
     public byte[] Limits { get; private set; } = [];
 
     public static bool TryRead(ref MessagePackReader reader, out JobDefaults defaults)
@@ -72,7 +72,6 @@ public sealed class JobDefaults
         if (job.ContentType.IsEmpty && job.PayloadKind == PayloadKind.Bytes) job.ContentType = ContentType;
         if (job.RunAtMs is null) job.DelayMs ??= DelayMs;
         if (job.Group.IsEmpty) job.Group = Group;
-        if (job.Limits.IsEmpty) job.Limits = Limits;
         job.Priority ??= Priority;
         job.MaxAttempts ??= MaxAttempts;
         job.Retry ??= Retry;

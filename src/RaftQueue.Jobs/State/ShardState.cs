@@ -101,6 +101,13 @@ internal sealed class ShardState
     /// <summary>By what groups and named limits are known: 48 bits of a hash.</summary>
     public long NumberOf(ReadOnlySpan<byte> name) => (long)(StableHash.Hash64(name, Root.HashSeed, 0) >> 16);
 
+    /// <summary>The stamp of the entry in flight or, for a read between entries, of the last one.</summary>
+    public long Now => Math.Max(Entry.Now, Root.LastTimestampMs);
+
+    /// <summary>The limits that a job needs: its own, then those of its queue (see <see cref="Commands.LimitNames"/>).</summary>
+    public byte[] AllLimitsOf(in JobRecord job) =>
+        Commands.LimitNames.Union(Jobs.LimitsOf(job), Queues.At(job.Queue).Settings.Defaults.Limits);
+
     /// <summary>As users see it.</summary>
     public long VersionOf(in JobRecord job) => Root.VersionsBefore + job.Version;
 }

@@ -93,7 +93,7 @@ public ref struct JobView
     /// <summary>Its named limits (see <see cref="LimitNames"/>); empty for none.</summary>
     public ReadOnlySpan<byte> Limits;
 
-    /// <summary>The first of them that has no room, while the job is ready.</summary>
+    /// <summary>The first limit of the job or its queue that has no free permit, while the job is ready.</summary>
     public ReadOnlySpan<byte> HeldBackBy;
 
     public static bool TryRead(scoped ref MessagePackReader reader, out JobView view)

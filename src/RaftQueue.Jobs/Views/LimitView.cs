@@ -5,13 +5,25 @@ namespace RaftQueue.Jobs.Views;
 /// <summary>A named limit as it is: <c>[ name, limit, running ]</c>.</summary>
 public ref struct LimitView
 {
-    internal const int FieldCount = 3;
+    private const int FieldCount = 3;
 
     public ReadOnlySpan<byte> Name;
     public Limit Limit;
 
-    /// <summary>Leased jobs of this shard that name it; 0 for a name that ends in <c>*</c>, under which each name is counted by itself.</summary>
+    /// <summary>
+    /// Leased jobs of this shard that name it, or whose queue does; 0 for a name that ends in <c>*</c>, under which each name is
+    /// counted by itself.
+    /// </summary>
     public long Running;
+
+    public static void Write(in MessagePackWriter writer, ReadOnlySpan<byte> name, Limit limit, long running)
+    {
+        ArgumentNullException.ThrowIfNull(limit);
+        writer.WriteArrayHeader(FieldCount);
+        writer.WriteString(name);
+        limit.Write(writer);
+        writer.WriteInt64(running);
+    }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out LimitView view)
     {

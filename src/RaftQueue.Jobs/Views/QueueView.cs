@@ -3,12 +3,13 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Views;
 
 /// <summary>
-/// A queue: <c>[ name, settings map, paused, counts[7], oldestReadyAtMs|nil, enqueuedTotal, succeededTotal, failedTotal, retrying ]</c>.
-/// Settings hold what was set; what is absent is at its default. <see cref="FailedTotal"/> counts failed attempts.
+/// A queue: <c>[ name, settings map, paused, counts[7], oldestReadyAtMs|nil, enqueuedTotal, succeededTotal, failedTotal,
+/// retrying, heldBy ]</c>. Settings hold what was set; what is absent is at its default. <see cref="FailedTotal"/> counts failed
+/// attempts.
 /// </summary>
 public ref struct QueueView
 {
-    internal const int FieldCount = 9;
+    internal const int FieldCount = 10;
 
     public ReadOnlySpan<byte> Name;
 
@@ -24,6 +25,10 @@ public ref struct QueueView
 
     /// <summary>Those of the scheduled jobs that wait for another attempt after one that failed.</summary>
     public long Retrying;
+    public int HeldByCount;
+
+    /// <summary>Positioned at the first of <see cref="HeldByCount"/> <see cref="HeldByRow"/>s; read from a copy.</summary>
+    public MessagePackReader HeldBy;
     private StateCounts _counts;
 
     public readonly long CountOf(JobState state) => _counts[(int)state];
@@ -40,10 +45,14 @@ public ref struct QueueView
             if (!reader.TryReadInt64(out view._counts[i])) return false;
         }
 
-        return reader.TryReadInt64OrNil(out view.OldestReadyAtMs)
+        bool isRead = reader.TryReadInt64OrNil(out view.OldestReadyAtMs)
             && reader.TryReadInt64(out view.EnqueuedTotal)
             && reader.TryReadInt64(out view.SucceededTotal)
             && reader.TryReadInt64(out view.FailedTotal)
-            && reader.TryReadInt64(out view.Retrying);
+            && reader.TryReadInt64(out view.Retrying)
+            && reader.TryReadArrayHeader(out view.HeldByCount);
+        view.HeldBy = reader;
+        for (int i = 0; isRead && i < view.HeldByCount; i++) isRead = HeldByRow.TryRead(ref reader, out _);
+        return isRead;
     }
 }

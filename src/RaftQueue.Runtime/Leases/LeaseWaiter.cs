@@ -51,6 +51,11 @@ internal sealed class LeaseWaiter
     /// <summary>Its wait was over while its command was under way: should that come back empty, it is answered.</summary>
     public bool IsDue { get; set; }
 
+    /// <summary>
+    /// Until when its empty response may be delayed for permits from another shard; null before the first delay.
+    /// </summary>
+    public long? PermitDeadlineMicroseconds { get; set; }
+
     /// <summary>Its caller is gone, and its command is still under way.</summary>
     public bool IsCancelled { get; set; }
 

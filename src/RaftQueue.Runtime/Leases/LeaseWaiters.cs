@@ -17,6 +17,10 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
 {
     private const long PullAheadCheckMicroseconds = 10_000;
 
+    private const long ReservationCheckMicroseconds = 500_000;
+    private const long PermitCheckMicroseconds = 2_000;
+    private const long MaxPermitWaitMicroseconds = 1_000_000;
+
     /// <summary>A longer lease command names many queues.</summary>
     private const int ManyQueuesBytes = 1024;
 
@@ -30,6 +34,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     private readonly Dictionary<UInt128, LinkedList<LeaseWaiter>> _byKey = [];
     private readonly HashSet<WaitingQueue> _woken = [];
     private readonly HashSet<LinkedList<LeaseWaiter>> _wokenRepeats = [];
+    private readonly HashSet<WaitingQueue> _reserving = []; // queues that may have a job that needs several permits
+    private long _reservationsCheckedAt;
     private Term _term;
     private LeaderClock? _clock;
     private long _pullAheadCheckedAt;
@@ -57,6 +63,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         _byKey.Clear();
         _woken.Clear();
         _wokenRepeats.Clear();
+        _reserving.Clear();
     }
 
     public void Arrive(NodeId originNode, Incarnation origin, ulong number, ReadOnlyMemory<byte> body, long waitUntilMicroseconds)
@@ -93,7 +100,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             WaitUntilMicroseconds = waitUntilMicroseconds,
         };
         Register(waiter, command.Queues);
-        TryPropose(waiter);
+        if (TryPropose(waiter)) return;
+        foreach (LinkedListNode<LeaseWaiter> place in waiter.Places) RenewReservation(QueueOf(place));
     }
 
     /// <summary>Those that name many queues leave a quarter to all others.</summary>
@@ -161,8 +169,12 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         _wokenRepeats.Clear();
         if (_landed) WakePullingAhead();
         _landed = false;
-        long next = ServePullingAhead(nowMicroseconds);
-        while (_byDeadline.TryTake(nowMicroseconds, out LeaseWaiter? waiter)) Confirm(waiter, nowMicroseconds);
+        long next = Math.Min(ServePullingAhead(nowMicroseconds), RenewReservations(nowMicroseconds));
+        while (_byDeadline.TryTake(nowMicroseconds, out LeaseWaiter? waiter))
+        {
+            if (!TryAwaitPermits(waiter, nowMicroseconds)) Confirm(waiter, nowMicroseconds);
+        }
+
         return Math.Min(next, _byDeadline.Next);
     }
 
@@ -273,14 +285,45 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             queue.Remove(place);
             if (queue.Count > 0) continue;
             _byQueue.Remove(queue.Name);
+            _reserving.Remove(queue);
             Charge(-WaitingQueue.Bytes - queue.Name.Length);
         }
 
         _byDeadline.DropOver(_byRequest.Count);
     }
 
+    private long RenewReservations(long nowMicroseconds)
+    {
+        if (_reserving.Count == 0) return long.MaxValue;
+        if (nowMicroseconds - _reservationsCheckedAt >= ReservationCheckMicroseconds)
+        {
+            _reservationsCheckedAt = nowMicroseconds;
+            WaitingQueue[] queues = [.. _reserving];
+            _reserving.Clear();
+            foreach (WaitingQueue queue in queues) RenewReservation(queue);
+        }
+
+        return _reservationsCheckedAt + ReservationCheckMicroseconds;
+    }
+
+    /// <summary>
+    /// Permits stay reserved only while the log shows that a worker asks, so a request is proposed even without a job for it.
+    /// </summary>
+    private void RenewReservation(WaitingQueue queue)
+    {
+        if (!apply.Store.MayReservePermits(queue.Name)) return;
+        _reserving.Add(queue);
+        if (queue.Last!.Value is not { InFlight: false } waiter) return;
+        if (!apply.Store.IsReservationRenewalDue(queue.Name, _clock!.NowMs)) return;
+        waiter.InFlight = true;
+        queue.InFlightJobs += waiter.MaxJobs;
+        waiter.InFlightQueue = queue;
+        Propose(waiter, _term);
+    }
+
     private void Wake(WaitingQueue queue)
     {
+        if (queue.Count > 0 && apply.Store.MayReservePermits(queue.Name)) _reserving.Add(queue);
         for (LinkedListNode<LeaseWaiter>? at = queue.First; at is not null; at = at.Next)
         {
             if (at.Value.InFlight) continue;
@@ -401,5 +444,16 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         if (waiter.IsDue) return;
         waiter.Confirming = true;
         apply.Replica.Loop.Post(_ => apply.Replica.Reads.Add(new EmptyLeaseConfirmation(apply, waiter, nowMicroseconds)));
+    }
+
+    /// <summary>A request whose wait is over still gets the permits that another shard is about to lend for its jobs.</summary>
+    private bool TryAwaitPermits(LeaseWaiter waiter, long nowMicroseconds)
+    {
+        if (waiter.InFlight || nowMicroseconds >= waiter.PermitDeadlineMicroseconds) return false;
+        if (!Array.Exists(waiter.Places, place => apply.Store.AwaitsPermitResponse(QueueOf(place).Name, _clock!.NowMs)))
+            return false;
+        waiter.PermitDeadlineMicroseconds ??= nowMicroseconds + MaxPermitWaitMicroseconds;
+        _byDeadline.Add(waiter, nowMicroseconds + PermitCheckMicroseconds);
+        return true;
     }
 }

@@ -10,6 +10,7 @@ export function limitsInWords({ concurrency, groupConcurrency, rate, maxJobs, on
     groupConcurrency && `At most ${plural(groupConcurrency, 'job')} of one group at once.`,
     defaults?.group && `Jobs without a group of their own are of the group ${defaults.group}.`,
     rate && `At most ${plural(rate.permits, 'job')} started in ${duration(rate.perMs)}${rate.burst ? `, ${count(rate.burst)} at once` : ''}.`,
+    defaults?.limits && `Every job needs a permit of ${defaults.limits.join(', ')}.`,
     maxJobs && `At most ${plural(maxJobs, 'unfinished job')}. Further ones ${onFull === 'wait' ? 'wait for room' : 'are refused'}.`,
     deadLetterQueue && `Jobs that die go on to ${deadLetterQueue}.`,
     defaults?.timeoutMs && `An attempt may take ${duration(defaults.timeoutMs)}, unless the job says otherwise.`,

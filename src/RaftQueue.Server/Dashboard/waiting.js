@@ -6,10 +6,11 @@ import { useSample } from './samples.js';
 const patienceMs = 10_000;
 
 /** In a word or two, and as a sentence; null while nothing is wrong. `queue` is one of the last sample, which also knows how fast jobs finish. */
-export function whyWaiting({ name, paused, counts, settings: { concurrency, rate }, oldestReadyAgeMs, succeeded, failed }) {
+export function whyWaiting({ name, paused, counts, settings: { concurrency, rate }, oldestReadyAgeMs, heldBy, succeeded, failed }) {
   if (counts.ready === 0) return null;
   if (paused) return { short: 'queue paused', text: 'The queue is paused.' };
   if (concurrency && counts.leased >= concurrency) return { short: 'limit reached', text: `The queue's limit of ${plural(concurrency, 'job')} at once is reached.` };
+  if (heldBy?.length) return { short: `limit ${heldBy[0].limit}`, text: heldBy.map(({ limit, jobs }) => `The limit ${limit} holds back ${plural(jobs, 'job')}.`).join(' ') };
   if (oldestReadyAgeMs < patienceMs) return null;
   if (counts.leased === 0 && succeeded + failed === 0 && !(rate?.perMs > patienceMs)) {
     return { short: 'no worker', text: 'No worker seems to take jobs of this queue. Start one:', command: `raftqueue work ${name} -- …` };

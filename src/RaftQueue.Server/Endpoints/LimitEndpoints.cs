@@ -17,11 +17,12 @@ internal static class LimitEndpoints
 {
     private const string NameRule = "A limit's name has 1 to 128 of A-Z a-z 0-9 . _ : -, and may end in *";
 
-    /// <summary>All shards have the same.</summary>
+    /// <summary>All shards have the same settings, and each counts its own leased jobs.</summary>
     private static readonly NameListing Listing = new(
         "limits",
-        new NamedRows(static (store, after, limit, maxBytes, into) => store.Shard == LimitService.First ? store.WriteLimits(after, limit, maxBytes, into) : 0),
-        static (ReplyWriter reply, ShardId _, scoped ref MessagePackReader row, long _) => LimitReplies.TryWrite(reply, ref row, running: null));
+        new NamedRows(static (store, after, limit, maxBytes, into) => store.WriteLimits(after, limit, maxBytes, into)),
+        static (ReplyWriter reply, ShardId _, scoped ref MessagePackReader row, long _) => LimitReplies.TryWrite(reply, ref row),
+        LimitService.Combine);
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
@@ -40,13 +41,8 @@ internal static class LimitEndpoints
         if (context.TryReadConsistency(out ReadConsistency consistency) is { } wrong) return wrong;
         ReadOutcome[] reads = await context.Server.LimitService.ReadAsync(NameOf(context), consistency).ConfigureAwait(false);
         if (context.MarkRead(reads) is { } undecided) return undecided;
-        int found = Array.FindIndex(reads, read => read.Found);
-        if (found < 0) return NotFound;
-        return await context.WriteAsync(StatusCodes.Status200OK, context.Server.Clock.WallUnixMs, (reply, _) =>
-        {
-            var row = new MessagePackReader(reads[found].Result.Span);
-            return LimitReplies.TryWrite(reply, ref row, LimitService.Running(reads));
-        }).ConfigureAwait(false);
+        if (!Array.Exists(reads, read => read.Found)) return NotFound;
+        return await Listing.WriteAsync(context, LimitService.Combine(reads)[0]).ConfigureAwait(false);
     }
 
     private static async Task<Problem?> PutAsync(RequestContext context)
@@ -61,7 +57,11 @@ internal static class LimitEndpoints
         context.MarkDecided(outcomes.Decided);
         if (Outcomes.Refused(outcomes) is { } refused) return refused;
         int status = NameListing.IsCreated(outcomes.Decisive) ? StatusCodes.Status201Created : StatusCodes.Status200OK;
-        return await Listing.WriteAsync(context, status, outcomes.Decisive).ConfigureAwait(false);
+        return await context.WriteAsync(status, context.Server.Clock.WallUnixMs, (reply, _) =>
+        {
+            var row = new MessagePackReader(LimitService.ViewAfterPut(outcomes));
+            return LimitReplies.TryWrite(reply, ref row);
+        }).ConfigureAwait(false);
     }
 
     private static async Task<Problem?> DeleteAsync(RequestContext context)

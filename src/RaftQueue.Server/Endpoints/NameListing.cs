@@ -17,7 +17,9 @@ namespace RaftQueue.Server.Endpoints;
 internal delegate bool TryWriteRow(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader row, long nowMs);
 
 /// <summary>A list by name, and each of it by itself. A cursor is the last name, encoded, and so good on any node.</summary>
-internal sealed class NameListing(string member, NamedRows rows, TryWriteRow tryWriteRow)
+/// <remarks><c>combine</c> is for lists in which several shards have a row of the same name.</remarks>
+internal sealed class NameListing(
+    string member, NamedRows rows, TryWriteRow tryWriteRow, Func<ReadOutcome[], ReadOutcome[]>? combine = null)
 {
     private readonly byte[] _member = Encoding.UTF8.GetBytes(member);
 
@@ -30,7 +32,7 @@ internal sealed class NameListing(string member, NamedRows rows, TryWriteRow try
         if (query.End() is { } wrong) return wrong;
         ReadOutcome[] reads = await rows.ReadAsync(context.Node, consistency, after, limit).ConfigureAwait(false);
         if (context.MarkRead(reads) is { } undecided) return undecided;
-        (IReadOnlyList<NamedRows.Row> page, bool hasMore) = NamedRows.Merge(reads, limit);
+        (IReadOnlyList<NamedRows.Row> page, bool hasMore) = NamedRows.Merge(combine?.Invoke(reads) ?? reads, limit);
         return await context.WriteAsync(StatusCodes.Status200OK, context.Server.Clock.WallUnixMs, (reply, nowMs) =>
         {
             reply.BeginObject();

@@ -35,11 +35,11 @@ public sealed partial class ModelRun
         foreach (string name in new[] { "x", RatedLimit, "y:*", "y:2", "*" }) Add(CommandType.PutLimit, Bodies.PutLimit(name, null), () => _model.PutLimit(name, null));
     }
 
-    /// <summary>The store has timers of its own for limits, of which only these jobs make any.</summary>
+    /// <summary>The store has timers of its own for limits, which only runs with limits have.</summary>
     private void CompareNextDue()
     {
         long expected = _model.NextDue;
-        if (_model.Jobs.All(job => job.Limits.Count == 0))
+        if (!_hasLimits)
         {
             Assert.Equal(expected, _local.Store.NextDueMs);
             Assert.Equal(expected <= _now, _local.Store.HasDueWork);

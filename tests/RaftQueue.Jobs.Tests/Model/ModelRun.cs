@@ -375,7 +375,7 @@ public sealed partial class ModelRun : IDisposable
     private List<(string Name, object? Value)> OtherDefaults(Choices choices)
     {
         var defaults = new List<(string, object?)>();
-        if (_hasLimits && choices.OneIn(8)) defaults.Add(("limits", choices.OneIn(3) ? null : SomeLimits(choices)));
+        if (_hasLimits && choices.OneIn(2)) defaults.Add(("limits", choices.OneIn(3) ? null : SomeLimits(choices)));
         if (choices.OneIn(6)) defaults.Add(("type", choices.Of(null, "a type")));
         if (choices.OneIn(6)) defaults.Add(("group", choices.Of(null, "g", "g")));
         if (choices.OneIn(6)) defaults.Add(("contentType", choices.Of(null, "text/x")));
@@ -469,7 +469,8 @@ public sealed partial class ModelRun : IDisposable
             Assert.Equal(expected is not null, exists);
         }
 
-        foreach (string name in QueueNames) Assert.Equal(_model.Queue(name)?.Text(_now), _local.Queue(name));
+        foreach (string name in QueueNames)
+            Assert.Equal(_model.Queue(name) is { } queue ? _model.TextOf(queue) : null, _local.Queue(name));
         foreach (OperationId id in _operations) Assert.Equal(_model.Operation(id.Number)?.ToString(), _local.Operation(id));
         Assert.Equal(_model.Schedules.Select(schedule => schedule.ToString()), _local.Schedules());
         CompareNextDue();

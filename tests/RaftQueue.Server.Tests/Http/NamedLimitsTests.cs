@@ -70,6 +70,19 @@ public sealed class NamedLimitsTests(TestNode node) : IClassFixture<TestNode>
         await LeaseAsync("calls");
     }
 
+    [Fact]
+    public async Task AQueueShowsTheJobsThatLimitsHoldBack()
+    {
+        await PutAsync("/v1/limits/stopped", """{"concurrency":0}""");
+        await node.Http.PostAsync("/v1/queues/held/jobs", """{"jobs":[{"limits":["anything"]},{"limits":["anything"]}]}""");
+        Assert.Equal("[]", (await node.Http.GetReplyAsync("/v1/queues/held")).Json["heldBy"]!.ToJsonString());
+        Reply changed = await PutAsync("/v1/queues/held", """{"defaults":{"limits":["stopped"]}}""");
+        Assert.Equal("""[{"limit":"stopped","jobs":2}]""", changed.Json["heldBy"]!.ToJsonString());
+        Assert.Empty((await node.Http.PostAsync("/v1/leases", """{"queues":["held"]}""")).Json["jobs"]!.AsArray());
+        string metrics = (await node.Http.GetReplyAsync("/metrics")).Text;
+        Assert.Contains("raftqueue_queue_oldest_ready_seconds{queue=\"held\"} ", metrics, StringComparison.Ordinal);
+    }
+
     private Task<Reply> PutAsync(string address, string body) => node.Http.SendAsync(HttpMethod.Put, address, Encoding.UTF8.GetBytes(body), "application/json");
 
     private async Task<(int, string?)> StatusAsync(string address)

@@ -49,7 +49,7 @@ public sealed class QueuesTests(TestNode node) : IClassFixture<TestNode>
         Reply reply = await node.Http.GetReplyAsync("/v1/queues/counts");
         Assert.Equal(200, reply.Status);
         Assert.Equal(
-            ["name", "settings", "paused", "counts", "retrying", "oldestReadyAgeMs", "enqueuedTotal", "succeededTotal", "failedTotal"],
+            ["name", "settings", "paused", "counts", "retrying", "oldestReadyAgeMs", "heldBy", "enqueuedTotal", "succeededTotal", "failedTotal"],
             reply.Json.AsObject().Select(member => member.Key));
         JsonNode counts = reply.Json["counts"]!;
         Assert.Equal((1, 1, 1, 0, 0, 0, 0), (Count("scheduled"), Count("ready"), Count("leased"), Count("succeeded"), Count("dead"), Count("cancelled"), Count("blocked")));

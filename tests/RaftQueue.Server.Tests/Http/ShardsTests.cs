@@ -29,6 +29,23 @@ public sealed class ShardsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task ALimitShowsThePermitsInUseInAllShards()
+    {
+        foreach (int shard in new[] { 1, 3 })
+        {
+            await _node.Http.PostAsync($"/v1/queues/{QueueOf(shard)}/jobs", """{"limits":["api"]}""");
+            await _node.Http.PostAsync("/v1/leases", $$"""{"queues":["{{QueueOf(shard)}}"]}""");
+        }
+
+        const string Shown = """{"name":"api","concurrency":5,"scope":"shard","running":2}""";
+        Reply put =
+            await _node.Http.SendAsync(HttpMethod.Put, "/v1/limits/api", """{"concurrency":5}"""u8.ToArray(), "application/json");
+        Assert.Equal(Shown, put.Text);
+        Assert.Equal(Shown, (await _node.Http.GetReplyAsync("/v1/limits/api")).Text);
+        Assert.Equal($$"""{"limits":[{{Shown}}]}""", (await _node.Http.GetReplyAsync("/v1/limits")).Text);
+    }
+
+    [Fact]
     public async Task TheNextJobOfAnotherShardArrivesThere()
     {
         string far = QueueOf(3, "far");

@@ -14,6 +14,6 @@ public sealed record LimitInfo
 
     public LimitScope Scope { get; init; }
 
-    /// <summary>How many of these jobs are leased now. Absent in lists, and for a name with <c>*</c>.</summary>
+    /// <summary>The permits in use: how many of these jobs are leased now. Null for a name with <c>*</c>.</summary>
     public long? Running { get; init; }
 }

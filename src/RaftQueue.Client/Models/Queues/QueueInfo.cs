@@ -17,9 +17,16 @@ public sealed record QueueInfo
     /// <summary>Those of the scheduled jobs that wait for another attempt after one that failed.</summary>
     public long Retrying { get; init; }
 
-    /// <summary>How long the oldest ready job has waited; absent when none is ready.</summary>
+    /// <summary>
+    /// How long the oldest ready job has waited, including jobs that a limit holds back; absent when none is ready.
+    /// </summary>
     [JsonPropertyName("oldestReadyAgeMs")]
     public TimeSpan? OldestReadyAge { get; init; }
+
+    /// <summary>
+    /// Up to ten named limits that hold ready jobs back: those of the queue first, then those with the most jobs.
+    /// </summary>
+    public IReadOnlyList<HoldingLimit> HeldBy { get; init => field = value ?? []; } = [];
 
     public long EnqueuedTotal { get; init; }
 

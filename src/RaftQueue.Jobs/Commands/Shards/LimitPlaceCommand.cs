@@ -4,27 +4,49 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// A named limit of the whole cluster lives in one shard; others ask that for a place, are given it, and give it back: <c>[ envelope, [ name, step, shard ] ]</c>.
+/// A message about permits of a limit with <c>scope: cluster</c>:
+/// <c>[ envelope, [ name, shard, lent|nil, requested, started, unused, released ] ]</c>.
+/// The limit's home shard sends <see cref="Lent"/>; the other shards send the remaining counts, each an increment.
 /// </summary>
 public ref struct LimitPlaceCommand
 {
     private const int FieldCount = 2;
-    private const int ContentFieldCount = 3;
+    private const int ContentFieldCount = 7;
 
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Name;
-    public LimitPlaceStep Step;
 
-    /// <summary>The one that sends this.</summary>
+    /// <summary>The sender.</summary>
     public ShardId From;
 
-    /// <summary>What stands behind the envelope.</summary>
-    public static void WriteContent(in MessagePackWriter writer, ReadOnlySpan<byte> name, LimitPlaceStep step, ShardId from)
+    /// <summary>
+    /// Permits that the receiver may use; 0 means that its request has to wait. Null in a message to the home shard.
+    /// </summary>
+    public long? Lent;
+
+    /// <summary>Further permits that the sender needs.</summary>
+    public long Requested;
+
+    /// <summary>Permits with which jobs have started.</summary>
+    public long Started;
+
+    /// <summary>Returned permits with which no job started.</summary>
+    public long Unused;
+
+    /// <summary>Returned permits of leases that have ended.</summary>
+    public long Released;
+
+    /// <summary>Writes the part after the envelope.</summary>
+    public readonly void WriteContent(in MessagePackWriter writer)
     {
         writer.WriteArrayHeader(ContentFieldCount);
-        writer.WriteString(name);
-        writer.WriteInt64((byte)step);
-        writer.WriteInt64(from.Value);
+        writer.WriteString(Name);
+        writer.WriteInt64(From.Value);
+        writer.WriteInt64OrNil(Lent);
+        writer.WriteInt64(Requested);
+        writer.WriteInt64(Started);
+        writer.WriteInt64(Unused);
+        writer.WriteInt64(Released);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out LimitPlaceCommand command)
@@ -34,10 +56,18 @@ public ref struct LimitPlaceCommand
         bool isRead = CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)
             && reader.TryReadArray(ContentFieldCount)
             && reader.TryReadQueueName(out command.Name)
-            && reader.TryReadEnum(out command.Step)
             && reader.TryReadInt32(out from)
-            && from is >= 0 and <= ushort.MaxValue;
+            && from is >= 0 and <= ushort.MaxValue
+            && reader.TryReadInt64OrNil(out command.Lent)
+            && command.Lent is null or (>= 0 and <= int.MaxValue)
+            && TryReadCount(ref reader, out command.Requested)
+            && TryReadCount(ref reader, out command.Started)
+            && TryReadCount(ref reader, out command.Unused)
+            && TryReadCount(ref reader, out command.Released);
         command.From = new ShardId((ushort)from);
         return isRead;
     }
+
+    private static bool TryReadCount(scoped ref MessagePackReader reader, out long count) =>
+        reader.TryReadInt64(out count) && count is >= 0 and <= int.MaxValue;
 }

@@ -3,13 +3,16 @@ using RaftQueue.Jobs.Structures;
 
 namespace RaftQueue.Jobs.State;
 
-/// <summary>What jobs take of one name's limit, as it stands in its page (little endian). There is none of a name that no job needs.</summary>
+/// <summary>
+/// The usage of one named limit, as stored in its page (little endian). A name that no job needs has no record. A limit with
+/// <c>scope: cluster</c> is counted by its home shard, which lends permits to the other shards.
+/// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 2)]
 internal struct LimitUse
 {
     public BlobRef Name;
 
-    /// <summary>Jobs that are leased, whether the name is limited or not; where the limit lives, places of other shards as well.</summary>
+    /// <summary>Leased jobs of this shard that need the limit, whether or not the name has a setting.</summary>
     public long Running;
 
     /// <summary>What starts took of the rate and had not come back at <see cref="DebtAt"/>, as <see cref="RateLimit"/> counts it.</summary>
@@ -19,16 +22,41 @@ internal struct LimitUse
     /// <summary>When jobs started (<see cref="StartHistory"/>); none where no rate was set.</summary>
     public BlobRef Starts;
 
-    /// <summary>Places that the shard in which the limit lives has given to this one, and when the last came.</summary>
-    public long Given;
-    public long GivenAt;
+    /// <summary>Home shard: permits that other shards hold.</summary>
+    public long Lent;
 
-    /// <summary>When this shard asked for a place that has not come yet; 0 for none.</summary>
-    public long AskedAt;
+    /// <summary>
+    /// Home shard: lent permits that may still start a job. They count against the rate until they are reported.
+    /// </summary>
+    public long Unreported;
 
-    /// <summary>Where places were offered last, so that all get their turn.</summary>
+    /// <summary>Other shards: permits held, and when the last one arrived.</summary>
+    public long Borrowed;
+    public long BorrowedAt;
+
+    /// <summary>
+    /// Other shards: borrowed permits that no job has used. Never more than those that running jobs leave over.
+    /// </summary>
+    public long Spare;
+
+    /// <summary>Other shards: permits used since the last report to the home shard.</summary>
+    public long Started;
+
+    /// <summary>Other shards: the number of spare permits that the next report should aim for.</summary>
+    public long Wanted;
+
+    /// <summary>Other shards: permits requested and not yet received, and when the request was made or last answered.</summary>
+    public long Requested;
+    public long RequestedAt;
+
+    /// <summary>Where permits were offered last, so that all get their turn.</summary>
     public long LastOffered;
 
-    /// <summary>When this is to be looked at again: a timer stands for it. 0 for none.</summary>
+    /// <summary>When the limit's timer fires; 0 for none.</summary>
     public long TimerAt;
+
+    public PermitClaim Claim;
+
+    /// <summary>Other shards: the home shard has not yet responded to the request, not even with zero permits.</summary>
+    public bool AwaitsResponse;
 }

@@ -2,129 +2,133 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.State;
 
 /// <summary>How much of each named limit is taken, and the queues in which it holds jobs back.</summary>
-internal sealed class LimitUses(ShardState state, int header, BlobStore blobs)
+internal sealed partial class LimitUses(ShardState state, int header, BlobStore blobs)
 {
-    private const long FirstShard = 1L << 40; // above all pages
-
-    /// <summary>A place that nobody used for so long goes back to where the limit lives.</summary>
-    private const long UnusedMs = 1_000;
-
-    /// <summary>What was asked for so long ago is lost: one of the two shards was restored from a backup.</summary>
-    private const long LostMs = 60_000;
-
-    /// <summary>So long the workers of this shard have for a place before another one gets it.</summary>
-    private const long OwnTurnMs = 20;
-
     private static readonly byte[] NoStarts = new byte[Unsafe.SizeOf<StartHistory>()];
 
     private readonly RecordSlab _slab = new(state.Pages, PageNumber.Root, header, Unsafe.SizeOf<LimitUse>());
 
-    // (limit, 0, slot), (limit, a queue's page, 0) where it holds jobs back, and (limit, another shard, how many places that asks for).
+    // (limit, 0, slot); (limit, a queue's page, 1 for the whole queue or 0 for some of its lines) where it holds jobs back;
+    // and (limit, another shard, how many permits that shard has requested).
     private readonly OrderedTree _index = new(state.Pages, PageNumber.Root, header + RecordSlab.HeaderSize);
 
-    /// <summary>Whether one more job that names it may start now.</summary>
-    public bool HasRoom(long limit, ReadOnlySpan<byte> name, long now, bool starts = true)
+    /// <summary>How many more jobs may start now; zero or less for none.</summary>
+    /// <param name="name">The limit's name.</param>
+    /// <param name="now">Unix ms.</param>
+    /// <param name="sequence">The job that asks, which may use a permit that is reserved for it; 0 for any job.</param>
+    public long FreePermits(ReadOnlySpan<byte> name, long now, ulong sequence = 0)
     {
-        if (state.Limits.For(name) is not { } allowed) return true;
-        bool isUsed = TryFind(limit, out long slot);
-        LimitUse use = isUsed ? _slab.Read<LimitUse>(slot) : default;
-        if (LivesElsewhere(name)) return use.Given > use.Running;
-        return !(use.Running >= allowed.Concurrency) && (!starts || allowed.Rate is not { } rate || PermitsLeft(use, rate, now) > 0);
+        if (state.Limits.For(name) is not { } allowed) return long.MaxValue;
+        LimitUse use = Read(name, now, sequence);
+        return Math.Min(FreeSlots(use, allowed, name), FreeStarts(use, allowed, name, now));
     }
 
-    /// <summary>A job is leased. <paramref name="starts"/>: anew, and not because its lease did not end after all.</summary>
-    public void Take(long limit, ReadOnlySpan<byte> name, long now, bool starts)
+    /// <summary>Like <see cref="FreePermits"/>, for the concurrency alone.</summary>
+    public long FreeSlots(ReadOnlySpan<byte> name, long now, ulong sequence) =>
+        state.Limits.For(name) is { } allowed ? FreeSlots(Read(name, now, sequence), allowed, name) : long.MaxValue;
+
+    /// <summary>
+    /// Whether users see the limit as full. A permit of another shard that no worker has needed yet is not a shortage.
+    /// </summary>
+    public bool IsShownAsFull(ReadOnlySpan<byte> name, long now, ulong sequence = 0)
     {
-        long slot = FindOrCreate(limit, name);
-        LimitUse use = _slab.Read<LimitUse>(slot);
-        use.Running++;
-        if (starts && state.Limits.For(name)?.Rate is { } rate && !LivesElsewhere(name))
+        if (FreePermits(name, now, sequence) > 0) return false;
+        if (!LivesElsewhere(name)) return true;
+        LimitUse use = Read(name, now, sequence);
+        return use.Requested > 0 || use.Spare > 0 || use.Running >= state.Limits.For(name)!.Concurrency;
+    }
+
+    /// <summary>Leased jobs of this shard that need the limit.</summary>
+    public long Running(long limit) => TryFind(limit, out long slot) ? _slab.Read<LimitUse>(slot).Running : 0;
+
+    /// <summary>A job starts, and holds a permit from now on.</summary>
+    /// <param name="name">The limit's name.</param>
+    /// <param name="now">Unix ms.</param>
+    /// <param name="backlog">Ready jobs that may follow.</param>
+    public void Start(ReadOnlySpan<byte> name, long now, long backlog)
+    {
+        if (state.Limits.For(name) is { Rate: { } rate } allowed)
         {
-            use.Debt = DebtOf(use, rate, now) + rate.PerMs;
-            use.DebtAt = now;
-            if (use.Starts.IsNone) use.Starts = blobs.Write(NoStarts);
-            using RecordHandle history = blobs.Pin(use.Starts, PageIntent.Write);
-            MemoryMarshal.AsRef<StartHistory>(history.Bytes).Add(now, rate.PerMs);
+            long slot = FindOrCreate(state.NumberOf(name), name);
+            LimitUse use = _slab.Read<LimitUse>(slot);
+            AddDebt(ref use, rate, 1, now);
+            AddStarts(ref use, allowed, 1, now);
+            if (LivesElsewhere(name)) use.Wanted = Math.Max(use.Wanted, Math.Min(backlog, PermitsToPrefetch(use, allowed, now)));
+            _slab.Write(slot, use);
         }
 
-        _slab.Write(slot, use);
+        AddRunning(name, 1, now);
     }
 
-    /// <summary>The limit holds over all shards, and another one counts for it.</summary>
-    public bool LivesElsewhere(ReadOnlySpan<byte> name) =>
-        state.Limits.For(name) is { IsOfCluster: true } && state.Settings.Shards > 1 && !state.IsOwn(name);
-
-    /// <summary>Another shard asks for a place.</summary>
-    public void Ask(long limit, ReadOnlySpan<byte> name, ShardId shard, long now)
+    /// <summary>Changes the number of leased jobs that hold a permit, without counting a start.</summary>
+    public void AddRunning(ReadOnlySpan<byte> name, long jobs, long now)
     {
-        long slot = FindOrCreate(limit, name);
-        TryFindWaiting(limit, FirstShard + shard.Value - 1, out TreeEntry asked);
-        bool hasAsked = asked.Sequence == FirstShard + shard.Value;
-        if (hasAsked) _index.Remove(asked);
-        _index.Insert(new TreeEntry(limit, FirstShard + shard.Value, hasAsked ? asked.Value + 1 : 1));
-        LookAgain(limit, slot, now);
-    }
-
-    /// <summary>This shard was given a place.</summary>
-    public void TakeIn(long limit, ReadOnlySpan<byte> name, long now)
-    {
+        if (jobs == 0) return;
+        long limit = state.NumberOf(name);
         long slot = FindOrCreate(limit, name);
         LimitUse use = _slab.Read<LimitUse>(slot);
-        use.Given++;
-        use.GivenAt = now;
-        use.AskedAt = 0;
+        use.Running += jobs;
+        Primitives.Invariant.That(use.Running >= 0, "a permit is released once");
+        UseSpares(ref use);
         _slab.Write(slot, use);
-        LookAgain(limit, slot, now);
-    }
-
-    /// <summary>A job is leased no longer. Those that the limit holds back are looked at next. True when a place is to go back to where the limit lives.</summary>
-    public bool GiveBack(long limit, long now)
-    {
-        // Another shard may give a place back twice, when the whole cluster was down for longer than messages are remembered.
-        if (!TryFind(limit, out long slot)) return false;
-        LimitUse use = _slab.Read<LimitUse>(slot);
-        if (use.Running > 0) use.Running--;
-        bool returns = use.Given > use.Running;
-        if (returns) use.Given--;
-        _slab.Write(slot, use);
-        if (Holds(limit)) LookAgain(limit, slot, now);
-        else if (use.Running == 0) ForgetUnlessNeeded(limit, slot, now);
-        return returns;
+        if (use.Borrowed > 0 || use.Claim.ReservesSlot || (jobs < 0 && Holds(limit))) LookAgain(limit, slot, now);
+        else if (jobs < 0) SetTimerOrForget(limit, slot, now);
     }
 
     /// <summary>The limit holds jobs of this queue back, and none of them is open that could take what becomes free.</summary>
-    public void Hold(long limit, ReadOnlySpan<byte> name, PageNumber queue, long now)
+    public void Hold(ReadOnlySpan<byte> name, PageNumber queue, long now, bool isWholeQueue = false)
     {
+        long limit = state.NumberOf(name);
         long slot = FindOrCreate(limit, name);
-        _index.Insert(new TreeEntry(limit, queue.Value, 0));
+        _index.Insert(new TreeEntry(limit, queue.Value, isWholeQueue ? 1 : 0));
         if (LivesElsewhere(name)) LookAgain(limit, slot, now);
-        else AwaitPermit(limit, slot, now);
+        else SetTimerOrForget(limit, slot, now);
     }
 
-    /// <summary>The limit holds none of this queue's jobs any more.</summary>
-    public void LetGo(long limit, PageNumber queue, long now)
+    /// <summary>Undoes <see cref="Hold"/>.</summary>
+    public void LetGo(long limit, PageNumber queue, long now, bool isWholeQueue = false)
     {
-        _index.Remove(new TreeEntry(limit, queue.Value, 0));
-        if (!Holds(limit) && TryFind(limit, out long slot) && _slab.Read<LimitUse>(slot).Running == 0) ForgetUnlessNeeded(limit, slot, now);
+        _index.Remove(new TreeEntry(limit, queue.Value, isWholeQueue ? 1 : 0));
+        if (!Holds(limit) && TryFind(limit, out long slot)) SetTimerOrForget(limit, slot, now);
     }
 
-    /// <summary>All limits that hold jobs back are looked at again: they may have other settings.</summary>
+    /// <summary>The claim on the limit; the default value if there is none or it has lapsed.</summary>
+    public PermitClaim ClaimOn(ReadOnlySpan<byte> name, long now) => Read(name, now, sequence: 0).Claim;
+
+    public void SetClaim(ReadOnlySpan<byte> name, PermitClaim claim, long now)
+    {
+        long limit = state.NumberOf(name);
+        long slot = FindOrCreate(limit, name);
+        LimitUse use = _slab.Read<LimitUse>(slot);
+        bool changesRoom = (use.Claim.ReservesSlot, use.Claim.ReservesStart) != (claim.ReservesSlot, claim.ReservesStart);
+        use.Claim = claim;
+        _slab.Write(slot, use);
+        if (changesRoom) LookAgain(limit, slot, now);
+        else SetTimerOrForget(limit, slot, now);
+    }
+
+    /// <summary>
+    /// A setting has changed: held jobs are looked at again, and claims end until a lease request finds them still justified.
+    /// </summary>
     public void LookAtAll(long now)
     {
-        for (TreeEntry last = default; _index.TryNext(last, out TreeEntry next);)
+        for (TreeEntry last = default; _index.TryNext(last, out TreeEntry next); last = next)
         {
-            if (next.Sequence == 0 && Holds(next.Time)) LookAgain(next.Time, next.Value, now);
-            last = next;
+            if (next.Sequence != 0) continue;
+            LimitUse use = _slab.Read<LimitUse>(next.Value);
+            if (use.Claim != default) _slab.Write(next.Value, use with { Claim = default });
+            if (Holds(next.Time)) LookAgain(next.Time, next.Value, now);
         }
     }
 
-    /// <summary>A timer fired: says what is to be done next for the limit. The timer stays until that is nothing, and the record until no job needs it.</summary>
-    public NextStep LookAt(in TreeEntry timer, long now)
+    /// <summary>
+    /// Handles the limit's timer. The timer is set again while there is more to do; the record stays while a job needs it.
+    /// </summary>
+    public Offer LookAt(in TreeEntry timer, long now)
     {
         long slot = timer.Value;
         long limit = timer.Sequence & TreeEntry.MaxTime;
@@ -132,72 +136,56 @@ internal sealed class LimitUses(ShardState state, int header, BlobStore blobs)
         byte[] name = NameOf(use);
         state.Timers.Remove(timer);
         use.TimerAt = 0;
-        _slab.Write(slot, use);
+        if (use.Claim.UntilMs <= now) use.Claim = default;
         bool waits = TryFindWaiting(limit, use.LastOffered, out TreeEntry waiting) || TryFindWaiting(limit, 0, out waiting);
-        if (waits && HasRoom(limit, name, now)) return Offer(limit, slot, name, waiting, now);
-        if (use.Given > use.Running) return KeepOrReturn(limit, slot, name, now);
-        if (waits && LivesElsewhere(name)) return AskOnce(limit, slot, name, now);
-        if (waits) AwaitPermit(limit, slot, now);
-        else if (use.Running == 0) ForgetUnlessNeeded(limit, slot, now);
-        return default;
-    }
-
-    private NextStep Offer(long limit, long slot, byte[] name, in TreeEntry waiting, long now)
-    {
-        LimitUse use = _slab.Read<LimitUse>(slot);
-        use.LastOffered = waiting.Sequence;
+        ReportToHome(ref use, name, waits, now);
         _slab.Write(slot, use);
+        var offer = new Offer(limit, use.Claim.ReservesSlot ? use.Claim.Slot : 0);
+        long free = waits ? FreePermits(name, now) : 0;
+        if (free <= 0)
+        {
+            SetTimerOrForget(limit, slot, now);
+            return offer;
+        }
+
+        _slab.Write(slot, use with { LastOffered = waiting.Sequence });
         _index.Remove(waiting);
-        if (waiting.Sequence < FirstShard)
+        if (waiting.Sequence >= FirstShard)
         {
-            LookAgain(limit, slot, TryFindWaiting(limit, FirstShard - 1, out _) ? now + OwnTurnMs : now);
-            return new NextStep(limit, name, Queue: new PageNumber((uint)waiting.Sequence));
+            Lend(slot, name, waiting, free, now);
+            return offer;
         }
 
-        if (waiting.Value > 1) _index.Insert(waiting with { Value = waiting.Value - 1 });
-        Take(limit, name, now, starts: true);
-        LookAgain(limit, slot, now);
-        return new NextStep(limit, name, GiveTo: new ShardId((ushort)(waiting.Sequence - FirstShard)));
+        LookAgain(limit, slot, TryFindWaiting(limit, FirstShard - 1, out _) ? now + OwnTurnMs : now);
+        return offer with { Queue = new PageNumber((uint)waiting.Sequence), IsWholeQueue = waiting.Value == 1 };
     }
 
-    /// <summary>As long as jobs wait for a place of another shard, one is asked for.</summary>
-    private NextStep AskOnce(long limit, long slot, byte[] name, long now)
+    /// <summary>The record as one job sees it: without a claim that has lapsed or is the job's own.</summary>
+    private LimitUse Read(ReadOnlySpan<byte> name, long now, ulong sequence)
     {
+        if (!TryFind(state.NumberOf(name), out long slot)) return default;
         LimitUse use = _slab.Read<LimitUse>(slot);
-        bool asks = use.AskedAt == 0 || now >= use.AskedAt + LostMs;
-        if (asks) use.AskedAt = now;
-        _slab.Write(slot, use);
-        LookAgain(limit, slot, use.AskedAt + LostMs);
-        return asks ? new NextStep(limit, name, Asks: true) : default;
+        if (use.Claim.UntilMs <= now || use.Claim.Sequence == sequence) use.Claim = default;
+        return use;
     }
 
-    /// <summary>Places that came from elsewhere and that no job has taken yet.</summary>
-    private NextStep KeepOrReturn(long limit, long slot, byte[] name, long now)
+    private long FreeSlots(in LimitUse use, Limit allowed, ReadOnlySpan<byte> name)
     {
-        LimitUse use = _slab.Read<LimitUse>(slot);
-        if (now >= use.GivenAt + UnusedMs)
-        {
-            use.Given--;
-            _slab.Write(slot, use);
-            LookAgain(limit, slot, now);
-            return new NextStep(limit, name, Returns: true);
-        }
-
-        LookAgain(limit, slot, use.GivenAt + UnusedMs);
-        return default;
+        if (allowed.Concurrency is not { } concurrency) return long.MaxValue;
+        long free = concurrency - use.Running - use.Lent;
+        return (LivesElsewhere(name) ? Math.Min(free, use.Spare) : free) - (use.Claim.ReservesSlot ? 1 : 0);
     }
 
-    /// <summary>Jobs that are leased and name it, but for those that are counted where the limit lives.</summary>
-    public long Running(long limit)
+    private long FreeStarts(in LimitUse use, Limit allowed, ReadOnlySpan<byte> name, long now)
     {
-        if (!TryFind(limit, out long slot)) return 0;
-        LimitUse use = _slab.Read<LimitUse>(slot);
-        return Math.Max(0, use.Running - use.Given);
+        if (allowed.Rate is not { } rate) return long.MaxValue;
+        long free = PermitsLeft(use, rate, now);
+        return (LivesElsewhere(name) ? Math.Min(free, use.Spare) : free) - (use.Claim.ReservesStart ? 1 : 0);
     }
 
     private bool Holds(long limit) => TryFindWaiting(limit, 0, out _);
 
-    /// <summary>The next queue or shard that waits for a place.</summary>
+    /// <summary>The next queue or shard that waits for a permit.</summary>
     private bool TryFindWaiting(long limit, long after, out TreeEntry waiting) =>
         _index.TryNext(new TreeEntry(limit, after, TreeEntry.MaxValue), out waiting) && waiting.Time == limit;
 
@@ -225,21 +213,38 @@ internal sealed class LimitUses(ShardState state, int header, BlobStore blobs)
         _slab.Free(slot);
     }
 
-    /// <summary>Nobody uses the limit. What started in the last span of its rate counts on.</summary>
-    private void ForgetUnlessNeeded(long limit, long slot, long now)
+    /// <summary>
+    /// Sets the timer for the next change that time alone brings, or frees a record that no longer affects any job.
+    /// </summary>
+    private void SetTimerOrForget(long limit, long slot, long now)
     {
         LimitUse use = _slab.Read<LimitUse>(slot);
-        long until = !use.Starts.IsNone && state.Limits.For(NameOf(use))?.Rate is { } rate ? FewerFrom(use, 1, rate.PerMs) : 0;
+        RateLimit? rate = state.Limits.For(NameOf(use))?.Rate;
+        bool holds = Holds(limit);
+        if (use.Claim != default) LookAgain(limit, slot, Math.Max(now, use.Claim.UntilMs));
+        if (use.Spare > 0) LookAgain(limit, slot, Math.Max(now, use.BorrowedAt + UnusedMs));
+        if (use.Requested > 0) LookAgain(limit, slot, Math.Max(now, use.RequestedAt + LostMs));
+        if (rate is not null && use.Claim.ReservesSlot) AwaitPermits(limit, slot, rate, 1, now);
+        if (rate is not null && holds) AwaitPermits(limit, slot, rate, use.Claim.ReservesStart ? 2 : 1, now);
+        if (holds || use is not { Running: 0, Lent: 0, Unreported: 0, Borrowed: 0 }) return;
+
+        // Starts within the last span of the rate still count.
+        long until = rate is not null && !use.Starts.IsNone ? FewerFrom(use, 1, rate.PerMs) : 0;
         if (until > now) LookAgain(limit, slot, until);
-        else if (use.TimerAt == 0) Free(limit, slot, use);
+        else if (_slab.Read<LimitUse>(slot).TimerAt == 0) Free(limit, slot, use);
     }
 
-    /// <summary>Sets the timer for when a job may start again, if the rate is what keeps jobs from it.</summary>
-    private void AwaitPermit(long limit, long slot, long now)
+    /// <summary>
+    /// Sets the timer for when the rate has this many permits, unless it has them now or time alone cannot bring them.
+    /// </summary>
+    private void AwaitPermits(long limit, long slot, RateLimit rate, long permits, long now)
     {
         LimitUse use = _slab.Read<LimitUse>(slot);
-        if (state.Limits.For(NameOf(use))?.Rate is { } rate && PermitsLeft(use, rate, now) <= 0)
-            LookAgain(limit, slot, Math.Max(now + 1, NextPermitAt(use, rate, now)));
+        long fewerThan = rate.Permits - use.Unreported - (permits - 1);
+        if (PermitsLeft(use, rate, now) >= permits || fewerThan <= 0 || permits > rate.Burst) return;
+        long inBucket = now + rate.MsUntilNext(DebtOf(use, rate, now) + ((permits - 1) * rate.PerMs));
+        long inSpan = use.Starts.IsNone ? 0 : FewerFrom(use, fewerThan, rate.PerMs);
+        LookAgain(limit, slot, Math.Max(now + 1, Math.Max(inBucket, inSpan)));
     }
 
     /// <summary>Sets the timer, unless there is an earlier one.</summary>
@@ -260,20 +265,34 @@ internal sealed class LimitUses(ShardState state, int header, BlobStore blobs)
         return name;
     }
 
-    private long PermitsLeft(in LimitUse use, RateLimit rate, long now)
-    {
-        if (use.Starts.IsNone) return rate.Permits;
-        using RecordHandle starts = blobs.Pin(use.Starts, PageIntent.Read);
-        long inSpan = rate.Permits - MemoryMarshal.AsRef<StartHistory>(starts.Bytes).Since(now - rate.PerMs);
-        return Math.Min(inSpan, rate.Available(DebtOf(use, rate, now)));
-    }
-
-    private long NextPermitAt(in LimitUse use, RateLimit rate, long now) =>
-        Math.Max(now + rate.MsUntilNext(DebtOf(use, rate, now)), use.Starts.IsNone ? 0 : FewerFrom(use, rate.Permits, rate.PerMs));
+    private long PermitsLeft(in LimitUse use, RateLimit rate, long now) =>
+        Math.Min(rate.Permits - use.Unreported - StartsSince(use, now - rate.PerMs), rate.Available(DebtOf(use, rate, now)));
 
     /// <summary>Of an earlier, longer rate no more is left than this one can owe.</summary>
     private static long DebtOf(in LimitUse use, RateLimit rate, long now) =>
         rate.DebtAfter(Math.Min(use.Debt, rate.Burst * rate.PerMs), now - use.DebtAt);
+
+    private static void AddDebt(ref LimitUse use, RateLimit rate, long permits, long now)
+    {
+        use.Debt = Math.Max(0, DebtOf(use, rate, now) + (Math.Clamp(permits, -rate.Burst, rate.Burst) * rate.PerMs));
+        use.DebtAt = now;
+    }
+
+    private void AddStarts(ref LimitUse use, Limit allowed, long starts, long now)
+    {
+        if (use.Starts.IsNone) use.Starts = blobs.Write(NoStarts);
+        using RecordHandle history = blobs.Pin(use.Starts, PageIntent.Write);
+        // Lent permits already lose a round trip in each span, so a finer history has to lose less.
+        int groups = allowed.IsOfCluster ? 2 * StartHistory.GroupsOfSpan : StartHistory.GroupsOfSpan;
+        MemoryMarshal.AsRef<StartHistory>(history.Bytes).Add(now, allowed.Rate!.PerMs, starts, groups);
+    }
+
+    private long StartsSince(in LimitUse use, long fromMs)
+    {
+        if (use.Starts.IsNone) return 0;
+        using RecordHandle history = blobs.Pin(use.Starts, PageIntent.Read);
+        return MemoryMarshal.AsRef<StartHistory>(history.Bytes).Since(fromMs);
+    }
 
     private long FewerFrom(in LimitUse use, long starts, long spanMs)
     {
@@ -281,12 +300,10 @@ internal sealed class LimitUses(ShardState state, int header, BlobStore blobs)
         return MemoryMarshal.AsRef<StartHistory>(history.Bytes).FewerFrom(starts, spanMs);
     }
 
-    /// <summary>What a limit that has room does next; nothing for the default.</summary>
-    /// <param name="Limit">Its number.</param>
-    /// <param name="Name">Its name.</param>
-    /// <param name="Queue">Jobs of this queue may start.</param>
-    /// <param name="GiveTo">This shard is given a place.</param>
-    /// <param name="Asks">The shard where the limit lives is asked for a place.</param>
-    /// <param name="Returns">A place goes back to where the limit lives.</param>
-    public readonly record struct NextStep(long Limit, byte[] Name, PageNumber Queue = default, ShardId? GiveTo = null, bool Asks = false, bool Returns = false);
+    /// <summary>The jobs that may be able to start after a limit's timer has fired.</summary>
+    /// <param name="Limit">The limit's number.</param>
+    /// <param name="ReservedFor">The slot of the job for which a permit is reserved; 0 for none.</param>
+    /// <param name="Queue">The queue that is offered a free permit; the default value for none.</param>
+    /// <param name="IsWholeQueue">The limit held the whole queue, not some of its lines.</param>
+    public readonly record struct Offer(long Limit, long ReservedFor, PageNumber Queue = default, bool IsWholeQueue = false);
 }

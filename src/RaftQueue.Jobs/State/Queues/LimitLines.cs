@@ -11,17 +11,87 @@ namespace RaftQueue.Jobs.State;
 /// <remarks>Lines and limits are known by 48 bits of a hash. Should two ever share them, their jobs wait as if they were one.</remarks>
 internal sealed class LimitLines(PageStore pages, PageNumber queue, int headerOffset)
 {
-    public const int HeaderSize = 3 * OrderedTree.HeaderSize;
+    public const int HeaderSize = NumbersField + NumbersSize;
+
+    private const int CountsField = 4 * OrderedTree.HeaderSize;
+    private const int NumbersField = CountsField + LimitCounts.HeaderSize;
+    private const int NumbersSize = 4 * sizeof(long);
+
+    // The parts of the tree that is ordered by delivery.
+    private const long AllJobs = 0;
+    private const long AllHeads = 1;
+    private const long HeadsWithSeveralLimits = 2;
 
     private readonly OrderedTree _lines = new(pages, queue, headerOffset); // (line, order, slot), all jobs
     private readonly OrderedTree _open = new(pages, queue, headerOffset + OrderedTree.HeaderSize); // (0, order, slot), the first of each open line
     private readonly OrderedTree _held = new(pages, queue, headerOffset + (2 * OrderedTree.HeaderSize)); // (limit, order, slot), that of each held one
+    private readonly OrderedTree _ordered = new(pages, queue, headerOffset + (3 * OrderedTree.HeaderSize)); // (part, order, slot)
+    private readonly PageHeader _numbers = new(pages, queue, headerOffset + NumbersField, NumbersSize);
+
+    public LimitCounts Counts { get; } = new(pages, queue, headerOffset + CountsField);
+
+    /// <summary>The limit of the queue's <c>defaults.limits</c> that holds the whole queue; 0 for none.</summary>
+    public long QueueHeldBy { get => _numbers.GetInt64(0); set => _numbers.SetInt64(0, value); }
+
+    /// <summary>The slot of the ready job that may claim permits (see <see cref="PermitReservations"/>); 0 for none.</summary>
+    public long Nominee { get => _numbers.GetInt64(8); set => _numbers.SetInt64(8, value); }
+
+    /// <summary>When a lease request last nominated a job, Unix ms.</summary>
+    public long NominatedAt { get => _numbers.GetInt64(16); set => _numbers.SetInt64(16, value); }
+
+    /// <summary>
+    /// A job that needs fewer permits has overtaken the <see cref="Nominee"/>. This outlasts the nominee's claims.
+    /// </summary>
+    public bool IsOvertaken { get => _numbers.GetInt64(24) != 0; set => _numbers.SetInt64(24, value ? 1 : 0); }
 
     public bool AnyOpen => _open.Count > 0;
 
-    public void Add(in TreeEntry job) => Invariant.That(_lines.Insert(job), "a job stands in its line once");
+    public bool AnyWithSeveralLimits => _ordered.TryNext(new TreeEntry(HeadsWithSeveralLimits, 0, 0), out _);
 
-    public void Remove(in TreeEntry job) => Invariant.That(_lines.Remove(job), "a ready job with limits stands in its line");
+    public void Add(in TreeEntry job)
+    {
+        Invariant.That(_lines.Insert(job), "a job stands in its line once");
+        _ordered.Insert(job with { Time = AllJobs });
+    }
+
+    public void Remove(in TreeEntry job)
+    {
+        Invariant.That(_lines.Remove(job), "a ready job with limits stands in its line");
+        _ordered.Remove(job with { Time = AllJobs });
+    }
+
+    /// <summary>The job has become the first of its line.</summary>
+    public void AddHead(in TreeEntry job, bool hasSeveralLimits)
+    {
+        _ordered.Insert(job with { Time = AllHeads });
+        if (hasSeveralLimits) _ordered.Insert(job with { Time = HeadsWithSeveralLimits });
+    }
+
+    public void RemoveHead(in TreeEntry job)
+    {
+        _ordered.Remove(job with { Time = AllHeads });
+        _ordered.Remove(job with { Time = HeadsWithSeveralLimits });
+    }
+
+    /// <summary>The slots of the first jobs of the lines, in delivery order.</summary>
+    public IEnumerable<long> Heads(bool withSeveralLimits)
+    {
+        var last = new TreeEntry(withSeveralLimits ? HeadsWithSeveralLimits : AllHeads, 0, 0);
+        for (; _ordered.TryNext(last, out TreeEntry next) && next.Time == last.Time; last = next) yield return next.Value;
+    }
+
+    /// <summary>The first job of any line with at least this order.</summary>
+    public bool TryFirstFrom(long order, out TreeEntry job) =>
+        _ordered.TryNext(new TreeEntry(AllJobs, order, 0), out job) && job.Time == AllJobs;
+
+    /// <summary>The numbers of the limits that hold lines.</summary>
+    public IEnumerable<long> HoldingLimits()
+    {
+        for (TreeEntry last = default; _held.TryNext(last, out TreeEntry row); last = row with { Sequence = TreeEntry.MaxSequence })
+        {
+            yield return row.Time;
+        }
+    }
 
     public bool TryFirst(long line, out TreeEntry first) => _lines.TryNext(new TreeEntry(line, 0, 0), out first) && first.Time == line;
 

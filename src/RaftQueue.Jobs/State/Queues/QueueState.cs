@@ -46,6 +46,9 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
 
     public LimitLines Limited => _limited ??= new LimitLines(pages, Page, LimitedField);
 
+    /// <summary>Whether <c>defaults.limits</c> is set.</summary>
+    public bool HasLimits => Settings.Defaults.Limits.Length > 0;
+
     /// <summary>Whoever changes it says so (<see cref="QueueTable.MarkDirty"/>).</summary>
     public QueueRecord Record;
 

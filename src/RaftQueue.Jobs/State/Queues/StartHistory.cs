@@ -14,7 +14,7 @@ internal struct StartHistory
     private const int MostGroups = 64;
 
     /// <summary>At most so much of a rate is lost because a group leaves the span as one.</summary>
-    private const int GroupsOfSpan = 16;
+    public const int GroupsOfSpan = 16;
 
     /// <summary>Where the queue has no rate.</summary>
     private const long UsualSpanMs = 16_000;
@@ -23,11 +23,11 @@ internal struct StartHistory
     private GroupList _groups;
     private int _count;
 
-    /// <summary>A job starts; <paramref name="spanMs"/> is the queue's <c>perMs</c>.</summary>
-    public void Add(long nowMs, long? spanMs)
+    /// <summary>Jobs start; <paramref name="spanMs"/> is the queue's <c>perMs</c>.</summary>
+    public void Add(long nowMs, long? spanMs, long starts = 1, int groupsOfSpan = GroupsOfSpan)
     {
         long span = spanMs ?? UsualSpanMs;
-        long length = (span + GroupsOfSpan - 1) / GroupsOfSpan;
+        long length = (span + groupsOfSpan - 1) / groupsOfSpan;
         if (_count == 0 || _groups[_count - 1].LastMs / length != nowMs / length)
         {
             if (_count == MostGroups) JoinTwo(nowMs, span, length);
@@ -35,7 +35,7 @@ internal struct StartHistory
         }
 
         _groups[_count - 1].LastMs = nowMs;
-        _groups[_count - 1].Starts++;
+        _groups[_count - 1].Starts += starts;
     }
 
     /// <summary>At least as many as started then or later.</summary>

@@ -7,9 +7,8 @@ namespace RaftQueue.Server.Contracts;
 internal static class LimitReplies
 {
     /// <param name="reply">Where it is written.</param>
-    /// <param name="body">A <see cref="LimitView"/>.</param>
-    /// <param name="running">How many jobs that name it are leased; null in a list.</param>
-    public static bool TryWrite(ReplyWriter reply, scoped ref MessagePackReader body, long? running)
+    /// <param name="body">A <see cref="LimitView"/> that counts the jobs of all shards.</param>
+    public static bool TryWrite(ReplyWriter reply, scoped ref MessagePackReader body)
     {
         if (!LimitView.TryRead(ref body, out LimitView view)) return false;
         reply.BeginObject();
@@ -25,7 +24,7 @@ internal static class LimitReplies
         }
 
         reply.Member("scope"u8, view.Limit.IsOfCluster ? "cluster" : "shard");
-        if (running is { } leased && !view.Name.EndsWith("*"u8)) reply.Member("running"u8, leased);
+        if (!view.Name.EndsWith("*"u8)) reply.Member("running"u8, view.Running);
         reply.EndObject();
         return true;
     }

@@ -26,6 +26,17 @@ public static class QueueReplies
         reply.EndObject();
         reply.Member("retrying"u8, queue.Retrying);
         reply.Member("oldestReadyAgeMs"u8, queue.OldestReadyAtMs is { } since ? Math.Max(0, nowMs - since) : 0);
+        reply.BeginArray("heldBy"u8);
+        for (int i = 0; i < queue.HeldByCount; i++)
+        {
+            if (!HeldByRow.TryRead(ref queue.HeldBy, out HeldByRow held)) return false;
+            reply.BeginObject();
+            reply.Member("limit"u8, held.Limit);
+            reply.Member("jobs"u8, held.Jobs);
+            reply.EndObject();
+        }
+
+        reply.EndArray();
         reply.Member("enqueuedTotal"u8, queue.EnqueuedTotal);
         reply.Member("succeededTotal"u8, queue.SucceededTotal);
         reply.Member("failedTotal"u8, queue.FailedTotal);

@@ -29,25 +29,13 @@ internal static class LimitsCommand
         return command;
     }
 
-    private static async Task<int> ListAsync(ClientCommand run)
-    {
-        var table = new TextTable("NAME", "LIMIT", "RUNNING");
-        foreach (LimitInfo listed in await run.Client.GetLimitsAsync())
+    private static Task<int> ListAsync(ClientCommand run) =>
+        run.ShowListAsync("v1/limits", "limits", ClientJson.Default.LimitInfo, static limits =>
         {
-            try
-            {
-                // Only a limit by itself comes with how many run.
-                await run.ShowAsync(PathOf(listed.Name), ClientJson.Default.LimitInfo, limit => table.Add(limit.Name, Text(limit), $"{limit.Running}"));
-            }
-            catch (RaftQueueException exception) when (exception.Code == "not_found")
-            {
-                // It was deleted meanwhile.
-            }
-        }
-
-        if (!run.IsJson) table.Write("No limits yet. 'raftqueue limits set' makes one.");
-        return ExitCode.Done;
-    }
+            var table = new TextTable("NAME", "LIMIT", "RUNNING");
+            foreach (LimitInfo limit in limits) table.Add(limit.Name, Text(limit), $"{limit.Running}");
+            table.Write("No limits yet. 'raftqueue limits set' makes one.");
+        });
 
     private static async Task<int> SetAsync(ClientCommand run)
     {

@@ -6,6 +6,8 @@ namespace RaftQueue.Commands;
 /// <summary>A queue's limits in few words, and what they or a pause keep from being done.</summary>
 internal static class QueueLimits
 {
+    private const int MaxLimitsShown = 3;
+
     /// <summary>Such as <c>5 at once, 10/s, 1000 jobs, limit stripe</c>; empty when there are none.</summary>
     public static string Text(QueueInfo queue)
     {
@@ -19,13 +21,17 @@ internal static class QueueLimits
     }
 
     /// <summary>
-    /// What holds jobs back now; empty when nothing does. A rate is not named: whether jobs wait for it or for a worker is not to be seen.
+    /// What holds jobs back now; empty when nothing does. The queue's own rate is not named: whether jobs wait for it or for a
+    /// worker is not to be seen.
     /// </summary>
     public static string Held(QueueInfo queue)
     {
         string jobs = queue.Counts.Ready > 0 ? $", {queue.Counts.Ready} held back" : "";
         if (queue.Paused) return "paused" + jobs;
         if (queue.Counts.Unfinished >= queue.Settings.MaxJobs) return "full";
-        return jobs.Length > 0 && queue.Counts.Leased >= queue.Settings.Concurrency ? "at its limit" + jobs : "";
+        if (jobs.Length > 0 && queue.Counts.Leased >= queue.Settings.Concurrency) return "at its limit" + jobs;
+        string named =
+            string.Join(", ", queue.HeldBy.Take(MaxLimitsShown).Select(held => $"{held.Jobs} held back by {held.Limit}"));
+        return queue.HeldBy.Count > MaxLimitsShown ? named + ", ..." : named;
     }
 }

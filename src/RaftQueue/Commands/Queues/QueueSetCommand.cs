@@ -17,7 +17,7 @@ internal static class QueueSetCommand
 
     internal static readonly Option<int?> Burst = new("--burst") { Description = "How many may be leased at once; default: a tenth of what --rate names.", HelpName = "N" };
 
-    private static readonly Option<string[]> Limit = new("--limit") { Description = "A named limit, for jobs that bring none of their own; may be repeated.", HelpName = "NAME" };
+    private static readonly Option<string[]> Limit = new("--limit") { Description = "A named limit for all jobs of the queue, in addition to their own; may be repeated.", HelpName = "NAME" };
 
     /// <summary>The others: each sets one value.</summary>
     private static readonly Setting[] Settings =

@@ -1,0 +1,103 @@
+using RaftQueue.Jobs;
+
+namespace RaftQueue.Checkers.Model;
+
+/// <summary>
+/// "A job that needs several permits is not starved by younger jobs that need fewer. A permit is reserved for it only while a
+/// worker asks for its queue and each of its limits can free one."
+/// </summary>
+public sealed partial class JobModel
+{
+    private const long ClaimMs = 3_000;
+    private const int MaxLinesExamined = 32;
+
+    /// <summary>
+    /// A worker asks for the queue: its first job that needs several permits claims its limits, unless an earlier job has.
+    /// </summary>
+    private void Nominate(ModelQueue queue)
+    {
+        bool hasLimits = queue.Settings.DefaultLimits.Count > 0;
+        if (!hasLimits && !queue.Limited.Any(place => _jobs[place.Sequence].Limits.Count > 1)) return;
+        ModelJob? limited = queue.Limited.DistinctBy(place => place.Line)
+            .OrderBy(place => (place.Priority, place.IsNew, place.Turn))
+            .Select(place => _jobs[place.Sequence])
+            .Where(job => hasLimits || job.Limits.Count > 1)
+            .Take(MaxLinesExamined)
+            .FirstOrDefault(MayClaim);
+        ModelJob? nominee = new[] { limited, queue.FirstReady }.OfType<ModelJob>().Where(MayClaim).MinBy(RankOf);
+        if (nominee != queue.Nominee) Withdraw(queue);
+        queue.Nominee = nominee;
+        if (nominee is null) return;
+        ModelJob[] rivals =
+            [.. PermitsOf(nominee).Select(name => Limits.ClaimOn(name)?.Job).OfType<ModelJob>().Where(job => job != nominee)];
+        if (rivals.Any(rival => Precedes(rival, nominee))) return;
+        foreach (ModelJob rival in rivals) DropClaims(rival);
+        Claim(nominee, Now + ClaimMs);
+    }
+
+    /// <summary>The job has taken its permits. Claims that it overtook reserve permits from now on.</summary>
+    private void NoteOvertaking(ModelJob job)
+    {
+        foreach (string name in job.AllLimits)
+        {
+            if (Limits.ClaimOn(name) is not { ReservesSlot: false } claim || Limits.HasRoom(name)) continue;
+            if (!Precedes(claim.Job, job) || PermitsOf(job).Length >= PermitsOf(claim.Job).Length) continue;
+            Steered.Add("jobs for which permits were reserved");
+            claim.Job.Queue.IsNomineeOvertaken = true;
+            Claim(claim.Job, claim.UntilMs);
+        }
+    }
+
+    /// <summary>
+    /// A rate is reserved only once the job has all concurrency permits, and those of rates with a longer span.
+    /// </summary>
+    private void Claim(ModelJob job, long untilMs)
+    {
+        string[] needed = PermitsOf(job);
+        bool reserves = job.Queue.IsNomineeOvertaken;
+        foreach (string name in needed)
+        {
+            bool reservesStart =
+                reserves && needed.All(other => Limits.HasRoom(other, job, starts: SpanMsOf(other) > SpanMsOf(name)));
+            Limits.Claims[name] = new ModelClaim(job, untilMs, reserves, reservesStart);
+        }
+    }
+
+    private void Withdraw(ModelQueue queue)
+    {
+        if (queue.Nominee is { } nominee) DropClaims(nominee);
+        (queue.Nominee, queue.IsNomineeOvertaken) = (null, false);
+    }
+
+    private void DropClaims(ModelJob job)
+    {
+        foreach (string name in Limits.Claims.Keys.Where(name => Limits.Claims[name].Job == job).ToList())
+            Limits.Claims.Remove(name);
+    }
+
+    /// <summary>
+    /// The queue's settings have changed: each leased job holds a permit of the limits that the queue names now.
+    /// </summary>
+    private void ChangeLimits(ModelQueue queue, IReadOnlyList<string> before)
+    {
+        if (before.SequenceEqual(queue.Settings.DefaultLimits)) return;
+        Withdraw(queue);
+        foreach (ModelJob job in _jobs.Values.Where(job => job.Queue == queue && job.State == JobState.Leased && !job.Forgotten))
+        {
+            Steered.Add("leases whose queue got other limits");
+            Limits.GiveBack([.. job.Limits.Union(before)]);
+            Limits.Take(job.AllLimits, starts: false);
+        }
+    }
+
+    private bool MayClaim(ModelJob job) =>
+        PermitsOf(job) is { Length: > 1 } needed && needed.All(name => Limits.For(name)!.Concurrency != 0);
+
+    private string[] PermitsOf(ModelJob job) => [.. job.AllLimits.Where(name => Limits.For(name) is not null)];
+
+    private long SpanMsOf(string name) => Limits.For(name)!.Rate?.PerMs ?? 0;
+
+    private static (int Priority, ulong Sequence) RankOf(ModelJob job) => (-job.Priority, job.Sequence);
+
+    private static bool Precedes(ModelJob job, ModelJob other) => RankOf(job).CompareTo(RankOf(other)) < 0;
+}

@@ -1,0 +1,40 @@
+using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs;
+
+namespace RaftQueue.Checkers;
+
+/// <summary>
+/// Records a <see cref="LogPermit"/> for each limit of each lease. Counts leased jobs itself, not with the model's counters.
+/// </summary>
+internal sealed class PermitRecorder
+{
+    private readonly JobModel _model;
+    private readonly HashSet<ModelJob> _leased = [];
+
+    public PermitRecorder(JobModel model)
+    {
+        _model = model;
+        model.Granted += job => Record(job, isStart: true);
+        model.Resumed += job => Record(job, isStart: false);
+        model.LeaseEnded += (job, _) => _leased.Remove(job);
+    }
+
+    public List<LogPermit> Permits { get; } = [];
+
+    /// <summary>The limits that the producer named, and those of the queue that the job is in now.</summary>
+    private static IEnumerable<string> LimitsOf(ModelJob job) => job.Spec.Limits.Union(job.Queue.Settings.DefaultLimits);
+
+    private void Record(ModelJob job, bool isStart)
+    {
+        _leased.Add(job);
+        if (job.Queue.Settings.Concurrency is { } concurrency)
+            Add($"queue {job.Queue.Name}", new Limit(concurrency, null), other => other.Queue == job.Queue);
+        foreach (string name in LimitsOf(job))
+        {
+            if (_model.Limits.For(name) is { } setting) Add(name, setting, other => LimitsOf(other).Contains(name));
+        }
+
+        void Add(string name, Limit setting, Func<ModelJob, bool> applies) =>
+            Permits.Add(new LogPermit(name, setting, _leased.Count(applies), isStart, job.Sequence, _model.Now));
+    }
+}

@@ -1,0 +1,11 @@
+namespace RaftQueue.Client;
+
+/// <summary>A named limit that has no free permit and holds ready jobs of a queue back.</summary>
+public sealed record HoldingLimit
+{
+    /// <summary>The name as jobs use it, such as <c>customer:42</c>.</summary>
+    public required string Limit { get; init; }
+
+    /// <summary>The ready jobs that need the limit. A job that needs several full limits counts for each.</summary>
+    public long Jobs { get; init; }
+}

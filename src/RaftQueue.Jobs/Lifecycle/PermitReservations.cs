@@ -1,0 +1,166 @@
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.State;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>
+/// Keeps a job that needs several permits from being starved by later jobs that need fewer. A lease request nominates the first
+/// such job of its queue, which then claims all of its limits or none, so claims cannot deadlock. A claim withholds nothing until
+/// a later job that needs fewer permits takes the last permit of one of these limits. From then on each of them reserves a permit
+/// for the nominee, which is leased as soon as it has them all. Claims lapse unless lease requests renew them.
+/// </summary>
+internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
+{
+    private const long ClaimMs = 3_000;
+    private const long RenewAfterMs = 1_000;
+
+    /// <summary>A lease request looks for a nominee among this many lines.</summary>
+    private const int MaxLinesExamined = 32;
+
+    private readonly LimitUses _uses = state.LimitUses;
+
+    /// <summary>
+    /// The limits on which the lease request in flight has ended a reservation. Their timers reopen held lines only after the
+    /// request, which may need those lines itself.
+    /// </summary>
+    public List<byte[]> Released { get; } = [];
+
+    /// <summary>A cheap test: false if no ready job of the queue names several limits.</summary>
+    public static bool MayHaveNominee(QueueState queue) =>
+        queue.HasLimits ? queue.Count(JobState.Ready) > 0 : queue.Record.ReadyLimited > 0 && queue.Limited.AnyWithSeveralLimits;
+
+    /// <summary>Whether a lease request is needed to make or renew claims, even if no job can be leased.</summary>
+    public bool IsRenewalDue(QueueState queue, long now) =>
+        MayHaveNominee(queue) && now >= queue.Limited.NominatedAt + RenewAfterMs && FindNominee(queue) != 0;
+
+    /// <summary>A worker asks for jobs of a queue that <see cref="MayHaveNominee"/>.</summary>
+    public void Nominate(QueueState queue)
+    {
+        long slot = FindNominee(queue);
+        if (slot != queue.Limited.Nominee) Withdraw(queue);
+        if (slot == 0) return;
+        queue.Limited.Nominee = slot;
+        queue.Limited.NominatedAt = _entry.Now;
+        JobRecord job = _jobs.Load(slot);
+        List<byte[]> needed = PermitsOf(job);
+        if (needed.Exists(name => RivalOn(name, job) is { } rival && Precedes(rival, job))) return;
+        foreach (byte[] name in needed)
+        {
+            if (RivalOn(name, job) is { } rival) DropClaims(rival);
+        }
+
+        Claim(slot, job, _entry.Now + ClaimMs);
+    }
+
+    /// <summary>The slot of the queue's nominee if it has been overtaken; otherwise 0.</summary>
+    public static long OvertakenJob(QueueState queue) =>
+        NomineeOf(queue) is not 0 and long slot && queue.Limited.IsOvertaken ? slot : 0;
+
+    /// <summary>A job has taken a permit of each of these limits.</summary>
+    public void NoteStart(in JobRecord job, ReadOnlySpan<byte> limits)
+    {
+        for (var names = new LimitNames(limits); names.MoveNext();)
+        {
+            PermitClaim claim = _uses.ClaimOn(names.Current, _entry.Now);
+            if (claim == default || claim.ReservesSlot || claim.Sequence == job.Sequence) continue;
+            if (_uses.FreePermits(names.Current, _entry.Now) > 0) continue;
+            JobRecord nominee = _jobs.Load(claim.Slot);
+            if (!Precedes(nominee, job) || PermitsOf(job).Count >= PermitsOf(nominee).Count) continue;
+            _queues.At(nominee.Queue).Limited.IsOvertaken = true;
+            Claim(claim.Slot, nominee, claim.UntilMs);
+        }
+    }
+
+    /// <summary>A ready job leaves that state.</summary>
+    public void Leave(QueueState queue, long slot, in JobRecord job)
+    {
+        if (NomineeOf(queue) == slot) Withdraw(queue, job);
+    }
+
+    /// <summary>Ends the nomination, if any. Must precede a change of the queue's limits.</summary>
+    public void Withdraw(QueueState queue)
+    {
+        if (NomineeOf(queue) is not 0 and long slot) Withdraw(queue, _jobs.Load(slot));
+    }
+
+    private static long NomineeOf(QueueState queue) =>
+        queue.Record.ReadyLimited > 0 || queue.HasLimits ? queue.Limited.Nominee : 0;
+
+    private void Withdraw(QueueState queue, in JobRecord nominee)
+    {
+        DropClaims(nominee);
+        queue.Limited.Nominee = 0;
+        queue.Limited.IsOvertaken = false;
+    }
+
+    private void DropClaims(in JobRecord job)
+    {
+        foreach (byte[] name in PermitsOf(job))
+        {
+            if (_uses.ClaimOn(name, _entry.Now).Sequence == job.Sequence) SetClaim(name, default);
+        }
+    }
+
+    /// <summary>
+    /// An unused permit of a rate is lost, so rates are reserved last: after all concurrencies, and after rates with longer
+    /// spans.
+    /// </summary>
+    private void Claim(long slot, JobRecord job, long untilMs)
+    {
+        List<byte[]> needed = PermitsOf(job);
+        bool reserves = _queues.At(job.Queue).Limited.IsOvertaken;
+        bool reservesStarts = reserves && needed.TrueForAll(name => _uses.FreeSlots(name, _entry.Now, job.Sequence) > 0);
+        List<byte[]> lacking = reserves ? needed.FindAll(name => _uses.FreePermits(name, _entry.Now, job.Sequence) <= 0) : [];
+        long longestLackingMs = lacking.Select(SpanMsOf).DefaultIfEmpty().Max();
+        foreach (byte[] name in needed)
+        {
+            bool reservesStart = reservesStarts && SpanMsOf(name) >= longestLackingMs;
+            SetClaim(name, new PermitClaim(slot, job.Sequence, untilMs, reserves, reservesStart));
+        }
+
+        foreach (byte[] name in lacking) _uses.Request(name, 1, _entry.Now);
+    }
+
+    private void SetClaim(byte[] name, PermitClaim claim)
+    {
+        PermitClaim before = _uses.ClaimOn(name, _entry.Now);
+        bool releases = (before.ReservesSlot && !claim.ReservesSlot) || (before.ReservesStart && !claim.ReservesStart);
+        if (releases && !Released.Exists(other => other.AsSpan().SequenceEqual(name))) Released.Add(name);
+        _uses.SetClaim(name, claim, _entry.Now);
+    }
+
+    private long SpanMsOf(byte[] name) => _state.Limits.For(name)!.Rate?.PerMs ?? 0;
+
+    /// <summary>Another job that has a claim on the limit.</summary>
+    private JobRecord? RivalOn(byte[] name, in JobRecord job) =>
+        _uses.ClaimOn(name, _entry.Now) is { Slot: not 0 } claim && claim.Sequence != job.Sequence
+            ? _jobs.Load(claim.Slot) : null;
+
+    private long FindNominee(QueueState queue)
+    {
+        long found = queue.Limited.Heads(withSeveralLimits: !queue.HasLimits).Take(MaxLinesExamined).FirstOrDefault(IsEligible);
+        long plain = queue.HasLimits ? queue.NextReady() : 0;
+        if (plain == 0 || !IsEligible(plain)) return found;
+        return found != 0 && Precedes(_jobs.Load(found), _jobs.Load(plain)) ? found : plain;
+    }
+
+    /// <summary>The job needs several permits, and each of its limits can free one.</summary>
+    private bool IsEligible(long slot) =>
+        PermitsOf(_jobs.Load(slot)) is { Count: > 1 } needed
+        && needed.TrueForAll(name => _state.Limits.For(name)!.Concurrency != 0);
+
+    /// <summary>The limits of the job and its queue that have a setting.</summary>
+    private List<byte[]> PermitsOf(in JobRecord job)
+    {
+        var needed = new List<byte[]>();
+        for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext();)
+        {
+            if (_state.Limits.For(names.Current) is not null) needed.Add(names.Current.ToArray());
+        }
+
+        return needed;
+    }
+
+    private static bool Precedes(in JobRecord job, in JobRecord other) =>
+        job.Priority != other.Priority ? job.Priority > other.Priority : job.Sequence < other.Sequence;
+}

@@ -1,0 +1,73 @@
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.State;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>
+/// A queue's <c>defaults.limits</c>. Jobs do not store these names: every leased job of the queue holds one permit of each limit
+/// that the setting names now. A full limit holds the whole queue, from the lease request that finds it full until it offers a
+/// permit.
+/// </summary>
+internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
+{
+    private readonly LimitUses _uses = state.LimitUses;
+
+    /// <summary>
+    /// How many lease requests are worth proposing. A queue that is not held yet needs one to find its limit full.
+    /// </summary>
+    public long ExpectedPermits(QueueState queue)
+    {
+        if (!queue.HasLimits) return long.MaxValue;
+        if (queue.Limited.QueueHeldBy != 0) return 0;
+        long free = long.MaxValue;
+        for (var names = new LimitNames(queue.Settings.Defaults.Limits); names.MoveNext();)
+            free = Math.Min(free, _uses.FreePermits(names.Current, _state.Now));
+        return Math.Max(1, free);
+    }
+
+    /// <summary>Returns whether each limit has a free permit. Otherwise the queue is held.</summary>
+    /// <param name="queue">A queue with a job that could start otherwise.</param>
+    /// <param name="wantedJobs">How many more jobs the lease request takes.</param>
+    public bool CheckOrHold(QueueState queue, int wantedJobs)
+    {
+        for (var names = new LimitNames(queue.Settings.Defaults.Limits); names.MoveNext();)
+        {
+            if (_uses.FreePermits(names.Current, _entry.Now) > 0) continue;
+            long limit = _state.NumberOf(names.Current);
+            if (queue.Limited.QueueHeldBy != limit) StopHolding(queue);
+            queue.Limited.QueueHeldBy = limit;
+            _uses.Hold(names.Current, queue.Page, _entry.Now, isWholeQueue: true);
+            _uses.Request(names.Current, Math.Min(wantedJobs, queue.Count(JobState.Ready)), _entry.Now);
+            return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>
+    /// The setting has changed from <paramref name="before"/>: the leased jobs release and take permits accordingly.
+    /// </summary>
+    public void Change(QueueState queue, ReadOnlySpan<byte> before)
+    {
+        StopHolding(queue);
+        AddLeasedJobs(queue, before, except: queue.Settings.Defaults.Limits, sign: -1);
+        AddLeasedJobs(queue, queue.Settings.Defaults.Limits, except: before, sign: 1);
+    }
+
+    private void AddLeasedJobs(QueueState queue, ReadOnlySpan<byte> limits, ReadOnlySpan<byte> except, int sign)
+    {
+        for (var names = new LimitNames(limits); names.MoveNext();)
+        {
+            if (LimitNames.Contains(except, names.Current)) continue;
+            // A job that names the limit itself holds its one permit either way.
+            long jobs = queue.Count(JobState.Leased) - queue.Limited.Counts.Leased(_state.NumberOf(names.Current));
+            _uses.AddRunning(names.Current, sign * jobs, _entry.Now);
+        }
+    }
+
+    private void StopHolding(QueueState queue)
+    {
+        if (queue.Limited.QueueHeldBy is not 0 and long limit) _uses.LetGo(limit, queue.Page, _entry.Now, isWholeQueue: true);
+        queue.Limited.QueueHeldBy = 0;
+    }
+}

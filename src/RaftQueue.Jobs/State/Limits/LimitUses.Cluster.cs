@@ -1,0 +1,164 @@
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.Structures;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs.State;
+
+/// <summary>
+/// Limits with <c>scope: cluster</c>. The shard that the name hashes to is the home shard and lends permits to the others. A lent
+/// permit counts against the concurrency until it is returned, and against the rate until one span after its use is reported, so
+/// neither is exceeded however late a message is. Messages carry increments, so their order does not matter.
+/// </summary>
+internal sealed partial class LimitUses
+{
+    private const long FirstShard = 1L << 40; // above all pages
+
+    /// <summary>
+    /// Spare permits are returned after this time. A lease request waits no longer for the home shard's response.
+    /// </summary>
+    private const long UnusedMs = 1_000;
+
+    /// <summary>A request for permits that has had no response for this long is repeated.</summary>
+    private const long LostMs = 60_000;
+
+    /// <summary>How long the home shard's own workers have to take a permit before another shard gets it.</summary>
+    private const long OwnTurnMs = 20;
+
+    /// <summary>A shard borrows ahead as many permits of a rate as it used within this time, to cover the round trip.</summary>
+    private const long PrefetchMs = 100;
+
+    /// <summary>The limit holds over all shards, and another shard is its home.</summary>
+    public bool LivesElsewhere(ReadOnlySpan<byte> name) =>
+        state.Limits.For(name) is { IsOfCluster: true } && state.Settings.Shards > 1 && !state.IsOwn(name);
+
+    /// <summary>A worker could start this many jobs if the home shard lent the permits. Does nothing for other limits.</summary>
+    public void Request(ReadOnlySpan<byte> name, long permits, long now)
+    {
+        if (!LivesElsewhere(name)) return;
+        Limit allowed = state.Limits.For(name)!;
+        long limit = state.NumberOf(name);
+        long slot = FindOrCreate(limit, name);
+        LimitUse use = _slab.Read<LimitUse>(slot);
+        long usable = Math.Min(allowed.Concurrency - use.Running ?? permits, allowed.Rate?.Burst ?? permits);
+        _slab.Write(slot, use with { Wanted = Math.Max(use.Wanted, Math.Min(permits, usable)) });
+        LookAgain(limit, slot, now);
+    }
+
+    /// <summary>Whether permits were requested just now, and the home shard has not responded yet.</summary>
+    public bool AwaitsResponse(long limit, long now) =>
+        TryFind(limit, out long slot) && _slab.Read<LimitUse>(slot) is { AwaitsResponse: true } use
+        && now < use.RequestedAt + UnusedMs;
+
+    /// <summary>Applies a message of another shard.</summary>
+    public void Receive(scoped in LimitPlaceCommand message, long now)
+    {
+        long limit = state.NumberOf(message.Name);
+        long slot = FindOrCreate(limit, message.Name);
+        if (message.Lent is { } lent) Borrow(slot, lent, now);
+        else TakeReport(limit, slot, message, now);
+        LookAgain(limit, slot, now);
+    }
+
+    private void Borrow(long slot, long permits, long now)
+    {
+        LimitUse use = _slab.Read<LimitUse>(slot);
+        use.Borrowed += permits;
+        use.Spare += permits;
+        if (permits > 0) use.BorrowedAt = now;
+        use.Requested = Math.Max(0, use.Requested - permits);
+        use.RequestedAt = now;
+        use.AwaitsResponse = false;
+        UseSpares(ref use);
+        _slab.Write(slot, use);
+    }
+
+    private void TakeReport(long limit, long slot, scoped in LimitPlaceCommand report, long now)
+    {
+        // A report can arrive twice if the cluster was down for longer than messages are remembered.
+        LimitUse use = _slab.Read<LimitUse>(slot);
+        use.Lent = Math.Max(0, use.Lent - report.Unused - report.Released);
+        use.Unreported = Math.Max(0, use.Unreported - report.Unused - report.Started);
+        if (state.Limits.For(report.Name) is { Rate: { } rate } allowed)
+        {
+            if (report.Started > 0) AddStarts(ref use, allowed, report.Started, now);
+            AddDebt(ref use, rate, -report.Unused, now);
+        }
+
+        _slab.Write(slot, use);
+        if (report.Requested == 0) return;
+        var request = new TreeEntry(limit, FirstShard + report.From.Value, report.Requested);
+        if (TryFindWaiting(limit, request.Sequence - 1, out TreeEntry earlier) && earlier.Sequence == request.Sequence)
+        {
+            _index.Remove(earlier);
+            _index.Insert(request with { Value = Math.Min(int.MaxValue, earlier.Value + request.Value) });
+            return;
+        }
+
+        // A new request always gets a response at once, because a lease request with waitMs 0 may be waiting for it.
+        Lend(slot, report.Name, request, Holds(limit) ? 0 : Math.Max(0, FreePermits(report.Name, now)), now);
+    }
+
+    /// <summary>
+    /// Responds to a request that is not in the index. The part that exceeds the free permits waits for its turn.
+    /// </summary>
+    private void Lend(long slot, ReadOnlySpan<byte> name, in TreeEntry request, long free, long now)
+    {
+        long permits = Math.Min(request.Value, free);
+        if (permits < request.Value) _index.Insert(request with { Value = request.Value - permits });
+        LimitUse use = _slab.Read<LimitUse>(slot);
+        use.Lent += permits;
+        use.Unreported += permits;
+        if (state.Limits.For(name)?.Rate is { } rate) AddDebt(ref use, rate, permits, now);
+        _slab.Write(slot, use);
+        Send(new ShardId((ushort)(request.Sequence - FirstShard)), new LimitPlaceCommand { Name = name, Lent = permits });
+        LookAgain(request.Time, slot, now);
+    }
+
+    /// <summary>Sends the home shard one message with all that has changed, if anything has.</summary>
+    private void ReportToHome(ref LimitUse use, ReadOnlySpan<byte> name, bool holdsJobs, long now)
+    {
+        var report = new LimitPlaceCommand
+        {
+            Name = name,
+            Started = use.Started,
+            Released = Math.Max(0, use.Borrowed - use.Running) - use.Spare,
+            Unused = now >= use.BorrowedAt + UnusedMs ? use.Spare : 0,
+        };
+        use.Borrowed -= report.Released + report.Unused;
+        use.Spare -= report.Unused;
+        if (now >= use.RequestedAt + LostMs) use.Requested = 0;
+        long wanted = Math.Max(use.Wanted, holdsJobs ? 1 : 0);
+        (use.Started, use.Wanted) = (0, 0);
+        if (wanted > 0 && LivesElsewhere(name))
+        {
+            // Jobs that were leased before the limit was set use up the first permits.
+            wanted += Math.Max(0, use.Running - use.Borrowed) + (holdsJobs && use.Claim.ReservesSlot ? 1 : 0);
+            report.Requested = Math.Max(0, wanted - use.Spare - use.Requested);
+            if (report.Requested > 0 && use.Requested == 0) (use.RequestedAt, use.AwaitsResponse) = (now, true);
+            use.Requested += report.Requested;
+        }
+
+        if (report is not { Requested: 0, Started: 0, Unused: 0, Released: 0 }) Send(state.ShardOf(name), report);
+    }
+
+    /// <summary>Assigns spare permits to running jobs that have none.</summary>
+    private static void UseSpares(ref LimitUse use)
+    {
+        long used = Math.Max(0, use.Spare - Math.Max(0, use.Borrowed - use.Running));
+        use.Spare -= used;
+        use.Started += used;
+    }
+
+    /// <summary>A single start prefetches nothing, so that a slow worker does not keep permits from other shards.</summary>
+    private long PermitsToPrefetch(in LimitUse use, Limit allowed, long now) =>
+        Math.Min(StartsSince(use, now - PrefetchMs) - 1, allowed.Concurrency / 2 ?? long.MaxValue);
+
+    private void Send(ShardId to, scoped LimitPlaceCommand message)
+    {
+        message.From = state.Shard;
+        using var body = new PooledBuffer();
+        message.WriteContent(new MessagePackWriter(body));
+        state.Send(to, CommandType.LimitPlace, body.WrittenSpan);
+    }
+}

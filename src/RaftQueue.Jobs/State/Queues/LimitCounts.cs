@@ -1,0 +1,78 @@
+using RaftQueue.Jobs.Structures;
+using RaftQueue.Pages;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs.State;
+
+/// <summary>How many ready and how many leased jobs of one queue name each limit in their own <c>limits</c>.</summary>
+internal sealed class LimitCounts(PageStore pages, PageNumber queue, int headerOffset)
+{
+    public const int HeaderSize = 2 * OrderedTree.HeaderSize;
+
+    // (limit, field and upper half of the value, lower half). A value of zero has no entry.
+    private readonly OrderedTree _values = new(pages, queue, headerOffset);
+
+    // (0, complement of the number of ready jobs, limit), so the limit with the most jobs is first.
+    private readonly OrderedTree _ranking = new(pages, queue, headerOffset + OrderedTree.HeaderSize);
+
+    private enum Field
+    {
+        Ready,
+        Leased,
+        NameBlob,
+    }
+
+    public long Ready(long limit) => Get(limit, Field.Ready);
+
+    public long Leased(long limit) => Get(limit, Field.Leased);
+
+    public void AddLeased(long limit, long jobs) => Add(limit, Field.Leased, jobs);
+
+    /// <summary>The name is stored in <paramref name="blobs"/> for as long as the limit has ready jobs.</summary>
+    public void AddReady(long limit, ReadOnlySpan<byte> name, long jobs, BlobStore blobs)
+    {
+        long after = Add(limit, Field.Ready, jobs);
+        long before = after - jobs;
+        if (before == 0) _values.Insert(EntryOf(limit, Field.NameBlob, (long)blobs.Write(name).Value));
+        else _ranking.Remove(new TreeEntry(0, TreeEntry.MaxSequence - before, limit));
+        if (after > 0)
+        {
+            _ranking.Insert(new TreeEntry(0, TreeEntry.MaxSequence - after, limit));
+            return;
+        }
+
+        long blob = Get(limit, Field.NameBlob);
+        blobs.Free(new BlobRef((ulong)blob));
+        _values.Remove(EntryOf(limit, Field.NameBlob, blob));
+    }
+
+    /// <summary>The limits of ready jobs, the one with the most jobs first.</summary>
+    public IEnumerable<(byte[] Name, long Jobs)> ByReadyJobs(BlobStore blobs)
+    {
+        for (TreeEntry last = default; _ranking.TryNext(last, out TreeEntry next); last = next)
+        {
+            var blob = new BlobRef((ulong)Get(next.Value, Field.NameBlob));
+            byte[] name = new byte[blobs.Length(blob)];
+            blobs.Read(blob, name);
+            yield return (name, TreeEntry.MaxSequence - next.Sequence);
+        }
+    }
+
+    private static TreeEntry EntryOf(long limit, Field field, long value) =>
+        new(limit, ((long)field << 32) | (value >>> 32), (uint)value);
+
+    private long Get(long limit, Field field) =>
+        _values.TryNext(EntryOf(limit, field, 0), out TreeEntry entry) && entry.Time == limit
+        && entry.Sequence >> 32 == (long)field
+            ? (entry.Sequence << 32) | entry.Value
+            : 0;
+
+    private long Add(long limit, Field field, long jobs)
+    {
+        long before = Get(limit, field);
+        Invariant.That(before + jobs >= 0, "a job is subtracted from the count of a limit once");
+        if (before + jobs != 0) _values.Insert(EntryOf(limit, field, before + jobs));
+        if (before != 0) _values.Remove(EntryOf(limit, field, before));
+        return before + jobs;
+    }
+}

@@ -1,0 +1,21 @@
+using RaftQueue.MessagePack;
+
+namespace RaftQueue.Jobs.Views;
+
+/// <summary>A named limit that holds ready jobs of a queue back: <c>[ limit, jobs ]</c>.</summary>
+public ref struct HeldByRow
+{
+    internal const int FieldCount = 2;
+
+    /// <summary>The limit's name in UTF-8.</summary>
+    public ReadOnlySpan<byte> Limit;
+
+    /// <summary>The ready jobs of the queue that need a permit of the limit.</summary>
+    public long Jobs;
+
+    public static bool TryRead(scoped ref MessagePackReader reader, out HeldByRow row)
+    {
+        row = default;
+        return reader.TryReadArray(FieldCount) && reader.TryReadString(out row.Limit) && reader.TryReadInt64(out row.Jobs);
+    }
+}

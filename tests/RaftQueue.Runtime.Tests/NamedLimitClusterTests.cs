@@ -1,0 +1,223 @@
+using System.Text;
+using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+using RaftQueue.Simulation;
+
+namespace RaftQueue.Runtime.Tests;
+
+/// <summary>Named limits with real nodes and workers, in virtual time. The limit lives in shard 0.</summary>
+public sealed class NamedLimitClusterTests : IDisposable
+{
+    private const int Shards = 3;
+    private static readonly string Api = NameIn(0, "api");
+
+    private readonly SimulatedCluster _cluster = new(3, Shards, seed: 50);
+    private readonly List<Worker> _workers = [];
+    private readonly List<long> _startsMs = [];
+
+    public NamedLimitClusterTests()
+    {
+        _cluster.StartAll();
+        for (int shard = 0; shard < Shards; shard++) _cluster.AwaitLeader(shard);
+        _cluster.RunFor(500);
+    }
+
+    private long NowMs => _cluster.Clock.MonotonicMicroseconds / 1000;
+
+    private Node Node => _cluster.Nodes[0].Node!;
+
+    public void Dispose() => _cluster.Dispose();
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void AWorkerThatPollsAnotherShardGetsJobsOnEveryPoll(bool isQueueWide)
+    {
+        SetLimit(Api, new Limit(3, null, IsOfCluster: true));
+        string queue = Fill(shard: 1, 20, isQueueWide ? [] : [Api]);
+        if (isQueueWide) SetQueueLimits(queue, Api);
+        for (int poll = 0; poll < 4; poll++)
+        {
+            var grants = TestCommands.Grants(Await(Lease(queue, maxJobs: 5, waitMs: 0)));
+            Assert.Equal(3, grants.Count);
+            foreach ((JobId job, ulong fence, _) in grants) Submit(ShardOf(queue), CommandType.Ack, TestCommands.Ack(job, fence));
+            _cluster.RunFor(2000);
+        }
+    }
+
+    [Fact]
+    public void APollDoesNotWaitForALimitThatIsFull()
+    {
+        SetLimit(Api, new Limit(1, null, IsOfCluster: true));
+        Assert.Single(TestCommands.Grants(Await(Lease(Fill(shard: 0, 1, [Api]), maxJobs: 1, waitMs: 0))));
+        string queue = Fill(shard: 1, 1, [Api]);
+        long before = NowMs;
+        Assert.Equal(ResultCode.Empty, Await(Lease(queue, maxJobs: 1, waitMs: 0)).Code);
+        Assert.InRange(NowMs - before, 0, 100);
+    }
+
+    [Theory]
+    [InlineData(200, new[] { 0 }, 1, 1, 10_000)]
+    [InlineData(200, new[] { 1 }, 1, 1, 10_000)]
+    [InlineData(200, new[] { 1 }, 1, 10, 0)]
+    [InlineData(200, new[] { 0, 1, 2 }, 2, 1, 10_000)]
+    [InlineData(1000, new[] { 2 }, 8, 1, 10_000)]
+    [InlineData(10, new[] { 1, 2 }, 1, 1, 0)]
+    public void AClusterRateIsReachedFromAnyShardAndNeverExceeded(
+        int perSecond, int[] shards, int workers, int maxJobs, long waitMs)
+    {
+        const int Seconds = 4;
+        SetLimit(Api, new Limit(null, new RateLimit(perSecond, 1000, perSecond / 10), IsOfCluster: true));
+        foreach (int shard in shards)
+            AddWorkers(Fill(shard, perSecond * (Seconds + 1), [Api]), workers, maxJobs, waitMs, runMs: 0);
+        Work(Seconds * 1000);
+        Assert.InRange(_startsMs.Count, perSecond * Seconds * 9 / 10, perSecond * Seconds);
+        Assert.All(_workers, worker => Assert.NotEqual(0, worker.Started));
+        // A worker learns of a start up to a few milliseconds after the log has it.
+        Assert.All(
+            _startsMs.Zip(_startsMs.Skip(perSecond)), pair => Assert.InRange(pair.Second - pair.First, 995, long.MaxValue));
+    }
+
+    /// <summary>Messages between nodes take up to 6 ms, so borrowing one permit at a time would reach only a fraction of the rate.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(10_000)]
+    public void AClusterRateIsReachedWhenRoundTripsAreSlow(long waitMs)
+    {
+        SetLimit(Api, new Limit(null, new RateLimit(200, 1000, 20), IsOfCluster: true));
+        AddWorkers(Fill(shard: 1, 1300, [Api]), workers: 4, maxJobs: 1, waitMs, runMs: 0);
+        _cluster.Network.Weather = _cluster.Network.Weather with { LatePerMille = 1000, LateMs = 5 };
+        Work(6000);
+        Assert.InRange(_startsMs.Count, 1080, 1200);
+    }
+
+    [Fact]
+    public void ClusterPermitsAreNeitherExceededNorLostWhenLeadersChange()
+    {
+        SetLimit(Api, new Limit(4, new RateLimit(500, 1000, 50), IsOfCluster: true));
+        for (int shard = 0; shard < Shards; shard++)
+            AddWorkers(Fill(shard, 300, [Api]), workers: 3, maxJobs: 2, waitMs: 500, runMs: 40);
+        int maxRunning = 0;
+        for (int round = 0; round < 4; round++)
+        {
+            Work(700, () => maxRunning = Math.Max(maxRunning, _workers.Sum(worker => worker.Jobs.Count)));
+            _cluster.Nodes[1 + (round % 2)].Pause(600);
+        }
+
+        Assert.Equal(4, maxRunning);
+        _workers.ForEach(worker => worker.IsStopping = true);
+        Work(8000);
+        Assert.Equal(4, TestCommands.Grants(Await(Lease(NameIn(0, "q"), maxJobs: 9, waitMs: 0))).Count);
+    }
+
+    /// <summary>A waiting request is known only to the leader's memory, while reservations are replicated state.</summary>
+    [Fact]
+    public void AWaitingWorkerKeepsPermitsReservedForAJobThatNeedsTwo()
+    {
+        SetLimit("a", new Limit(1, null));
+        SetLimit("b", new Limit(1, null));
+        AddWorkers(Fill(shard: 0, 1, ["a"], "only-a"), workers: 2, maxJobs: 1, waitMs: 60_000, runMs: 4000);
+        AddWorkers(Fill(shard: 0, 1, ["b"], "only-b"), workers: 2, maxJobs: 1, waitMs: 60_000, runMs: 8300);
+        Work(100);
+        string queue = Fill(shard: 0, 1, ["a", "b"]);
+        Fill(shard: 0, 100, ["a"], "only-a");
+        Fill(shard: 0, 100, ["b"], "only-b");
+        Task<CommandOutcome> waiting = Lease(queue, maxJobs: 1, waitMs: 60_000);
+        Work(9000);
+        Assert.True(waiting.IsCompleted);
+        Assert.Single(TestCommands.Grants(Await(waiting)));
+    }
+
+    private static string NameIn(int shard, string prefix) =>
+        Enumerable.Range(0, 100).Select(i => $"{prefix}{i}").First(name => ShardOf(name).Value == shard);
+
+    private static ShardId ShardOf(string name) => QueueName.ShardOf(Encoding.UTF8.GetBytes(name), Shards);
+
+    private void SetLimit(string name, Limit limit)
+    {
+        using var body = new PooledBuffer();
+        PutLimitCommand.Write(new MessagePackWriter(body), default, Encoding.UTF8.GetBytes(name), limit);
+        foreach (ShardId shard in Node.Shards) Submit(shard, CommandType.PutLimit, body.WrittenSpan);
+    }
+
+    private void SetQueueLimits(string queue, params string[] limits)
+    {
+        using var settings = new PooledBuffer();
+        new SettingsPatch { OtherDefaults = [("limits", limits)] }.Write(new MessagePackWriter(settings));
+        using var body = new PooledBuffer();
+        PutQueueCommand.Write(
+            new MessagePackWriter(body), default, Encoding.UTF8.GetBytes(queue), replaceAll: true, settings.WrittenSpan);
+        Submit(ShardOf(queue), CommandType.PutQueue, body.WrittenSpan);
+    }
+
+    /// <summary>Enqueues jobs to a queue of the shard, and returns the queue's name.</summary>
+    private string Fill(int shard, int jobs, string[] limits, string prefix = "q")
+    {
+        string queue = NameIn(shard, prefix);
+        using var body = new PooledBuffer();
+        var writer = new MessagePackWriter(body);
+        EnqueueCommand.WriteStart(writer, default, Encoding.UTF8.GetBytes(queue), single: false, jobs);
+        for (int i = 0; i < jobs; i++) new PlainJob { Payload = "1", Limits = limits }.Write(writer);
+        Submit(ShardOf(queue), CommandType.Enqueue, body.WrittenSpan);
+        return queue;
+    }
+
+    private void Submit(ShardId shard, CommandType type, ReadOnlySpan<byte> body) =>
+        Assert.Equal(ResultCode.Ok, Await(Node.SubmitAsync(shard, type, body).AsTask()).Code);
+
+    private CommandOutcome Await(Task<CommandOutcome> call) => _cluster.Await(new ValueTask<CommandOutcome>(call), "a response");
+
+    private Task<CommandOutcome> Lease(string queue, int maxJobs, long waitMs) => Node.LeaseAsync(
+        [new LeaseSegment(ShardOf(queue), TestCommands.Lease(Encoding.UTF8.GetBytes(queue), maxJobs, 60_000))],
+        waitMs,
+        default).AsTask();
+
+    private void AddWorkers(string queue, int workers, int maxJobs, long waitMs, long runMs)
+    {
+        for (int i = 0; i < workers; i++) _workers.Add(new Worker(queue, maxJobs, waitMs, runMs));
+    }
+
+    private void Work(long ms, Action? afterStep = null)
+    {
+        for (long endMs = NowMs + ms; NowMs < endMs; _cluster.Step(_cluster.Clock.MonotonicMicroseconds + 1000))
+        {
+            _workers.ForEach(Step);
+            afterStep?.Invoke();
+        }
+    }
+
+    private void Step(Worker worker)
+    {
+        if (worker.Call is { IsCompleted: false }) return;
+        if (worker.Call is { Result: { Kind: OutcomeKind.Applied, Code: ResultCode.Ok } outcome })
+        {
+            worker.Jobs.AddRange(TestCommands.Grants(outcome).Select(grant => (grant.Job, grant.Fence)));
+            worker.Started += worker.Jobs.Count;
+            worker.DoneAtMs = NowMs + worker.RunMs;
+            _startsMs.AddRange(worker.Jobs.Select(_ => NowMs));
+        }
+
+        worker.Call = null;
+        if (NowMs < worker.DoneAtMs) return;
+        foreach ((JobId job, ulong fence) in worker.Jobs)
+            _ = Node.SubmitAsync(ShardOf(worker.Queue), CommandType.Ack, TestCommands.Ack(job, fence)).AsTask();
+        worker.Jobs.Clear();
+        if (!worker.IsStopping) worker.Call = Lease(worker.Queue, worker.MaxJobs, worker.WaitMs);
+    }
+
+    private sealed record Worker(string Queue, int MaxJobs, long WaitMs, long RunMs)
+    {
+        public Task<CommandOutcome>? Call { get; set; }
+
+        public List<(JobId Job, ulong Fence)> Jobs { get; } = [];
+
+        public long DoneAtMs { get; set; }
+
+        public int Started { get; set; }
+
+        public bool IsStopping { get; set; }
+    }
+}

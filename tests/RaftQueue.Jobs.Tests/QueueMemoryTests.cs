@@ -12,11 +12,8 @@ using Xunit.Abstractions;
 namespace RaftQueue.Jobs.Tests;
 
 /// <summary>Queues cost what the budget pays for them, whatever was done with them.</summary>
-[Collection(Name)]
 public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
 {
-    public const string Name = "alone in the process";
-
     private const int Queues = 3_000;
     private const long Hour = 3_600_000;
 
@@ -35,12 +32,14 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
         FallDue(shard);
         Assert.True(shard.Replica.Pages.PrefetchDepth > 100, "it is still worth it");
 
-        double bytes = BytesOfAnother(shard.Replica.Pages) / (double)Queues;
-        output.WriteLine($"{bytes:F0} bytes a queue");
-        Assert.InRange(bytes, QueueTable.BytesPerQueue * 0.8, QueueTable.BytesPerQueue + 6);
-        long used = Living();
+        using var empty = new Replica(checkReads: false);
+        long used = BytesOf(shard.Replica);
         shard.Replica.Reopen();
-        Assert.InRange(used - Living(), -100_000, 100_000 + (RecentEvents.Kept * Unsafe.SizeOf<JobEvent>())); // these begin anew
+        long reopened = BytesOf(shard.Replica);
+        double bytes = (reopened - BytesOf(empty)) / (Queues + 1.0);
+        output.WriteLine($"{bytes:F2} bytes a queue; {used - reopened} bytes more before reopening");
+        Assert.InRange(bytes, QueueTable.BytesPerQueue * 0.8, QueueTable.BytesPerQueue + NameOf(0).Length);
+        Assert.InRange(used - reopened, 0, 100_000 + (RecentEvents.Kept * Unsafe.SizeOf<JobEvent>())); // recent events are not stored
         Assert.InRange(shard.Replica.Pages.BesideBytes, (Queues + 1) * QueueTable.BytesPerQueue, (Queues + 1) * (QueueTable.BytesPerQueue + 8));
     }
 
@@ -53,9 +52,8 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
     {
         byte[] map = Map(pointers);
         var settings = new QueueSettings[1_000];
-        long before = Living();
         for (int i = 0; i < settings.Length; i++) Assert.True(QueueSettings.TryParse(map, out settings[i]));
-        double bytes = (Living() - before) / (double)settings.Length;
+        double bytes = new ObjectGraph().Add([.. settings]) / (double)settings.Length;
         output.WriteLine($"{bytes:F0} bytes, {settings[0].MemoryBytes} said");
         Assert.InRange(bytes, settings[0].MemoryBytes * 0.4, settings[0].MemoryBytes);
     }
@@ -77,13 +75,12 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>What a second store of the same state adds. Apart, so that nothing holds it afterwards.</summary>
-    [MethodImpl(MethodImplOptions.NoInlining)]
-    private static long BytesOfAnother(PageStore pages)
+    /// <summary>What the store retains in addition to its pages and to the output of the last entry.</summary>
+    private static long BytesOf(Replica replica)
     {
-        long used = Living();
-        using JobStore another = JobStore.Open(pages);
-        return Living() - used;
+        var graph = new ObjectGraph();
+        graph.Add(replica.Pages, replica.Output);
+        return graph.Add(replica.Store);
     }
 
     private static void FallDue(Shard shard)
@@ -91,8 +88,6 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
         shard.Advance(Hour);
         while (shard.Store.HasDueWork) shard.Advance(0);
     }
-
-    private static long Living() => GC.GetTotalMemory(forceFullCollection: true);
 
     private static string NameOf(int queue) => queue.ToString("d6", CultureInfo.InvariantCulture);
 

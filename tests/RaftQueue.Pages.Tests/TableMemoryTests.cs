@@ -1,14 +1,12 @@
 using System.Buffers.Binary;
+using RaftQueue.TestKit;
 using Xunit.Abstractions;
 
 namespace RaftQueue.Pages.Tests;
 
 /// <summary>What the store knows of pages costs what it says, measured where it knows most.</summary>
-[Collection(Name)]
 public sealed class TableMemoryTests(ITestOutputHelper output)
 {
-    public const string Name = "alone in the process";
-
     private const int Pages = 262_000; // nearly all that the entries have room for then
     private const int Resident = 3_000;
 
@@ -20,9 +18,8 @@ public sealed class TableMemoryTests(ITestOutputHelper output)
     public void APageCostsNoMoreThanSaidWhileAllChangeDuringACheckpoint()
     {
         using var disk = new ShortPagesDisk(5 * Pages);
-        GC.Collect();
-        GC.WaitForPendingFinalizers();
-        long before = GC.GetTotalMemory(forceFullCollection: true);
+        var graph = new ObjectGraph();
+        graph.Add(disk);
         using CheckpointFile file = CheckpointFile.OpenOrCreate(disk, "/checkpoint", new CheckpointOptions());
         long table = (long)Pages * PageStore.TableBytesPerPage / PageStore.PageSize;
         using PageStore store = PageStore.Create(new PageStoreOptions { MaxResidentPages = (int)table + Resident }, file);
@@ -51,10 +48,9 @@ public sealed class TableMemoryTests(ITestOutputHelper output)
 
         Assert.Equal(CheckpointOutcome.Ready, writer.Outcome);
         long entries = (Pages + 72L) * sizeof(ulong); // what room there is, off the managed heap
-        double bytes = (GC.GetTotalMemory(forceFullCollection: true) - before + entries) / (double)Pages;
+        double bytes = (graph.Add(file, store, writer) + entries) / (double)Pages;
         output.WriteLine($"{bytes:F1} bytes a page");
         Assert.InRange(bytes, PageStore.TableBytesPerPage * 0.8, PageStore.TableBytesPerPage);
-        GC.KeepAlive(store);
     }
 
     private static void ChangeAll(PageStore store, uint value)

@@ -96,10 +96,17 @@ public sealed class MessageCodecTests
     {
         byte[] payload = Encode([Append(new LogIndex(5), Wire.Entry(new ShardId(2), new LogIndex(6), 10))]);
         System.Buffers.Binary.BinaryPrimitives.WriteInt32LittleEndian(payload.AsSpan(16), int.MaxValue);
-        var read = new List<Message>();
-        long before = GC.GetAllocatedBytesForCurrentThread();
-        Assert.False(MessageCodec.TryDecode(payload, read));
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 10_000);
+
+        // The runtime may allocate once on this thread when it loads or recompiles code; the decoder would allocate in every round.
+        long allocated = long.MaxValue;
+        for (int round = 0; round < 3; round++)
+        {
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            Assert.False(MessageCodec.TryDecode(payload, []));
+            allocated = Math.Min(allocated, GC.GetAllocatedBytesForCurrentThread() - before);
+        }
+
+        Assert.InRange(allocated, 0, 10_000);
     }
 
     internal static byte[] Encode(IReadOnlyList<Message> messages)

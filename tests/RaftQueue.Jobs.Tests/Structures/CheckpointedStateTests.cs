@@ -54,9 +54,17 @@ public sealed class CheckpointedStateTests
         for (int step = 0; step < 10_000; step++) state.Step(random, growing: true);
         state.TakeOutAll();
         for (int step = 0; step < 8_000; step++) state.Step(random, growing: true);
-        long before = GC.GetAllocatedBytesForCurrentThread();
-        for (int step = 0; step < 2_000; step++) state.Step(random, growing: step % 2 == 0);
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 2_000);
+
+        // The runtime may allocate once on this thread when it recompiles a method; the state would allocate in every round.
+        long allocated = long.MaxValue;
+        for (int round = 0; round < 3 && allocated > 2_000; round++)
+        {
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            for (int step = 0; step < 2_000; step++) state.Step(random, growing: step % 2 == 0);
+            allocated = GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+
+        Assert.InRange(allocated, 0, 2_000);
     });
 
     private static void Run(MixedState state, ulong seed, Action<int> between)

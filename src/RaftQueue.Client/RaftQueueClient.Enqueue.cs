@@ -131,7 +131,11 @@ public sealed partial class RaftQueueClient
 
     private Gatherer<NewJob, EnqueuedJob> GathererOf(string queue) =>
         _enqueues.GetOrAdd(
-            queue, static (name, client) => new(MostJobs, MostBytes, Length, (jobs, isPart) => client.EnqueueTogetherAsync(name, jobs, isPart)), this);
+            queue,
+            static (name, client) => new(
+                MostJobs, MostBytes, client._options.MaxBatchWait, Length,
+                (jobs, isPart) => client.EnqueueTogetherAsync(name, jobs, isPart)),
+            this);
 
     private async Task<IReadOnlyList<EnqueuedJob>> EnqueueTogetherAsync(string queue, IReadOnlyList<NewJob> jobs, bool isPart)
     {

@@ -61,6 +61,12 @@ public sealed record RaftQueueClientOptions
     /// <summary>Told when such a call has succeeded after all. Must not throw.</summary>
     internal Action? OnAnswerAtLast { get; init; }
 
+    /// <summary>
+    /// How long calls wait for the shared request before theirs. That request may hang on a dead connection until its timeout,
+    /// and leases must not expire behind it.
+    /// </summary>
+    internal TimeSpan MaxBatchWait { get; init; } = TimeSpan.FromSeconds(1);
+
     /// <summary>Goes around each enqueue; the function sends the jobs that the context then has.</summary>
     internal Func<EnqueueContext, Func<Task>, Task>? AroundEnqueues { get; init; }
 }

@@ -38,4 +38,7 @@ public sealed record WorkerOptions
 
     /// <summary>The pace of extensions, for tests that must not depend on the length of a lease.</summary>
     internal TimeSpan? ExtendEvery { get; init; }
+
+    /// <summary>How often a running job is checked for new progress. Shorter jobs cost no extension.</summary>
+    internal TimeSpan ProgressEvery { get; init; } = TimeSpan.FromSeconds(1);
 }

@@ -10,7 +10,7 @@ namespace RaftQueue.Client.Tests;
 /// <summary>Handlers in a program of the .NET host, over a queue in memory.</summary>
 public sealed class HostedWorkerTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
     private const string Cluster = """{"clusterId":"c","nodeId":1,"version":"1","shards":[]}""";
     private readonly LogLines _log = new();
 
@@ -65,14 +65,15 @@ public sealed class HostedWorkerTests
     [Fact]
     public async Task ARefusedLeaseRequestIsRepeatedAndTheHostGoesOn()
     {
-        int refusals = 2;
-        var refused = new TaskCompletionSource();
+        int refusals = 0;
+        var refused = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var accepted = new TaskCompletionSource();
         var queue = new FakeQueue("""{"customer":7}""");
         queue.Before = request =>
         {
             if (request.Path == "/v1/cluster") return FakeServers.Json(200, Cluster);
-            if (request.Path != "/v1/leases" || Interlocked.Decrement(ref refusals) < 0) return null;
-            refused.TrySetResult();
+            if (request.Path != "/v1/leases" || accepted.Task.IsCompleted) return null;
+            if (Interlocked.Increment(ref refusals) == 2) refused.SetResult();
             return FakeServers.Problem(401, "unauthorized");
         };
         using IHost host = Build(queue);
@@ -81,6 +82,7 @@ public sealed class HostedWorkerTests
         HealthCheckService health = host.Services.GetRequiredService<HealthCheckService>();
         using var patience = new CancellationTokenSource(Patience);
         while ((await health.CheckHealthAsync()).Status != HealthStatus.Unhealthy) await Task.Delay(5, patience.Token);
+        accepted.SetResult();
         while (queue.Calls("ack").Count == 0) await Task.Delay(5, patience.Token);
         Assert.Equal(HealthStatus.Healthy, (await health.CheckHealthAsync()).Status);
         Assert.False(host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested);

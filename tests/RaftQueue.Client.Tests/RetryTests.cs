@@ -102,8 +102,17 @@ public sealed class RetryTests
         RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.EnqueueAsync("q", new NewJob()));
         Assert.Equal("no_leader", error.Code);
         Assert.False(error.IsOutcomeUnknown);
-        Assert.True(servers.Requests.Count > 2);
-        Assert.Equal(2, servers.Requests.Select(request => request.Uri.Host).Distinct().Count());
+    }
+
+    [Fact]
+    public async Task WithoutALeaderAllServersAreAskedAgain()
+    {
+        int calls = 0;
+        var servers =
+            new FakeServers(_ => ++calls <= 3 ? FakeServers.Problem(503, "no_leader") : FakeServers.Json(201, Enqueued));
+        using RaftQueueClient client = servers.Client(TimeSpan.FromDays(1));
+        await client.EnqueueAsync("q", new NewJob());
+        Assert.Equal([2, 2], servers.Requests.CountBy(request => request.Uri.Host).Select(host => host.Value));
     }
 
     /// <summary>Somebody waits for the answer to an enqueue, and nobody for a worker.</summary>
@@ -125,10 +134,10 @@ public sealed class RetryTests
     [Fact]
     public async Task AfterASilentServerAnotherOneIsAskedEvenIfTheTimeIsUp()
     {
-        int calls = 0;
-        var servers = new FakeServers(_ => ++calls == 1 ? FakeServers.Silence : FakeServers.Json(201, Enqueued));
+        var servers = new FakeServers(_ => FakeServers.Silence);
         using var client = new RaftQueueClient(servers.Options() with { RetryFor = TimeSpan.Zero, RequestTimeout = TimeSpan.FromMilliseconds(50) });
-        Assert.Equal("a1", (await client.EnqueueAsync("q", new NewJob())).Id);
+        await Assert.ThrowsAsync<RaftQueueException>(() => client.GetQueuesAsync());
+        Assert.Equal(["first.test", "second.test"], servers.Requests.Select(request => request.Uri.Host).Order());
     }
 
     [Fact]
@@ -181,8 +190,10 @@ public sealed class RetryTests
         string? silent = null;
         var servers = new FakeServers(request => (silent ??= request.Uri.Host) == request.Uri.Host ? FakeServers.Silence : FakeServers.Json(200, """{"results":[]}"""));
         using RaftQueueClient client = servers.Client();
-        using var patience = new CancellationTokenSource(TimeSpan.FromMilliseconds(20));
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => client.GetJsonAsync("v1/queues", cancel: patience.Token));
+        using var patience = new CancellationTokenSource();
+        Task waiting = client.GetJsonAsync("v1/queues", cancel: patience.Token);
+        await patience.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
         using JsonDocument answer = await client.GetJsonAsync("v1/queues");
         Assert.Equal(2, servers.Requests.Count);
     }
@@ -224,7 +235,11 @@ public sealed class RetryTests
         listener.Start();
         int port = ((IPEndPoint)listener.LocalEndpoint).Port;
         Task serving = ServeOnceAsync(listener, """{"id":"real","state":"ready"}""");
-        using var client = new RaftQueueClient(new Uri($"http://127.0.0.1:{FreePort()}"), new Uri($"http://127.0.0.1:{port}"));
+        using var client = new RaftQueueClient(new RaftQueueClientOptions
+        {
+            Servers = [new Uri("http://127.0.0.1:1"), new Uri($"http://127.0.0.1:{port}")],
+            RetryFor = TimeSpan.FromSeconds(60),
+        });
         Assert.Equal("real", (await client.EnqueueAsync("q", new NewJob())).Id);
         await serving;
     }
@@ -241,13 +256,6 @@ public sealed class RetryTests
     }
 
     private static HttpRequestException Refused() => new(HttpRequestError.ConnectionError, "refused");
-
-    private static int FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
-    }
 
     private static async Task ServeOnceAsync(TcpListener listener, string body)
     {

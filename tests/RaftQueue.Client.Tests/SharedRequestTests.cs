@@ -18,7 +18,13 @@ public sealed class SharedRequestTests
         {
         }
 
-        public RaftQueueClient Client => new(new RaftQueueClientOptions { Servers = [FakeServers.First], Handler = this });
+        public RaftQueueClient Client => new(new RaftQueueClientOptions
+        {
+            Servers = [FakeServers.First],
+            Handler = this,
+            RequestTimeout = TimeSpan.FromDays(1),
+            MaxBatchWait = LosesFirst ? TimeSpan.FromMilliseconds(10) : Timeout.InfiniteTimeSpan,
+        });
 
         public ConcurrentQueue<FakeRequest> Requests => ((FakeServers)InnerHandler!).Requests;
 
@@ -54,14 +60,13 @@ public sealed class SharedRequestTests
     {
         var gate = new Gate();
         using RaftQueueClient client = gate.Client;
-        Task<EnqueuedJob>[] calls = [.. Enumerable.Range(0, 500).Select(i => Task.Run(() => client.EnqueueAsync("q", $"job{i}")))];
-        await UntilAsync(() => gate.Count == 1);
-        await Task.Delay(100);
+        var calls = new Task<EnqueuedJob>[500];
+        Parallel.For(0, calls.Length, i => calls[i] = client.EnqueueAsync("q", $"job{i}"));
         gate.Open();
         EnqueuedJob[] jobs = await Task.WhenAll(calls);
         Assert.Equal(Enumerable.Range(0, 500).Select(i => $"job{i}"), jobs.Select(job => job.Id));
         Assert.Equal(500, gate.Requests.Sum(request => request.Body.Split("payload").Length - 1));
-        Assert.InRange(gate.Requests.Count, 2, 100);
+        Assert.Equal(2, gate.Requests.Count);
         Assert.Equal(gate.Requests.Count, gate.Requests.Select(request => request.Key).Distinct().Count());
     }
 
@@ -72,7 +77,7 @@ public sealed class SharedRequestTests
         gate.Open();
         using RaftQueueClient client = gate.Client;
         Task<EnqueuedJob> lost = client.EnqueueAsync("q", "lost");
-        Assert.Equal("next", (await client.EnqueueAsync("q", "next")).Id);
+        Assert.Equal("next", (await client.EnqueueAsync("q", "next").WaitAsync(TimeSpan.FromSeconds(60))).Id);
         Assert.False(lost.IsCompleted);
     }
 

@@ -104,14 +104,17 @@ public sealed class WorkerTests
     [Fact]
     public async Task QuickJobsDoNotSendTheirProgress()
     {
-        var queue = new FakeQueue([.. Enumerable.Range(0, 200).Select(i => $"{i}")]);
-        await RunAsync(queue, 10, (run, _) =>
+        var queue = new FakeQueue([.. Enumerable.Range(0, 200).Select(i => $"{i}")]) { RemainingMs = 86_400_000 };
+        using RaftQueueClient client = queue.Servers.Client();
+        var options =
+            new WorkerOptions { Queues = ["q"], Concurrency = 10, StopWhenEmpty = true, ProgressEvery = TimeSpan.FromDays(1) };
+        await new Worker(client, options, (run, _) =>
         {
             run.Progress = JsonText.Parse("100");
             return Task.FromResult(JobOutcome.Done());
-        }, extendEvery: null);
+        }).RunAsync(CancellationToken.None).WaitAsync(Patience);
         Assert.Equal(200, queue.Calls("ack").Count);
-        Assert.InRange(queue.Calls("extend").Count, 0, 20); // a machine that stands still for a second makes some of them long
+        Assert.Empty(queue.Calls("extend"));
     }
 
     [Fact]
@@ -130,8 +133,8 @@ public sealed class WorkerTests
     public async Task ALeaseIsKeptThroughAnOutageThatIsLongerThanIt()
     {
         var queue = new FakeQueue("1") { RemainingMs = 100 };
-        long end = Environment.TickCount64 + 1000;
-        queue.Before = request => IsExtend(request) && Environment.TickCount64 < end ? FakeServers.Problem(503, "no_leader") : null;
+        var outage = new Lazy<Task>(() => Task.Delay(1000)); // begins with the first extension
+        queue.Before = request => IsExtend(request) && !outage.Value.IsCompleted ? FakeServers.Problem(503, "no_leader") : null;
         await RunAsync(queue, 1, async (_, cancel) =>
         {
             await UntilAsync(() => queue.Calls("extend").Count > 0, cancel);

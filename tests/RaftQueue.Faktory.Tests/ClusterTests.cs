@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using RaftQueue.Faktory.Tests.Support;
+using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Faktory.Tests;
 
@@ -18,13 +19,17 @@ public sealed class ClusterTests
         using FaktoryClient second = await FaktoryClient.ConnectAsync(nodes.Address(2), "w1");
         Assert.Equal("+OK", await second.AskAsync("""ACK {"jid":"move-0000"}"""));
         Assert.Equal("+OK", await second.AskAsync("""FAIL {"jid":"move-0001","message":"boom"}"""));
+        await Eventually.TrueAsync(async () => await SizeAsync("Busy") == "1" && await SizeAsync("Retries") == "1");
 
         await nodes.StopAsync(1);
         await nodes.StartAsync(1);
         using FaktoryClient again = await FaktoryClient.ConnectAsync(nodes.Address(1), "w1");
         Assert.Equal("+OK", await again.AskAsync("""ACK {"jid":"move-0002"}"""));
-        JsonNode tasks = JsonNode.Parse((await second.AskAsync("INFO"))!)!["faktory"]!["tasks"]!;
-        Assert.Equal(("0", "1"), (tasks["Busy"]!["size"]!.ToString(), tasks["Retries"]!["size"]!.ToString()));
+        await Eventually.TrueAsync(async () => await SizeAsync("Busy") == "0");
+
+        // INFO reads the node's own state, which may lag behind the leader's.
+        async Task<string> SizeAsync(string task) =>
+            JsonNode.Parse((await second.AskAsync("INFO"))!)!["faktory"]!["tasks"]![task]!["size"]!.ToString();
     }
 
     [Fact]

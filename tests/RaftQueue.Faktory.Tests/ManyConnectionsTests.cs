@@ -16,12 +16,15 @@ public sealed class ManyConnectionsTests
             await one.PushAsync("""{"jid":"busy-0001","queue":"busy","jobtype":"t","args":[]}""");
             Assert.NotNull(await one.FetchAsync("busy"));
             await Task.Delay(1100); // what is idle for a second makes way
-            Task<System.Text.Json.Nodes.JsonNode?>[] waiting = [one.FetchAsync("none"), two.FetchAsync("none")];
-            await Task.Delay(200);
+
+            // A FETCH waits for two seconds, so these keep both connections busy for a minute.
+            string fetches = string.Concat(Enumerable.Repeat("FETCH none\r\n", 30));
+            await Task.WhenAll(one.WriteAsync(fetches), two.WriteAsync(fetches));
+            Assert.Equal(("$-1", "$-1"), (await one.ReadAsync(), await two.ReadAsync()));
             using FaktoryClient three = await node.ConnectAsync("w1");
             Assert.Contains("as many connections as it may", await three.AskAsync("FETCH busy"), StringComparison.Ordinal);
             Assert.Equal("+OK", await three.AskAsync("""ACK {"jid":"busy-0001"}"""));
-            Assert.All(await Task.WhenAll(waiting), Assert.Null);
+            Assert.Equal(("$-1", "$-1"), (await one.ReadAsync(), await two.ReadAsync()));
         }
         finally
         {

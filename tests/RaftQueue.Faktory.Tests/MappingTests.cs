@@ -68,9 +68,14 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         using FaktoryClient client = await node.ConnectAsync("w1");
         await client.PushAsync($$"""{"jid":"{{queue}}","queue":"{{queue}}","jobtype":"t","args":[]{{field}}}""");
         Assert.NotNull(await client.FetchAsync(queue));
-        JsonNode lease = (await JobsAsync(queue))[0]!["lease"]!;
+        JsonNode job = (await JobsAsync(queue))[0]!;
+        JsonNode lease = job["lease"]!;
         Assert.Equal("w1", lease["worker"]!.GetValue<string>());
-        Assert.InRange((lease["expiresAt"]!.GetValue<DateTime>() - DateTime.UtcNow).TotalSeconds, seconds - 55, seconds + 5);
+
+        // The reservation began between the start of the job and the next enqueue, all in cluster time.
+        JsonNode later = (await node.Http.PostAsync($"/v1/queues/{queue}/jobs", "{}")).Json;
+        DateTime reservedAt = lease["expiresAt"]!.GetValue<DateTime>().AddSeconds(-seconds);
+        Assert.InRange(reservedAt, job["startedAt"]!.GetValue<DateTime>(), later["createdAt"]!.GetValue<DateTime>());
     }
 
     [Theory]
@@ -105,7 +110,7 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
             Assert.Equal("+OK", await client.AskAsync($$"""FAIL {"jid":"{{job["jid"]}}"}"""));
         }
 
-        for (int i = 0; i < 100 && (await JobsAsync("noretry")).Count > 1; i++) await Task.Delay(50);
+        await Eventually.TrueAsync(async () => (await JobsAsync("noretry")).Count <= 1);
         Assert.Equal("dead", Assert.Single(await JobsAsync("noretry"))!["state"]!.GetValue<string>());
     }
 
@@ -156,7 +161,7 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         JsonNode job = (await JobsAsync(queue))[0]!;
         string token = new Jobs.LeaseToken(IdOf(job), job["lease"]!["fence"]!.GetValue<ulong>()).ToString();
         await node.Http.PostAsync("/v1/leases/extend", $$"""{"extends":[{"token":"{{token}}","leaseMs":100}]}""");
-        for (int i = 0; i < 200 && (await JobsAsync(queue))[0]!["state"]!.GetValue<string>() == "leased"; i++) await Task.Delay(50);
+        await Eventually.TrueAsync(async () => (await JobsAsync(queue))[0]!["state"]!.GetValue<string>() != "leased");
         Assert.Equal("scheduled", (await JobsAsync(queue))[0]!["state"]!.GetValue<string>());
     }
 

@@ -132,14 +132,6 @@ public sealed class ProtocolTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         Assert.Equal("+OK", await client.AskAsync("""BEAT {"wid":"w"}"""));
     }
 
-    private async Task WaitForAsync(string jobs)
-    {
-        for (int i = 0; i < 200; i++)
-        {
-            if ((await node.Http.GetReplyAsync(jobs)).Json["jobs"]!.AsArray().Count > 0) return;
-            await Task.Delay(50);
-        }
-
-        throw new TimeoutException($"There is nothing at {jobs}.");
-    }
+    private Task WaitForAsync(string jobs) =>
+        Eventually.TrueAsync(async () => (await node.Http.GetReplyAsync(jobs)).Json["jobs"]!.AsArray().Count > 0, jobs);
 }

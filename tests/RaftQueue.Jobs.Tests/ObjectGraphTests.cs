@@ -2,7 +2,9 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>The memory tests rely on <see cref="ObjectGraph"/>, which relies on the object layout of the 64-bit runtime.</summary>
+/// <summary>
+/// The memory tests rely on <see cref="ObjectGraph"/>, which relies on the object layout of the 64-bit runtime.
+/// </summary>
 public sealed class ObjectGraphTests
 {
     [Fact]

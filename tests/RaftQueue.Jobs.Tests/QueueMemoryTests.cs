@@ -39,7 +39,8 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
         double bytes = (reopened - BytesOf(empty)) / (Queues + 1.0);
         output.WriteLine($"{bytes:F2} bytes a queue; {used - reopened} bytes more before reopening");
         Assert.InRange(bytes, QueueTable.BytesPerQueue * 0.8, QueueTable.BytesPerQueue + NameOf(0).Length);
-        Assert.InRange(used - reopened, 0, 100_000 + (RecentEvents.Kept * Unsafe.SizeOf<JobEvent>())); // recent events are not stored
+        int recentEvents = RecentEvents.Kept * Unsafe.SizeOf<JobEvent>(); // a reopened store starts without them
+        Assert.InRange(used - reopened, 0, 100_000 + recentEvents);
         Assert.InRange(shard.Replica.Pages.BesideBytes, (Queues + 1) * QueueTable.BytesPerQueue, (Queues + 1) * (QueueTable.BytesPerQueue + 8));
     }
 

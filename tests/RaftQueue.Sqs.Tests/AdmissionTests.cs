@@ -9,7 +9,11 @@ public sealed class AdmissionTests : IAsyncLifetime
 {
     private const int Most = 4;
 
-    private readonly TestNode _node = new(new Dictionary<string, string?> { ["RaftQueue:HttpLimits:MaxConnections"] = $"{Most}" });
+    private readonly TestNode _node = new(new Dictionary<string, string?>
+    {
+        ["RaftQueue:HttpLimits:MaxConnections"] = $"{Most}",
+        ["RaftQueue:DrainMs"] = "45000",
+    });
 
     public async Task InitializeAsync()
     {
@@ -31,8 +35,8 @@ public sealed class AdmissionTests : IAsyncLifetime
             handles.Add(message["ReceiptHandle"]!.GetValue<string>());
         }
 
-        Task<Reply>[] polls = [.. Enumerable.Range(0, Most).Select(_ => http.JsonAsync("ReceiveMessage", """{"QueueUrl":"awaited","WaitTimeSeconds":10}"""))];
-        for (int i = 0; i < 200 && (_node.Host.RequestsUnderWay != Most || _node.Host.Connections.Count != Most); i++) await Task.Delay(20);
+        Task<Reply>[] polls = [.. Enumerable.Range(0, Most).Select(_ => http.JsonAsync("ReceiveMessage", """{"QueueUrl":"awaited","WaitTimeSeconds":55}"""))];
+        await Eventually.TrueAsync(() => _node.Host.RequestsUnderWay == Most && _node.Host.Connections.Count == Most);
         Reply sent = await http.JsonAsync("SendMessage", """{"QueueUrl":"q","MessageBody":"m"}""");
         Assert.Equal((503, "com.amazonaws.sqs#ServiceUnavailable"), (sent.Status, sent.Json["__type"]!.GetValue<string>()));
         Reply inForm = await http.FormAsync("Action=SendMessage&QueueUrl=q&MessageBody=m");
@@ -44,6 +48,8 @@ public sealed class AdmissionTests : IAsyncLifetime
         Assert.Equal(503, (await http.FormAsync($"{delete}&Long={new string('x', 16 * 1024)}")).Status);
         Assert.Equal(200, (await http.FormAsync(delete)).Status);
         Assert.Equal(200, (await http.JsonAsync("ChangeMessageVisibility", $$"""{"QueueUrl":"begun","ReceiptHandle":"{{handles[2]}}","VisibilityTimeout":60,"Long":"{{new string('x', 16 * 1024)}}"}""")).Status);
+        Assert.All(polls, poll => Assert.False(poll.IsCompleted));
+        await _node.Host.StopAsync("to end the polls");
         Assert.All(await Task.WhenAll(polls), poll => Assert.Equal(200, poll.Status));
     }
 }

@@ -27,17 +27,20 @@ public sealed class CeleryTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task ACountdownRunsOnceAndAtItsTime()
     {
-        string body = TaskText("t", DateTimeOffset.UtcNow.AddSeconds(3), null, priority: 0);
-        await _http.SendTextAsync("countdown", body);
-        Assert.Null(await _http.ReceiveAsync("countdown", ""","WaitTimeSeconds":1"""));
-        Assert.Equal(body, (await _http.ReceiveAsync("countdown", ""","WaitTimeSeconds":10"""))!["Body"]!.GetValue<string>());
+        var due = DateTimeOffset.FromUnixTimeSeconds(DateTimeOffset.UtcNow.ToUnixTimeSeconds() + 3);
+        string body = TaskText("t", due, null, priority: 0);
+        string id = await _http.SendTextAsync("countdown", body);
+        Assert.Equal(body, (await _http.ReceiveAsync("countdown", ""","WaitTimeSeconds":50"""))!["Body"]!.GetValue<string>());
+        JsonNode job = (await _http.GetReplyAsync($"/v1/jobs/{id}")).Json;
+        Assert.InRange(job["startedAt"]!.GetValue<DateTimeOffset>(), due, DateTimeOffset.MaxValue);
+        Assert.Equal(1, job["attempt"]!.GetValue<int>());
     }
 
     [Fact]
     public async Task ATaskThatHasExpiredDoesNotRun()
     {
         string id = await _http.SendTextAsync("expired", TaskText("t", null, DateTimeOffset.UtcNow.AddSeconds(-1), priority: 0));
-        await Task.Delay(500);
+        await _http.GetReplyAsync($"/v1/jobs/{id}?waitMs=50000");
         Assert.Null(await _http.ReceiveAsync("expired", ""","WaitTimeSeconds":1"""));
         Assert.Equal("expired", (await _http.GetReplyAsync($"/v1/jobs/{id}")).Json["reason"]!.GetValue<string>());
     }

@@ -130,11 +130,11 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task AReceiveWaitsForAMessage()
     {
-        Task<JsonNode?> waiting = _http.ReceiveAsync("waited", ""","WaitTimeSeconds":20,"MaxNumberOfMessages":10""");
-        await Task.Delay(300);
+        Task<JsonNode?> waiting = _http.ReceiveAsync("waited", ""","WaitTimeSeconds":50,"MaxNumberOfMessages":10""");
+        await _http.GetContainingAsync("/v1/leases/waiting", "waited");
         Assert.False(waiting.IsCompleted);
         await _http.SendTextAsync("waited", "there");
-        Assert.Equal("there", (await waiting.WaitAsync(TimeSpan.FromSeconds(10)))!["Body"]!.GetValue<string>());
+        Assert.Equal("there", (await waiting)!["Body"]!.GetValue<string>());
     }
 
     [Fact]

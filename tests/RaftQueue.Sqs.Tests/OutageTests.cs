@@ -7,7 +7,9 @@ namespace RaftQueue.Sqs.Tests;
 /// <summary>Clients of SQS give up soon when they are refused, so they wait instead.</summary>
 public sealed class OutageTests
 {
+    /// <summary>Sits out the 20 seconds for which a node holds requests, and needs an election within the next 20.</summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task WithoutALeaderRequestsWait()
     {
         await using var nodes = new PairOfNodes();
@@ -40,7 +42,7 @@ public sealed class OutageTests
             http.JsonAsync("CreateQueue", """{"QueueName":"made"}"""),
             http.JsonAsync("SendMessage", """{"QueueUrl":"q","MessageBody":"in time"}"""),
             http.JsonAsync("DeleteMessage", """{"QueueUrl":"q","ReceiptHandle":"0000000000000g000000000001.1"}"""),
-            http.JsonAsync("ReceiveMessage", """{"QueueUrl":"other","WaitTimeSeconds":8}"""),
+            http.JsonAsync("ReceiveMessage", """{"QueueUrl":"other","WaitTimeSeconds":15}"""),
         ];
         await Task.Delay(4000);
         Assert.All(held, request => Assert.False(request.IsCompleted));

@@ -66,7 +66,8 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal($$"""{"queueUrls":["{{_http.AddressOf("back")}}"]}""", sources.Text);
         await _http.SendTextAsync("back", "m");
         Assert.NotNull(await _http.ReceiveAsync("back", ""","VisibilityTimeout":0"""));
-        for (int i = 0; i < 100 && (await AttributesAsync("back-dead"))["ApproximateNumberOfMessages"]!.GetValue<string>() != "1"; i++) await Task.Delay(50);
+        await Eventually.TrueAsync(
+            async () => (await AttributesAsync("back-dead"))["ApproximateNumberOfMessages"]!.GetValue<string>() == "1");
 
         Reply task = await _http.JsonAsync("StartMessageMoveTask", $$"""{"SourceArn":"{{arn}}"}""");
         Assert.Equal("m", (await _http.ReceiveAsync("back", ""","WaitTimeSeconds":10"""))!["Body"]!.GetValue<string>());
@@ -88,7 +89,8 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
         await _http.JsonAsync("CreateQueue", """{"QueueName":"gone"}""");
         await _http.SendTextAsync("gone", "1");
         Assert.Equal(200, (await _http.JsonAsync("PurgeQueue", $$"""{"QueueUrl":"{{_http.AddressOf("gone")}}"}""")).Status);
-        for (int i = 0; i < 100 && (await AttributesAsync("gone"))["ApproximateNumberOfMessages"]!.GetValue<string>() != "0"; i++) await Task.Delay(50);
+        await Eventually.TrueAsync(
+            async () => (await AttributesAsync("gone"))["ApproximateNumberOfMessages"]!.GetValue<string>() == "0");
         Assert.Null(await _http.ReceiveAsync("gone"));
 
         await _http.SendTextAsync("gone", "2");

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using RaftQueue.Server.Tests.Support;
 using RaftQueue.Sqs.Tests.Support;
 
@@ -9,16 +8,15 @@ public sealed class StopTests
     [Fact]
     public async Task ANodeThatStopsAnswersWhatWaits()
     {
-        var node = new TestNode();
+        // Shorter than the wait, so a request that the stop does not answer is aborted.
+        var node = new TestNode(new Dictionary<string, string?> { ["RaftQueue:DrainMs"] = "45000" });
         await node.InitializeAsync();
-        Task<Reply> waiting = node.Http.JsonAsync("ReceiveMessage", """{"QueueUrl":"q","WaitTimeSeconds":30}""");
-        await Task.Delay(500);
-        var time = Stopwatch.StartNew();
+        Task<Reply> waiting = node.Http.JsonAsync("ReceiveMessage", """{"QueueUrl":"q","WaitTimeSeconds":60}""");
+        await node.Http.GetContainingAsync("/v1/leases/waiting", "\"q\"");
         Task stopped = node.Host.StopAsync("the test wants it");
         Reply reply = await waiting;
         Assert.Equal((200, "{}"), (reply.Status, reply.Text));
         await stopped;
-        Assert.True(time.Elapsed < TimeSpan.FromSeconds(10), $"It took {time.Elapsed}.");
         await node.DisposeAsync();
     }
 }

@@ -35,7 +35,9 @@ public sealed class ObjectGraph
         return bytes;
     }
 
-    /// <summary>A method table of CoreCLR starts with the size of an element (16 bits) and has the base size at offset 4.</summary>
+    /// <summary>
+    /// A method table of CoreCLR starts with the size of an element (16 bits) and has the base size at offset 4.
+    /// </summary>
     private static long SizeOf(object value)
     {
         nint table = value.GetType().TypeHandle.Value;
@@ -44,7 +46,9 @@ public sealed class ObjectGraph
         return (bytes + nint.Size - 1) / nint.Size * nint.Size;
     }
 
-    /// <summary>A struct is part of its container, so only its fields are followed. Reflection objects belong to the runtime.</summary>
+    /// <summary>
+    /// A struct is part of its container, so only its fields are followed. Reflection objects belong to the runtime.
+    /// </summary>
     private void Visit(object? value, Type declared)
     {
         if (value is null or MemberInfo) return;
@@ -58,7 +62,8 @@ public sealed class ObjectGraph
     }
 
     private bool HasReferences(Type type) =>
-        !(type.IsPrimitive || type.IsPointer || type.IsFunctionPointer) && (!type.IsValueType || ReferenceFieldsOf(type).Length > 0);
+        !(type.IsPrimitive || type.IsPointer || type.IsFunctionPointer)
+            && (!type.IsValueType || ReferenceFieldsOf(type).Length > 0);
 
     private FieldInfo[] ReferenceFieldsOf(Type type)
     {

@@ -108,8 +108,10 @@ public sealed class DuplicateConnectionTests
         using RawPeer next = await RawPeer.DialAsync(one);
         await next.HelloAsync(TestNode.HandshakeOf(2, 1) with { Process = 1 });
         Assert.Equal(FrameKind.HelloReply, (await next.ReadAsync())!.Value.Header.Kind);
-        Assert.Equal(FrameKind.Ping, (await last.ReadAsync())!.Value.Header.Kind);
-        Assert.Null(await last.ReadAsync());
+
+        // The timeout may close the connection before the ping is written.
+        while (await last.ReadAsync() is { } frame) Assert.Equal(FrameKind.Ping, frame.Header.Kind);
+        await one.Handler.UntilAsync(_ => one.Handler.Count("connected") == 2);
         Assert.Equal("connected disconnected connected", string.Join(" ", one.Handler.Events.Select(item => item.What)));
     }
 

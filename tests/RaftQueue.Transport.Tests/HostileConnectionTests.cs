@@ -102,18 +102,28 @@ public sealed class HostileConnectionTests
     public async Task ADiallerLivesThroughAnswersOfAllKinds()
     {
         using var listener = new RawListener();
-        await using var one = new TestNode(1, options: options => options with { HandshakeTimeoutMs = 200 });
+        await using var one = new TestNode(1);
         one.Network.UpdatePeers([listener.AddressOf(2)]);
         one.Network.Start(one.Handler);
         using (RawPeer garbage = await listener.AcceptAsync()) await garbage.WriteAsync(new byte[1_000]);
         using (RawPeer oversized = await listener.AcceptAsync())
             await oversized.WriteAsync(RawPeer.Frame(FrameKind.HelloReply, new byte[100_000]));
         using (RawPeer wrong = await listener.AcceptAsync()) await wrong.WriteAsync(RawPeer.Frame(FrameKind.HelloReply, [1]));
-        using RawPeer silent = await listener.AcceptAsync();
-        await silent.UntilClosedAsync();
         using RawPeer agreeing = await listener.AcceptAsync();
         await agreeing.AgreeAsync(2, 1);
         await one.Handler.UntilAsync("connected");
+    }
+
+    [Fact]
+    public async Task ADiallerClosesASilentConnectionAndDialsAgain()
+    {
+        using var listener = new RawListener();
+        await using var one = new TestNode(1, options: options => options with { HandshakeTimeoutMs = 200 });
+        one.Network.UpdatePeers([listener.AddressOf(2)]);
+        one.Network.Start(one.Handler);
+        using RawPeer silent = await listener.AcceptAsync();
+        await silent.UntilClosedAsync();
+        using RawPeer next = await listener.AcceptAsync();
     }
 
     [Fact]

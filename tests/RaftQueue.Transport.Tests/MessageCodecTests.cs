@@ -97,7 +97,7 @@ public sealed class MessageCodecTests
         byte[] payload = Encode([Append(new LogIndex(5), Wire.Entry(new ShardId(2), new LogIndex(6), 10))]);
         System.Buffers.Binary.BinaryPrimitives.WriteInt32LittleEndian(payload.AsSpan(16), int.MaxValue);
 
-        // The runtime may allocate once on this thread when it loads or recompiles code; the decoder would allocate in every round.
+        // The runtime may allocate once on this thread when it compiles code; the decoder would allocate in every round.
         long allocated = long.MaxValue;
         for (int round = 0; round < 3; round++)
         {

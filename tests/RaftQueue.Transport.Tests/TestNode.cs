@@ -22,6 +22,8 @@ internal sealed class TestNode : IAsyncDisposable
             OnBug = _bugs.Enqueue,
             ConnectTimeoutMs = PatienceMs,
             HandshakeTimeoutMs = PatienceMs,
+            AnswerTimeoutMs = PatienceMs,
+            TransferIdleMs = PatienceMs,
             CloseTimeoutMs = PatienceMs,
             UnacknowledgedMs = PatienceMs,
         }));

@@ -191,11 +191,19 @@ public sealed class TransferTests
         using var listener = new RawListener();
         one.Start();
         one.Network.UpdatePeers([listener.AddressOf(2)]);
-        Task<TransferOpening> opening = one.Network.Transfers.OpenAsync(new NodeId(2), s_shard, default, CancellationToken.None);
-        using RawPeer sender = await AcceptTransferAsync(listener);
-        await using ITransferStream stream = (await opening).Stream!;
-        Assert.Null(await stream.AskAsync(new[] { PageSource.Page(1) }, CancellationToken.None));
-        Assert.NotNull((await stream.ReadAsync(CancellationToken.None)).Broken);
+        for (int attempt = 0; ; attempt++)
+        {
+            Assert.True(attempt < 100, "The node opened no transfer.");
+            Task<TransferOpening> opening =
+                one.Network.Transfers.OpenAsync(new NodeId(2), s_shard, default, CancellationToken.None);
+            using RawPeer sender = await AcceptTransferAsync(listener);
+            await using ITransferStream? stream = (await opening).Stream;
+            if (stream is null) continue; // the same timeout covers the opening, and the sender was too slow for it
+            Assert.Null(await stream.AskAsync(new[] { PageSource.Page(1) }, CancellationToken.None));
+            Assert.NotNull((await stream.ReadAsync(CancellationToken.None)).Broken);
+            break;
+        }
+
         using var cancelled = new CancellationTokenSource();
         await cancelled.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
@@ -213,12 +221,14 @@ public sealed class TransferTests
         two.Network.TransferSource = source;
         two.Start(one);
         byte[] question = Question(TransferLimits.MaxNames, 0, 1, 1);
-        using RawPeer raw = await RawPeer.HandshakenAsync(two, self: 1, purpose: ConnectionPurpose.Transfer);
-        await raw.WriteAsync(RawPeer.Frame(FrameKind.TransferRequest, [0x92, 3, 0], sender: 100, target: 200));
-        Assert.Equal(FrameKind.TransferHead, (await raw.ReadAsync())!.Value.Header.Kind);
+        using RawPeer raw = await OpenRawTransferAsync(two);
 
-        // It asks for more than the sockets hold and reads nothing.
-        for (int i = 0; asks && i < 2_000; i++) await raw.WriteAsync(question);
+        // It asks for more than the sockets hold and reads nothing. The node may close the connection before all is written.
+        Exception? closed = await Record.ExceptionAsync(async () =>
+        {
+            for (int i = 0; asks && i < 2_000; i++) await raw.WriteAsync(question);
+        });
+        if (closed is not null) Assert.IsType<System.Net.Sockets.SocketException>(closed);
         await UntilClosedAsync(source);
     }
 
@@ -260,6 +270,20 @@ public sealed class TransferTests
             await caller.WriteAsync(RawPeer.Frame(FrameKind.TransferHead, [0x92, 0, 0xc4, 1, 7], 200, 100));
             return caller;
         }
+    }
+
+    /// <summary>Dials again if a short idle timeout closes the connection before the request arrives.</summary>
+    private static async Task<RawPeer> OpenRawTransferAsync(TestNode node)
+    {
+        for (int attempt = 0; attempt < 100; attempt++)
+        {
+            RawPeer raw = await RawPeer.HandshakenAsync(node, self: 1, purpose: ConnectionPurpose.Transfer);
+            await raw.WriteAsync(RawPeer.Frame(FrameKind.TransferRequest, [0x92, 3, 0], sender: 100, target: 200));
+            if (await raw.ReadAsync() is { Header.Kind: FrameKind.TransferHead }) return raw;
+            raw.Dispose();
+        }
+
+        throw new InvalidOperationException("The node opened no transfer.");
     }
 
     private static byte[] Question(int count, int level, uint number, ulong hash)

@@ -6,14 +6,13 @@ namespace RaftQueue.Client;
 /// </summary>
 /// <param name="mostItems">In one request.</param>
 /// <param name="mostBytes">In one request; one item may be larger.</param>
+/// <param name="maxWait">How long callers wait for the request before theirs.</param>
 /// <param name="length">About how many bytes an item takes.</param>
 /// <param name="send">Sends items together and returns a result for each, in their order. It is told whether they were refused before, together with others.</param>
 internal sealed class Gatherer<TItem, TResult>(
-    int mostItems, int mostBytes, Func<TItem, int> length, Func<IReadOnlyList<TItem>, bool, Task<IReadOnlyList<TResult>>> send)
+    int mostItems, int mostBytes, TimeSpan maxWait, Func<TItem, int> length,
+    Func<IReadOnlyList<TItem>, bool, Task<IReadOnlyList<TResult>>> send)
 {
-    /// <summary>A request may hang on a dead connection until its timeout. Leases must not run out behind it.</summary>
-    private static readonly TimeSpan LongestTurn = TimeSpan.FromSeconds(1);
-
     private readonly Lock _lock = new();
     private readonly Queue<Caller> _callers = new();
     private bool _isSending;
@@ -61,7 +60,7 @@ internal sealed class Gatherer<TItem, TResult>(
 
     /// <summary>Ends with the request, or goes on without it: it tells its callers itself, and never throws.</summary>
     private async Task SendInTurnAsync(List<Caller> callers) =>
-        await SendAsync(callers, isPart: false).WaitAsync(LongestTurn).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await SendAsync(callers, isPart: false).WaitAsync(maxWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     /// <summary>Where a request is refused as a whole, its halves are tried: one caller's bad item is only this caller's.</summary>
     private async Task SendAsync(List<Caller> callers, bool isPart)

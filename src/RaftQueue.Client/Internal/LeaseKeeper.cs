@@ -10,9 +10,6 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan l
     /// <summary>Between two tries after the lease's end.</summary>
     private const double LatePauseMs = 500;
 
-    /// <summary>How often a running job is looked at for progress to tell. Shorter jobs cost no extension.</summary>
-    private const double ProgressPaceMs = 1000;
-
     /// <summary>One call may take so long at least: a node without a leader answers after some seconds, and that is an answer.</summary>
     private const double LeastPatienceMs = 5000;
 
@@ -29,7 +26,8 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan l
 
     private double PaceMs => (options.ExtendEvery ?? length / 3).TotalMilliseconds;
 
-    private TimeSpan UntilNextLook => TimeSpan.FromMilliseconds(Math.Clamp(_extendAt - Environment.TickCount64, 0, ProgressPaceMs));
+    private TimeSpan UntilNextLook =>
+        TimeSpan.FromMilliseconds(Math.Clamp(_extendAt - Environment.TickCount64, 0, options.ProgressEvery.TotalMilliseconds));
 
     /// <summary>Most jobs are done before there is anything to do for their leases. They cost this timer and no more.</summary>
     public void Start()

@@ -16,7 +16,9 @@ internal sealed class LeaseVerb<TItem>(
 
     /// <summary>Two first callers may make one each, which does no harm.</summary>
     private Gatherer<TItem, LeaseResult> Gatherer =>
-        field ??= new(MostItems, MostBytes, item => 100 + length(item), (items, _) => SendAsync(items, CancellationToken.None));
+        field ??= new(
+            MostItems, MostBytes, options.MaxBatchWait, item => 100 + length(item),
+            (items, _) => SendAsync(items, CancellationToken.None));
 
     /// <summary>Sends an item, together with those of other callers.</summary>
     public Task<LeaseResult> SendAsync(TItem item, CancellationToken cancel) => Gatherer.SendAsync(item, cancel);

@@ -1,8 +1,7 @@
 using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 using Microsoft.Extensions.Configuration;
 using RaftQueue.Server.Hosting;
+using RaftQueue.Tests;
 
 namespace RaftQueue.Faktory.Tests.Support;
 
@@ -12,7 +11,8 @@ internal sealed class ThreeNodes : IAsyncDisposable
     private const int Count = 3;
 
     private readonly string _directory = Path.Combine(Path.GetTempPath(), $"raftqueue-{Guid.NewGuid():N}");
-    private readonly string[] _addresses = FreeAddresses(2 * Count);
+    private readonly string[] _addresses =
+        [.. Enumerable.Range(Scratch.FreePorts(2 * Count), 2 * Count).Select(port => $"127.0.0.1:{port}")];
     private readonly RaftQueueHost?[] _hosts = new RaftQueueHost?[Count];
 
     /// <param name="id">1 to 3.</param>
@@ -72,14 +72,4 @@ internal sealed class ThreeNodes : IAsyncDisposable
     }
 
     private string PeerOf(int id) => _addresses[Count + id - 1];
-
-    /// <summary>All at once, so that none is given twice.</summary>
-    private static string[] FreeAddresses(int count)
-    {
-        Socket[] sockets = [.. Enumerable.Range(0, count).Select(static _ => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp))];
-        foreach (Socket socket in sockets) socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        string[] addresses = [.. sockets.Select(static socket => socket.LocalEndPoint!.ToString()!)];
-        foreach (Socket socket in sockets) socket.Dispose();
-        return addresses;
-    }
 }

@@ -94,9 +94,9 @@ public sealed class LoopTests
             }
         });
         Assert.True(done.Wait(Patience));
+        RunHereUntil(loop, () => Volatile.Read(ref byCallers) > 0); // the loop's own thread may have had all turns so far
         loop.Stop();
         Assert.Equal(0, overlaps);
-        Assert.NotEqual(0, byCallers);
     }
 
     [Fact]

@@ -45,13 +45,14 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
     {
         await node.Http.PostAsync("/v1/queues/retrying/jobs", """{"jobs":[{"payload":1},{"payload":2},{"payload":3,"delayMs":600000}]}""");
         Reply leased = await node.Http.PostAsync("/v1/leases", """{"queues":["retrying"]}""");
-        await node.Http.PostAsync("/v1/leases/nack", $$"""{"nacks":[{"token":"{{leased.Json["jobs"]![0]!["lease"]!["token"]}}"}]}""");
+        JsonNode token = leased.Json["jobs"]![0]!["lease"]!["token"]!;
+        await node.Http.PostAsync("/v1/leases/nack", $$"""{"nacks":[{"token":"{{token}}","delayMs":600000}]}""");
         Assert.Equal("1", await FoundAsync("queue=retrying&retrying=true"));
         Assert.Equal("3", await FoundAsync("queue=retrying&state=scheduled&retrying=false"));
         Assert.Equal("1, 3", await FoundAsync("queue=retrying&state=scheduled"));
         JsonNode queue = (await node.Http.GetReplyAsync("/v1/queues/retrying")).Json;
         Assert.Equal((2, 1), (queue["counts"]!["scheduled"]!.GetValue<int>(), queue["retrying"]!.GetValue<int>()));
-        Assert.Contains("raftqueue_queue_retrying_jobs{queue=\"retrying\"} 1\n", (await node.Http.GetReplyAsync("/metrics")).Text, StringComparison.Ordinal);
+        await node.Http.GetContainingAsync("/metrics", "raftqueue_queue_retrying_jobs{queue=\"retrying\"} 1\n");
 
         await node.Http.PostAsync("/v1/jobs/bulk", """{"filter":{"queue":"retrying","retrying":true},"action":"cancel"}""");
         while (await FoundAsync("queue=retrying&retrying=true") != "") await Task.Delay(10);

@@ -83,7 +83,7 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
         }
 
         // With a key nobody could give back what it were granted now.
-        for (int i = 0; i < 500 && node.Host.RequestsUnderWay > 0; i++) await Task.Delay(10);
+        await Eventually.TrueAsync(() => node.Host.RequestsUnderWay <= 0);
         await PutAsync($"leave{key}", """{"payload":1}""");
         Reply reply = await LeaseAsync($$"""{"queues":["leave{{key}}"],"waitMs":10000}""");
         Assert.Single(reply.Json["jobs"]!.AsArray());
@@ -101,7 +101,7 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
             while (node.Host.RequestsUnderWay < 2) await Task.Delay(10);
         }
 
-        for (int i = 0; i < 500 && node.Host.RequestsUnderWay > 1; i++) await Task.Delay(10);
+        await Eventually.TrueAsync(() => node.Host.RequestsUnderWay <= 1);
         Assert.Equal((1, false), (node.Host.RequestsUnderWay, repeat.IsCompleted));
         await PutAsync("stays", """{"payload":1}""");
         Assert.Single((await repeat).Json["jobs"]!.AsArray());

@@ -129,7 +129,7 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
         }
 
-        for (int i = 0; i < 500 && node.Host.RequestsUnderWay > 0; i++) await Task.Delay(10);
+        await Eventually.TrueAsync(() => node.Host.RequestsUnderWay <= 0);
         await AckAsync(Assert.Single(Jobs(await node.Http.PostAsync("/v1/leases", """{"queues":["left"]}""")))!);
         Assert.Equal(201, (await node.Http.PostAsync("/v1/queues/left/jobs?waitMs=0", "{}")).Status);
         Assert.Equal(2, (await node.Http.GetReplyAsync("/v1/queues/left")).Json["enqueuedTotal"]!.GetValue<int>());

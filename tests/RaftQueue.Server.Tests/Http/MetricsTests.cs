@@ -13,9 +13,10 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
     public async Task APageOfMetricsIsWhatPrometheusReads()
     {
         await node.Http.PostAsync("/v1/queues/measured/jobs", """{"jobs":[{},{},{"delayMs":600000}]}""");
-        using HttpResponseMessage reply = await node.Http.GetAsync(new Uri("/metrics", UriKind.Relative));
-        Assert.Equal("text/plain; version=0.0.4; charset=utf-8", reply.Content.Headers.ContentType!.ToString());
-        string page = await reply.Content.ReadAsStringAsync();
+        await node.Http.GetContainingAsync("/metrics", "/v1/queues/{queue}/jobs"); // a request is counted after its response
+        Reply reply = await node.Http.GetContainingAsync("/metrics", "raftqueue_queue_jobs{queue=\"measured\"");
+        Assert.Equal("text/plain; version=0.0.4; charset=utf-8", reply.Message.Content.Headers.ContentType!.ToString());
+        string page = reply.Text;
         Assert.EndsWith("\n", page, StringComparison.Ordinal);
         string? family = null;
         var families = new HashSet<string>();
@@ -79,7 +80,7 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
             {
                 string jobs = $$"""{"jobs":[{{string.Join(',', Enumerable.Repeat("{}", round))}}]}"""; // busier than those before
                 await Parallel.ForAsync(0, QueueMetrics.MostQueues, together, async (i, _) => await other.Http.PostAsync($"/v1/queues/{round}-{i}/jobs", jobs));
-                string page = (await other.Http.GetReplyAsync("/metrics")).Text;
+                string page = (await other.Http.GetContainingAsync("/metrics", $"raftqueue_queue_jobs{{queue=\"{round}-")).Text;
                 int told = page.Split('\n').Count(line => line.StartsWith($"raftqueue_queue_jobs{{queue=\"{round}-", StringComparison.Ordinal));
                 Assert.Equal(QueueMetrics.MostQueues * JobStates.Count, told);
                 Assert.DoesNotContain("otel_metric_overflow", page, StringComparison.Ordinal);

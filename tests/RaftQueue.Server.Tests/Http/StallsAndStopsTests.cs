@@ -35,7 +35,8 @@ public sealed class StallsAndStopsTests
     [Fact]
     public async Task AStopAnswersWhatWaits()
     {
-        var node = new TestNode();
+        // Shorter than the waits, so a request that the stop does not answer is aborted.
+        var node = new TestNode(new Dictionary<string, string?> { ["RaftQueue:DrainMs"] = "45000" });
         await node.InitializeAsync();
         Reply put = await node.Http.PostAsync("/v1/queues/other/jobs", "{}");
         Task<Reply> lease = node.Http.PostAsync("/v1/leases", """{"queues":["empty"],"waitMs":60000,"worker":"idle"}""");

@@ -1,8 +1,7 @@
 using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 using Microsoft.Extensions.Configuration;
 using RaftQueue.Server.Hosting;
+using RaftQueue.Tests;
 
 namespace RaftQueue.Server.Tests.Support;
 
@@ -32,7 +31,7 @@ public sealed class TestNode : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        string peer = $"127.0.0.1:{FreePort().ToString(CultureInfo.InvariantCulture)}";
+        string peer = $"127.0.0.1:{Scratch.FreePorts(1).ToString(CultureInfo.InvariantCulture)}";
         var settings = new Dictionary<string, string?>
         {
             ["RaftQueue:ClusterId"] = "test",
@@ -44,6 +43,9 @@ public sealed class TestNode : IAsyncLifetime
             ["RaftQueue:Members:0:Peer"] = peer,
             ["RaftQueue:Members:0:Http"] = "http://127.0.0.1:80",
             ["RaftQueue:DrainMs"] = "2000",
+            // A single node needs no election. With these values it does not take a slow disk or a busy machine for a fault.
+            ["RaftQueue:ElectionTimeoutMs"] = "30000",
+            ["RaftQueue:RequestTimeoutMs"] = "30000",
             ["Logging:LogLevel:Default"] = "Warning",
         };
         foreach ((string name, string? value) in _extra) settings[name] = value;
@@ -61,22 +63,6 @@ public sealed class TestNode : IAsyncLifetime
         if (Directory.Exists(_directory)) Directory.Delete(_directory, recursive: true);
     }
 
-    private static int FreePort()
-    {
-        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        return ((IPEndPoint)socket.LocalEndPoint!).Port;
-    }
-
-    private async Task WaitUntilReadyAsync()
-    {
-        for (int i = 0; i < 600; i++)
-        {
-            using HttpResponseMessage reply = await Http.GetAsync(new Uri("/healthz/ready", UriKind.Relative));
-            if (reply.StatusCode == HttpStatusCode.OK) return;
-            await Task.Delay(50);
-        }
-
-        throw new TimeoutException("The node did not become ready.");
-    }
+    private Task WaitUntilReadyAsync() =>
+        Eventually.TrueAsync(async () => (await Http.GetReplyAsync("/healthz/ready")).Status == 200);
 }

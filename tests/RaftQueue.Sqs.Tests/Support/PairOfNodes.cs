@@ -1,8 +1,7 @@
 using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 using Microsoft.Extensions.Configuration;
 using RaftQueue.Server.Hosting;
+using RaftQueue.Tests;
 
 namespace RaftQueue.Sqs.Tests.Support;
 
@@ -58,10 +57,5 @@ internal sealed class PairOfNodes : IAsyncDisposable
         if (Directory.Exists(_directory)) Directory.Delete(_directory, recursive: true);
     }
 
-    private static string FreeAddress()
-    {
-        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        return socket.LocalEndPoint!.ToString()!;
-    }
+    private static string FreeAddress() => $"127.0.0.1:{Scratch.FreePorts(1)}";
 }

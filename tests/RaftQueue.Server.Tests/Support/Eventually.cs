@@ -1,0 +1,36 @@
+using System.Runtime.CompilerServices;
+
+namespace RaftQueue.Server.Tests.Support;
+
+/// <summary>Waits for a state instead of for a time, so that a slow machine delays a test and does not fail it.</summary>
+internal static class Eventually
+{
+    /// <summary>Only keeps a broken build from hanging.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
+
+    public static Task TrueAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string text = "") =>
+        TrueAsync(() => Task.FromResult(condition()), text);
+
+    public static async Task TrueAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string text = "")
+    {
+        using var timeout = new CancellationTokenSource(Timeout);
+        while (!await condition())
+        {
+            Assert.False(timeout.IsCancellationRequested, $"Timed out waiting for: {text}");
+            await Task.Delay(20, CancellationToken.None);
+        }
+    }
+
+    /// <summary>
+    /// Repeats a GET until the response contains the text, and returns that response. <c>/metrics</c> and
+    /// <c>/v1/leases/waiting</c> omit what the node cannot read within a second.
+    /// </summary>
+    public static async Task<Reply> GetContainingAsync(this HttpClient http, string path, string text)
+    {
+        Reply reply = null!;
+        await TrueAsync(
+            async () => (reply = await http.GetReplyAsync(path)).Text.Contains(text, StringComparison.Ordinal),
+            $"{text} in {path}");
+        return reply;
+    }
+}

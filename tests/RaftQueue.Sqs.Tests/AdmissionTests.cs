@@ -35,7 +35,8 @@ public sealed class AdmissionTests : IAsyncLifetime
             handles.Add(message["ReceiptHandle"]!.GetValue<string>());
         }
 
-        Task<Reply>[] polls = [.. Enumerable.Range(0, Most).Select(_ => http.JsonAsync("ReceiveMessage", """{"QueueUrl":"awaited","WaitTimeSeconds":55}"""))];
+        Task<Reply>[] polls = [.. Enumerable.Range(0, Most)
+            .Select(_ => http.JsonAsync("ReceiveMessage", """{"QueueUrl":"awaited","WaitTimeSeconds":55}"""))];
         await Eventually.TrueAsync(() => _node.Host.RequestsUnderWay == Most && _node.Host.Connections.Count == Most);
         Reply sent = await http.JsonAsync("SendMessage", """{"QueueUrl":"q","MessageBody":"m"}""");
         Assert.Equal((503, "com.amazonaws.sqs#ServiceUnavailable"), (sent.Status, sent.Json["__type"]!.GetValue<string>()));

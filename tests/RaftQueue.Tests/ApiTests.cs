@@ -6,7 +6,7 @@ using System.Text.Json;
 namespace RaftQueue.Tests;
 
 /// <summary>The HTTP interface of three real nodes: whatever is asked of one is seen by all, and each answers in the same way.</summary>
-public sealed class ApiTests(LocalCluster cluster) : IClassFixture<LocalCluster>
+public sealed class ApiTests(SteadyCluster cluster) : IClassFixture<SteadyCluster>
 {
     private static readonly HttpClient Client = new() { Timeout = Run.Patience };
 

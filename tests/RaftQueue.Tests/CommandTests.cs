@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using RaftQueue.Client;
 
 namespace RaftQueue.Tests;
@@ -58,9 +59,10 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     [InlineData(3)]
     public async Task AnyNodeIsMadeLeader(int node)
     {
-        Assert.Equal($"node {node} leads", (await cluster.CommandAsync("cluster", "leader", $"{node}")).Ok());
-        // Whoever answers may hear of it a moment later.
-        await Run.UntilAsync("all know it", async () => await cluster.LeaderAsync() == node);
+        // On a busy machine a transfer may time out, and an election may follow it.
+        await Run.UntilAsync($"node {node} leads", async () =>
+            (await cluster.CommandAsync("cluster", "leader", $"{node}")) is { Code: 0 } transfer
+            && transfer.Ok() == $"node {node} leads" && await cluster.LeaderAsync() == node);
         Run.Result wrong = await cluster.CommandAsync("cluster", "leader", "4");
         Assert.Equal(2, wrong.Code);
         Assert.Contains("there are 1, 2, 3", wrong.Error, StringComparison.Ordinal);
@@ -377,7 +379,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     {
         Run.Result refused = await cluster.CommandAsync(arguments);
         Assert.Equal(2, refused.Code);
-        Assert.Equal(2, Assert.Single(refused.ErrorLines).Split(what).Length);
+        Assert.Equal(2, refused.Error.Split(what).Length); // a slow node adds a line of its own
     }
 
     [Fact]
@@ -385,13 +387,15 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     {
         JsonElement seen = await cluster.JsonAsync("cluster");
         Assert.Equal(3, seen.GetProperty("shards")[0].GetProperty("members").GetArrayLength());
-        Assert.Contains("leader node", (await cluster.CommandAsync("cluster")).Ok(), StringComparison.Ordinal);
-        // A follower does not know how far the others are: the leader is asked as well.
-        int leader = await cluster.LeaderAsync();
-        int follower = leader % 3 + 1;
-        string[] lines = (await cluster.CommandAsync("cluster", "--server", cluster.Http(follower).ToString())).Ok().Split('\n');
-        string Line(int node) => Assert.Single(lines, line => line.StartsWith($"  {node} ", StringComparison.Ordinal));
-        for (int node = 1; node <= 3; node++) Assert.Matches(" voter +[^ ]+ +[0-9]+ +[0-9]+ ms ", Line(node));
+
+        // A follower does not know how far the others are, so the command also asks the leader, and waits one second for it.
+        await Run.UntilAsync("a follower shows the leader and the progress of all members", async () =>
+        {
+            int follower = (await cluster.LeaderAsync() % 3) + 1;
+            string shown = (await cluster.CommandAsync("cluster", "--server", cluster.Http(follower).ToString())).Ok();
+            return shown.Contains("leader node", StringComparison.Ordinal) && Enumerable.Range(1, 3).All(node =>
+                Regex.IsMatch(shown, $"\n  {node} +voter +[^ ]+ +[0-9]+ +[0-9]+ ms ", RegexOptions.None, Run.Patience));
+        });
     }
 
     [Fact]

@@ -5,7 +5,7 @@ using System.Text.Json;
 namespace RaftQueue.Tests;
 
 /// <summary>`raftqueue dev` with three nodes, in a directory of its own.</summary>
-public sealed class LocalCluster : IAsyncLifetime
+public class LocalCluster : IAsyncLifetime
 {
     private readonly Scratch _scratch = new();
     private readonly ConcurrentQueue<string> _said = new();

@@ -8,8 +8,8 @@ namespace RaftQueue.Checkers;
 /// <item>nobody uses it;</item>
 /// <item>a request that was refused as not applied has none, at any index;</item>
 /// <item>an answer is not contradicted by the log up to its index: "nothing", or other leases, is said only where none was granted before.
-/// A copy of the request that a later leader took, or that stands behind it in one entry, may be granted after it; and under a key
-/// others may be granted once the first are over;</item>
+/// A copy of the request that a later leader took, or that stands behind it in one entry, may be granted after it; but not under
+/// a key once the request has received jobs, because nothing would revoke that grant;</item>
 /// <item>the node that asked gives it back. Only this may fail while there are faults: a node that dies, or finds no leader in time,
 /// leaves the lease to run out, and the log does not tell why. Under an idempotency key it is kept for a repeat.</item>
 /// </list>
@@ -35,6 +35,9 @@ public static class DefiniteChecker
             if (told.Contains((grant.Job.Shard.Value, grant.Fence)) || grant.Call is not { } call) continue;
             Require.That(grant.EndedBy is null or "revoke" or "expiry" or "timeout" or "deletion", $"P2: {grant} was used, and nobody was told of it: {call}");
             if (!call.SpansShards) RequireNoContradiction(grant, call);
+            bool isAfterResponse = call is { IdempotencyKey: not null, Grants.Count: > 0, Replayed: false }
+                && grant.Index >= call.Index;
+            Require.That(!isAfterResponse, $"P2: {grant} was granted to a keyed request after it received jobs: {call}");
             bool back = call.IdempotencyKey is not null || grant.EndedBy is "revoke" or "deletion" || mayLetRunOut(grant);
             Require.That(back, $"P2: {grant} was granted to a request that was not told so, and not given back: {call}");
         }

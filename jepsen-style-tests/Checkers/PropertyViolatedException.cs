@@ -19,7 +19,7 @@ public sealed class PropertyViolatedException : Exception
     {
     }
 
-    /// <summary>P1 to P16: the first one that the message names, wherever it stands in it; empty when it names none.</summary>
+    /// <summary>P1 to P17: the first one that the message names, wherever it stands in it; empty when it names none.</summary>
     public string Property
     {
         get
@@ -27,7 +27,7 @@ public sealed class PropertyViolatedException : Exception
             foreach (string word in Message.Split([' ', '\n']))
             {
                 bool isName = word.Length is 3 or 4 && word[0] == 'P' && word[^1] == ':'
-                    && int.TryParse(word.AsSpan(1, word.Length - 2), NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number is >= 1 and <= 16;
+                    && int.TryParse(word.AsSpan(1, word.Length - 2), NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number is >= 1 and <= 17;
                 if (isName) return word[..^1];
             }
 

@@ -25,6 +25,7 @@ public sealed class TruthShard
     private readonly IReadOnlySet<long>? _audits;
     private readonly Dictionary<long, ulong> _rootHashes = [];
     private readonly List<FiredJob> _fired = [];
+    private readonly List<(LogIndex Index, Exchange Exchange)> _exchanges = [];
 
     internal TruthShard(
         Truth truth, ShardId shard, IReadOnlyList<ReadOnlyMemory<byte>> log, IEnumerable<Operation> reads, IReadOnlySet<long>? audits)
@@ -100,6 +101,12 @@ public sealed class TruthShard
 
     public IEnumerable<ModelQueue> Queues => _model.Queues;
 
+    /// <summary>
+    /// The messages from other shards, and the confirmations of own messages, that were accepted up to an index.
+    /// </summary>
+    public IEnumerable<Exchange> ExchangesThrough(LogIndex index) =>
+        _exchanges.TakeWhile(each => each.Index <= index).Select(each => each.Exchange);
+
     public long StampOf(LogIndex index) => _entries[(int)index.Value - 1].StampMs;
 
     public long TermOf(LogIndex index) => _entries[(int)index.Value - 1].Term;
@@ -154,6 +161,8 @@ public sealed class TruthShard
         {
             if (frame.Type < CommandFrame.FirstJobType) continue;
             if (isBetween && !IsOfNodes((CommandType)frame.Type)) _model.Steered.Between++;
+            if (codes[place] == ResultCode.Ok && Exchange.Read(Shard, (CommandType)frame.Type, frame.Body) is { } exchange)
+                _exchanges.Add((header.Index, exchange));
             _model.StateIsFull = codes[place++] == ResultCode.StateFull;
             Run(frame);
             _model.GoOn();
@@ -187,7 +196,12 @@ public sealed class TruthShard
         bool numbered = !IsOfNodes(type) && type != CommandType.Lease && !frame.Origin.IsNone && frame.RequestNumber != 0;
         Operation? call = _truth.CallOf(frame);
         if (numbered && !_requests.TryMark(frame.Origin, frame.RequestNumber)) return;
+        bool isNumberedLease = type == CommandType.Lease && !frame.Origin.IsNone && frame.RequestNumber != 0;
+        _model.WasGranted = isNumberedLease && _requests.IsMarked(frame.Origin, frame.RequestNumber);
         string answer = CommandText.Run(_model, frame);
+        if (answer.StartsWith(nameof(ResultCode.DuplicateRequest), StringComparison.Ordinal)) return;
+        if (isNumberedLease && answer.StartsWith(nameof(ResultCode.Ok), StringComparison.Ordinal))
+            _requests.TryMark(frame.Origin, frame.RequestNumber);
         if (type == CommandType.Lease) NoteGrants(frame, call);
         if (call is not null) Settle(call, answer);
     }

@@ -4,7 +4,7 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Simulation;
 
 /// <summary>One thing that is wrong with a run.</summary>
-/// <param name="Property">P1 to P16, "invariant" for one that the program itself holds, else the exception's type.</param>
+/// <param name="Property">P1 to P17, "invariant" for one that the program itself holds, else the exception's type.</param>
 /// <param name="Message">What was seen.</param>
 /// <param name="Place">Where in the program.</param>
 internal sealed record Finding(string Property, string Message, string Place)

@@ -104,6 +104,7 @@ internal static class RunGenerator
             Burst = burst,
             Operates = operates,
             Limits = limits,
+            TakesBackups = Workload.CanBackUp(plan.Shards, settings) && thinkMs % 2 == 0,
             HasSchedules = schedules && settings.MaxQueues == new ReplicatedSettings().MaxQueues,
         };
 

@@ -12,7 +12,7 @@ internal sealed record RunVerdict(IReadOnlyList<Finding> Findings, string Story)
 
     public bool Failed => Findings.Count > 0;
 
-    /// <summary>Of the first finding: P1 to P16, "invariant" for one that the program itself holds, else the exception's type; null when all is well.</summary>
+    /// <summary>Of the first finding: P1 to P17, "invariant" for one that the program itself holds, else the exception's type; null when all is well.</summary>
     public string? Property => Findings.Count == 0 ? null : Findings[0].Property;
 
     /// <summary>The first finding in one line; empty when all is well.</summary>

@@ -152,7 +152,8 @@ internal sealed class SeedEnd(SimulatedCluster cluster, ClusterWatch watch, Hist
     /// Every checker judges, whatever the others find. Of a run that did not come to its end: the calls, and the logs where all of what is
     /// committed is known.
     /// </summary>
-    public void Judge(Findings findings, bool ended)
+    /// <returns>The replayed logs; null if they are not known.</returns>
+    public Truth? Judge(Findings findings, bool ended)
     {
         Truth? truth = null;
         findings.Try(() => truth = Replay(ended));
@@ -186,6 +187,7 @@ internal sealed class SeedEnd(SimulatedCluster cluster, ClusterWatch watch, Hist
 
         List<(LogIndex Index, long StampMs, long LateMs)> due = [.. (truth?.Shards ?? []).SelectMany(shard => shard.Due)];
         LateMs = ([.. due.Select(each => each.LateMs)], [.. due.Where(each => each.StampMs - each.LateMs >= HealedMs).Select(each => each.LateMs)]);
+        return truth;
     }
 
     /// <summary>How far an entry set cluster time forward, by how far it and the one before were behind true time.</summary>

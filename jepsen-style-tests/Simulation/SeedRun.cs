@@ -24,6 +24,7 @@ internal sealed partial class SeedRun : IDisposable
     private readonly FaultInjector _faults;
     private readonly List<SimulatedClient> _clients = [];
     private readonly SeedEnd _end;
+    private readonly BackupClient? _backups;
     private readonly long _startedAt;
     private readonly RandomStreams _streams;
     private bool _clientsGoOn;
@@ -85,6 +86,8 @@ internal sealed partial class SeedRun : IDisposable
         }
 
         _end = new SeedEnd(_cluster, _watch, History, workload, Tally);
+        // A backup copies one node's checkpoints, so it would contain a flipped bit that the cluster has not noticed yet.
+        if (workload.TakesBackups && !plan.SpoilsState) _backups = new BackupClient(_cluster, streams.Open("backups"), Tally);
     }
 
     public SeedPlan Plan { get; }
@@ -160,7 +163,8 @@ internal sealed partial class SeedRun : IDisposable
         Tally.RunsFromMemory = Plan.RepliesFromMemory ? 1 : 0;
         Tally.TailsLost = _faults.Budget.TailsLost;
         Tally.Evictions = _cluster.Nodes.Sum(node => node.Evictions);
-        _end.Judge(Findings, ended);
+        Truth? truth = _end.Judge(Findings, ended);
+        if (ended && truth is not null) Findings.Try(() => _backups?.CheckRestores(Workload, truth));
     }
 
     public void Dispose() => _cluster.Dispose();
@@ -201,10 +205,13 @@ internal sealed partial class SeedRun : IDisposable
         while (Now < end)
         {
             foreach (SimulatedClient client in _clients) client.Act();
+            _backups?.Act();
             long next = Math.Min(end, _faults.NextMicroseconds);
             foreach (SimulatedClient client in _clients) next = Math.Min(next, client.NextMicroseconds);
             _cluster.Step(Math.Max(next, Now + 1));
         }
+
+        _backups?.Leave();
     }
 
     /// <summary>P11: everybody is back, knows a leader, is a voter and takes jobs within bounded time.</summary>

@@ -58,6 +58,9 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     /// <summary>Now and then somebody puts, pauses, runs or deletes a recurring schedule.</summary>
     public bool HasSchedules { get; init; }
 
+    /// <summary>Backups are taken during the run, and restored and checked after it.</summary>
+    public bool TakesBackups { get; init; }
+
     /// <summary>The names of recurring schedules.</summary>
     public static IReadOnlyList<string> Schedules { get; } = ["steady", "s1", "s2"];
 
@@ -91,9 +94,14 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
         // Their queue stays, and would take the only place of another.
         bool hasRoom = drawn.Settings.MaxQueues == new ReplicatedSettings().MaxQueues;
         drawn = drawn with { HasSchedules = hasRoom && streams.Open("schedules").NextBelow(OneOfScheduling) == 0 };
+        drawn = drawn with { TakesBackups = CanBackUp(shards, drawn.Settings) && streams.Open("backing up").NextBelow(2) == 0 };
         SplitMix64 random = streams.Open("burst");
         return random.NextBelow(OneOfBursts) == 0 && Burst.HasRoom(drawn.Settings) ? drawn with { Burst = Burst.Draw(random) } : drawn;
     }
+
+    /// <summary>A server rejects the short idempotency windows of some runs: they do not outlast the pause of a backup.</summary>
+    public static bool CanBackUp(int shards, ReplicatedSettings settings) =>
+        shards > 1 && settings.IdempotencyWindowMs >= JobLimits.LeastIdempotencyMs;
 
     private static Workload WithOperations(Workload drawn, SplitMix64 random)
     {
@@ -163,7 +171,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     }
 
     public override string ToString() =>
-        $"{Clients} clients, {Queues} queues, think {ThinkMs} ms, big {BigPercent} %, {LeftOut.Count} steps left out, {(Operates ? "purges, " : "")}{(Limits ? "limits, " : "")}{(HasSchedules ? "schedules, " : "")}{(Burst is null ? "" : $"{Burst}, ")}{Settings}";
+        $"{Clients} clients, {Queues} queues, think {ThinkMs} ms, big {BigPercent} %, {LeftOut.Count} steps left out, {(Operates ? "purges, " : "")}{(Limits ? "limits, " : "")}{(HasSchedules ? "schedules, " : "")}{(TakesBackups ? "backups, " : "")}{(Burst is null ? "" : $"{Burst}, ")}{Settings}";
 
     /// <summary>Busy clients in one seed of four; else a few calls a second each, which leaves time for more seeds.</summary>
     private static long DrawThink(SplitMix64 random)

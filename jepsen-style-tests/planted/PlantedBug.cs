@@ -227,6 +227,12 @@ public enum PlantedBug
     /// <summary>A leader brings jobs that follow one of its shard to another shard without a key, and again before what came of it is applied.</summary>
     FollowUpsWithoutKey,
 
+    /// <summary>A backup takes the checkpoints of the shards while delivery between them continues.</summary>
+    BackupWithoutPause,
+
+    /// <summary>Idempotency keys expire between a backup and its restore, so a message that was already received is applied again.</summary>
+    RestoreForgetsMessages,
+
     /// <summary>Jobs that follow another one are enqueued only by the node whose client asked for it.</summary>
     FollowUpsOnlyWhereAsked,
 

@@ -57,6 +57,7 @@ public sealed partial class JobModel
         }
 
         if (Known(key, out string known)) return known;
+        if (key is not null && WasGranted) return Head(ResultCode.DuplicateRequest);
         var granted = new List<ModelJob>();
         int late = TimersOfAnEntry;
         foreach (string name in names)

@@ -72,6 +72,9 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     /// <summary>Told by who knows how many pages the store has: new work is refused for want of room.</summary>
     public bool StateIsFull { get; set; }
 
+    /// <summary>Set by the caller before a lease command: an earlier copy of the same request received jobs.</summary>
+    public bool WasGranted { get; set; }
+
     public long Now { get; private set; }
 
     public long Index { get; set; }

@@ -9,6 +9,11 @@ public sealed class ModelRequests
 
     private readonly Dictionary<Incarnation, (ulong Highest, HashSet<ulong> Applied)> _origins = [];
 
+    /// <summary>Whether the number was marked and is still within the window.</summary>
+    public bool IsMarked(Incarnation origin, ulong number) =>
+        _origins.TryGetValue(origin, out (ulong Highest, HashSet<ulong> Applied) known)
+        && known.Applied.Contains(number) && known.Highest - number < Window;
+
     /// <summary>False when the number counts as applied before.</summary>
     public bool TryMark(Incarnation origin, ulong number)
     {

@@ -44,6 +44,8 @@ internal static class PlantedCatalog
         new(PlantedBug.ScheduleFiresTwiceAtFailover, "P12", 20, Scheduling(Often(Die))),
         new(PlantedBug.DeadLetterWithoutKey, "P13", 40, Limiting(Shards(Often(Die)))),
         new(PlantedBug.FollowUpsWithoutKey, "P13", 20, Shards(Often(Die))),
+        new(PlantedBug.BackupWithoutPause, "P17", 30, BackingUp(Shards(Often(3, 5_000, Die)))),
+        new(PlantedBug.RestoreForgetsMessages, "P17", 30, BackingUp(Shards(Often(3, 5_000, Die)))),
         new(PlantedBug.FollowUpsOnlyWhereAsked, "P10", 20, Often(Die)),
         new(PlantedBug.DependentStartsEarly, "P15", 20, Often(Die)),
         new(PlantedBug.DependentNeverStarts, "P15", 20, Often(Die)),

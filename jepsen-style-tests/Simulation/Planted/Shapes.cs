@@ -58,6 +58,17 @@ internal static class Shapes
     public static FaultEvent[] FollowerIsAwayForLong(SplitMix64 random) =>
         [new FaultEvent(0, FaultKind.Isolate, FaultTarget.Node(1 + (int)random.NextBelow(3)), DurationMs: 5_000)];
 
+    /// <summary>The same with backups, more queues, and a latency that keeps messages between shards in flight for longer.</summary>
+    public static Func<ulong, RunCase> BackingUp(Func<ulong, RunCase> shape) => seed =>
+    {
+        RunCase run = shape(seed);
+        return run with
+        {
+            Plan = run.Plan with { Weather = new NetworkWeather { LatePerMille = 300, LateMs = 20 }, SpoilsState = false },
+            Workload = run.Workload with { TakesBackups = true, Queues = 5 },
+        };
+    };
+
     private static FaultTarget Leader => FaultTarget.LeaderOf(0);
 
     /// <summary>The same with payloads that make checkpoints.</summary>

@@ -14,6 +14,7 @@ public sealed partial class JobStore
     private bool _keyed;
     private LogIndex? _replayOf;
     private bool _isLocal;
+    private bool _wasGranted; // an earlier copy of this keyed lease request received jobs
     private bool _isWithheld; // the result is not rendered
 
     /// <summary>
@@ -96,7 +97,7 @@ public sealed partial class JobStore
         }
         else
         {
-            code = Execute(type, frame.Body);
+            code = type == CommandType.Lease ? ExecuteLease(frame) : Execute(type, frame.Body);
             if (numbered) _state.Requests.Mark(frame.Origin, frame.RequestNumber, _entry.Index);
         }
 
@@ -106,6 +107,22 @@ public sealed partial class JobStore
             _entry.Output.Grants.Add(new GrantOutcome(frame.Origin, frame.RequestNumber, _leases.Granted.Count, code));
         // Told as an open outcome: it is to be repeated, and finds its grants then.
         if (local) Render(type, frame.RequestNumber, _isWithheld ? ResultCode.DuplicateRequest : code);
+    }
+
+    /// <summary>
+    /// A node sends a lease request again after a leader change. Once the leases of the first copy have ended, their idempotency
+    /// key is forgotten, and another copy would lease jobs that no worker receives. The node cannot revoke keyed leases, because
+    /// a client may fetch them with the key, so the request number prevents them for as long as the window covers it.
+    /// </summary>
+    private ResultCode ExecuteLease(in CommandFrame frame)
+    {
+        bool isTracked = !frame.Origin.IsNone && frame.RequestNumber != 0
+            && CommandEnvelope.TryRead(frame.Body, out CommandEnvelope envelope) && envelope.HasKey
+            && _state.Requests.Covers(frame.Origin, frame.RequestNumber);
+        _wasGranted = isTracked && _state.Requests.IsApplied(frame.Origin, frame.RequestNumber);
+        ResultCode code = Execute(CommandType.Lease, frame.Body);
+        if (isTracked && code == ResultCode.Ok) _state.Requests.Mark(frame.Origin, frame.RequestNumber, _entry.Index);
+        return code;
     }
 
     private ResultCode Execute(CommandType type, ReadOnlySpan<byte> body) => type switch
@@ -130,7 +147,7 @@ public sealed partial class JobStore
         code = type switch
         {
             CommandType.Enqueue => _enqueues.Apply(body),
-            CommandType.Lease => _leases.Apply(body),
+            CommandType.Lease => _wasGranted ? ResultCode.DuplicateRequest : _leases.Apply(body),
             CommandType.Ack or CommandType.Nack or CommandType.Extend or CommandType.Release or CommandType.Revoke or CommandType.Reschedule => _verbs.Apply(type, body),
             CommandType.Cancel or CommandType.Retry => _jobCommands.ApplyCancelOrRetry(type, body),
             CommandType.Change => _jobCommands.ApplyChange(body),

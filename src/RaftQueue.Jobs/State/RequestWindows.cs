@@ -40,6 +40,17 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
         return (page.Read[ByteOf(number)] & MaskOf(number)) != 0;
     }
 
+    /// <summary>
+    /// Whether the number is not below the origin's window, so that <see cref="IsApplied"/> is exact and it can be marked.
+    /// </summary>
+    public bool Covers(Incarnation origin, ulong number)
+    {
+        int line = Find(origin);
+        if (line < 0) return true;
+        using PageHandle handle = pages.Pin(table, PageIntent.Read);
+        return number + Window > handle.Read.GetUInt64(line + HighestField);
+    }
+
     public void Mark(Incarnation origin, ulong number, LogIndex index)
     {
         int line = Find(origin);

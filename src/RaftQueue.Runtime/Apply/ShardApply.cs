@@ -257,6 +257,9 @@ internal sealed class ShardApply
             request.Complete(result.Code == ResultCode.DuplicateRequest
                 ? CommandOutcome.Unknown(Shard)
                 : CommandOutcome.Applied(Shard, result.Index, result.Code, _output.Take(result)));
+            // Another copy may still wait at the leader. Copies belongs to the replica loop; a stale value only delays this
+            // cleanup.
+            if (request.IsLease && request.Copies > 1) Replica.Loop.Post(_ => Replica.Router.GiveUpPlace(request));
         }
         else if (result is { Type: CommandType.Lease, Code: ResultCode.Ok, Keyed: false } && _node.IsOfThisBoot(result.RequestNumber))
         {

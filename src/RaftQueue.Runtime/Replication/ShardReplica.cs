@@ -35,6 +35,7 @@ internal sealed class ShardReplica
     private LogIndex _leavingIndex;
     private long _leavesAt;
     private bool _getsBack;
+    private bool _applyHangs;
     private LogIndex? _stateNeeded;
 
     public ShardReplica(NodeShared node, ReplicaLoop loop, RaftNode raft, ShardApply apply, ShardId shard, long lastStampMs)
@@ -89,6 +90,12 @@ internal sealed class ShardReplica
 
     /// <summary>This node leads, and cannot answer requests.</summary>
     public bool CannotServe => IsStateUnconfirmed || (LacksState && Raft.Role == Role.Leader);
+
+    /// <summary>
+    /// This node does not lead, and its log or its apply loop hangs. It may not learn in time what the leader grants to its
+    /// clients.
+    /// </summary>
+    public bool IsStalled => Raft.Role != Role.Leader && (Raft.LogHangs || _applyHangs);
 
     /// <summary>This node leads, and not enough others have room for new work.</summary>
     public bool VotersAreFull { get; private set; }
@@ -181,6 +188,7 @@ internal sealed class ShardReplica
         Raft.LogHangs = unsyncedSince != 0 && nowMicroseconds - unsyncedSince > HangTimeouts * _node.Options.ElectionTimeoutMs * 1000L;
         long stuckSince = Loop.ApplyWatch.StuckSinceMicroseconds;
         Raft.ApplyStuckSinceMs = stuckSince == 0 ? null : stuckSince / 1000;
+        _applyHangs = stuckSince != 0 && nowMicroseconds - stuckSince > HangTimeouts * _node.Options.ElectionTimeoutMs * 1000L;
         Raft.IsUnfit = _node.IsDiskFull || Raft.ApplyHangs;
         Raft.WantsCheckpoint = _longFile.WantsCheckpoint();
         SetVotersFull(!Raft.HasRoom);

@@ -23,6 +23,6 @@ public enum NotAppliedReason
     /// <summary>The command is longer than any entry may be.</summary>
     TooLarge,
 
-    /// <summary>This node has no state yet, or no room for more of it, and could not tell what becomes of a request.</summary>
+    /// <summary>This node could not report the outcome: it has no state yet, or its disk is full or stalled.</summary>
     CannotAnswer,
 }

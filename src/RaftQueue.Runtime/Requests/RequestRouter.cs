@@ -71,7 +71,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     {
         if (_endsWaits) request.WaitUntilMicroseconds = Math.Min(request.WaitUntilMicroseconds, nowMicroseconds);
         NodeId leader = replica.Raft.Leader;
-        if (leader.IsNone || replica.CannotServe || CannotAnswer) _unsent.Add(request);
+        if (request.IsLease && replica.IsStalled) Withdraw(request);
+        else if (leader.IsNone || replica.CannotServe || CannotAnswer) _unsent.Add(request);
         else if (leader != node.Self) Forwarder.Add(request);
         else if (request.IsLease) LeaseHere(request);
         else if (!request.IsFinishing && request.Copies == 0 && replica.Proposals.LogRefuses() is not NotAppliedReason.None and var reason) Refuse(request, reason);
@@ -128,7 +129,11 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         {
             bool waitedTooLong = request.Copies == 0 && nowMicroseconds - request.ArrivedMicroseconds >= leaderWait
                 && nowMicroseconds - request.WaitUntilMicroseconds >= leaderWait;
-            if (waitedTooLong)
+            if (request.IsLease && replica.IsStalled)
+            {
+                Withdraw(request);
+            }
+            else if (waitedTooLong)
             {
                 Refuse(request, WhyNotSent);
             }
@@ -150,6 +155,16 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
                 }
             }
         }
+    }
+
+    /// <summary>
+    /// A stalled node ends its lease requests, so that their workers turn to another node. Otherwise the leader would grant jobs
+    /// whose leases expire before this node can respond.
+    /// </summary>
+    private void Withdraw(PendingRequest request)
+    {
+        if (request.Copies > 0) LeaveOpen(request);
+        else Refuse(request, NotAppliedReason.CannotAnswer);
     }
 
     /// <summary>
@@ -257,7 +272,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>The leader that was asked need not keep this lease request's place.</summary>
-    private void GiveUpPlace(PendingRequest request)
+    public void GiveUpPlace(PendingRequest request)
     {
         if (request.SentTo == node.Self)
         {

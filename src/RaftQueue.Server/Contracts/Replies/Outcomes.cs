@@ -30,7 +30,7 @@ internal static class Outcomes
     {
         NotAppliedReason.NoLeader => NoLeader("No leader was found in time; nothing was applied. Try again."),
         NotAppliedReason.DiskFull => Busy("The disk is full; new work is refused until there is room, finishing goes on while there is a reserve."),
-        NotAppliedReason.CannotAnswer => Busy("This node gets its state from the others, or its disk is full; nothing was applied. Ask another one."),
+        NotAppliedReason.CannotAnswer => Busy("This node gets its state from the others, or its disk is full or stalled; nothing was applied. Ask another one."),
         NotAppliedReason.Stopping => Busy("This node is stopping; ask another one."),
         NotAppliedReason.Removed => new Problem(ProblemCode.Removed, "This node was removed from the cluster; ask another one."),
         NotAppliedReason.TooLarge => new Problem(ProblemCode.PayloadTooLarge, "The request is larger than one entry of the log may be; split it."),

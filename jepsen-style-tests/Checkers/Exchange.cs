@@ -1,0 +1,38 @@
+using System.Buffers.Binary;
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Checkers;
+
+/// <summary>A message between shards, or the sender's confirmation that a message was received.</summary>
+/// <param name="Type">The type of the message; <see cref="CommandType.Delivered"/> for a confirmation.</param>
+/// <param name="Sender">The shard that sent the message.</param>
+/// <param name="Number">The sender's number for the message; for a dead letter, the sequence of the job.</param>
+/// <param name="Version">Distinguishes the dead letters of a job that died more than once. Confirmations have 0.</param>
+public readonly record struct Exchange(CommandType Type, ShardId Sender, ulong Number, uint Version)
+{
+    /// <summary>
+    /// Reads a command of a shard's log. Returns null if it is neither a message with a key nor a confirmation.
+    /// </summary>
+    public static Exchange? Read(ShardId shard, CommandType type, ReadOnlySpan<byte> body)
+    {
+        if (type == CommandType.Delivered)
+        {
+            Require.Readable(DeliveredCommand.TryRead(body, out DeliveredCommand delivered));
+            return new Exchange(type, shard, delivered.Sequence, 0);
+        }
+
+        var reader = new MessagePackReader(body);
+        if (!type.IsShardMessage() || !reader.TryReadArrayHeader(out _) || reader.TryReadNil()) return null;
+        Require.Readable(reader.TryReadArrayHeader(out _) & reader.TryReadBinary(out ReadOnlySpan<byte> key));
+        return new Exchange(
+            type,
+            new ShardId(BinaryPrimitives.ReadUInt16LittleEndian(key[(sizeof(ulong) + sizeof(uint))..])),
+            BinaryPrimitives.ReadUInt64LittleEndian(key),
+            BinaryPrimitives.ReadUInt32LittleEndian(key[sizeof(ulong)..]));
+    }
+
+    public override string ToString() => $"{Type} message {Number} of shard {Sender}";
+}

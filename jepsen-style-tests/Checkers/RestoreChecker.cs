@@ -1,0 +1,39 @@
+using RaftQueue.Jobs;
+
+namespace RaftQueue.Checkers;
+
+/// <summary>
+/// P17: after a restore, every cross-shard effect (dependency, follow-up, dead letter, move, permit) has happened exactly once,
+/// no job is blocked forever, and no permit is lost. O(n).
+/// </summary>
+public static class RestoreChecker
+{
+    public static void Check(RestoreRecord restore)
+    {
+        ArgumentNullException.ThrowIfNull(restore);
+        CheckEffects(restore);
+        foreach ((string job, bool hasUnmetDependency) in restore.Blocked)
+            Require.That(hasUnmetDependency, $"P17: {restore.Name}: job {job} is blocked forever; no dependency holds it back");
+        foreach ((string limit, long running) in restore.Permits)
+            Require.That(running == 0, $"P17: {restore.Name}: limit {limit} lost {running} permits; no job is leased");
+    }
+
+    private static void CheckEffects(RestoreRecord restore)
+    {
+        ILookup<bool, Exchange> before = restore.BeforeBackup.ToLookup(exchange => exchange.Type == CommandType.Delivered);
+        // The log also shows repeats that the receiver recognized. P13 checks that they had no effect in the original cluster.
+        Exchange[] effects =
+            [.. before[false].Distinct(), .. restore.Pending.Where(each => each.TookEffect).Select(each => each.Message)];
+        Exchange[] causes = [.. before[true], .. restore.Pending.Select(each => each.Message)];
+        var effectsOf = effects.ToLookup(effect => (effect.Sender, effect.Number));
+        var causesOf = causes.ToLookup(cause => (cause.Sender, cause.Number));
+        foreach (Exchange exchange in effects.Concat(causes))
+        {
+            int sent = causesOf[(exchange.Sender, exchange.Number)].Count();
+            int happened = effectsOf[(exchange.Sender, exchange.Number)].Count();
+            if (sent == happened) continue;
+            string fault = happened < sent ? "is lost" : sent == 0 ? "has no cause in the backup" : "is duplicated";
+            Require.That(false, $"P17: {restore.Name}: {exchange} {fault} (sent {sent}, took effect {happened})");
+        }
+    }
+}

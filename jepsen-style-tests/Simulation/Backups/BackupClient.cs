@@ -1,0 +1,139 @@
+using RaftQueue.Checkers;
+using RaftQueue.Primitives;
+using RaftQueue.Runtime;
+using RaftQueue.TestKit;
+
+namespace RaftQueue.Simulation;
+
+/// <summary>
+/// Requests backups from random nodes while the workload and the faults run. Some backups overlap, some clients leave, and some
+/// nodes die. A backup may fail; one that completes must be consistent.
+/// </summary>
+internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, RunTally tally)
+{
+    /// <summary>Restoring costs far more than taking a backup, so only this many of a run are restored.</summary>
+    private const int MaxRestores = 3;
+
+    private const long MaxGapMs = 8_000;
+    private const long MaxBusyMs = 500;
+
+    /// <summary>A backup that is due waits this long for a moment at which messages between shards are in flight.</summary>
+    private const long PatienceMs = 3_000;
+
+    private readonly List<Request> _running = [];
+    private readonly List<Request> _kept = [];
+    private long _dueMs = 1_000;
+    private int _completed;
+
+    private long NowMs => cluster.Clock.MonotonicMicroseconds / 1000;
+
+    /// <summary>Called after every step while faults are injected.</summary>
+    public void Act()
+    {
+        Poll();
+        if (NowMs < _dueMs || (NowMs < _dueMs + PatienceMs && !cluster.Nodes.Exists(HasMessages))) return;
+        _dueMs = NowMs + random.NextBelow(random.NextBelow(5) == 0 ? 20 : MaxGapMs);
+        SimulatedNode node = cluster.Nodes[(int)random.NextBelow(cluster.Nodes.Count)];
+        if (node is not { Node: { } process, IsPaused: false }) return;
+        if (random.NextBelow(2) == 0) KeepShardBusy(node, process.Shards[(int)random.NextBelow(process.Shards.Count)]);
+        var request = new Request(node, process, $"the backup that node {node.Id} began at {NowMs} ms")
+        {
+            LeavesAtMs = random.NextBelow(6) == 0 ? NowMs + random.NextBelow(30) : long.MaxValue,
+            Applied = [.. process.Shards.Select(shard => cluster.Nodes.Max(each => AppliedIndex(each, shard)))],
+        };
+        cluster.Tell($"a backup is requested from node {node.Id}");
+        request.Written = process.WriteBackupAsync(request.Output, null, request.Left.Token);
+        _running.Add(request);
+    }
+
+    /// <summary>All clients that still wait leave.</summary>
+    public void Leave()
+    {
+        foreach (Request request in _running) request.LeavesAtMs = 0;
+        Poll();
+    }
+
+    /// <summary>Restores a sample of the completed backups, each into a new cluster, and checks P17.</summary>
+    public void CheckRestores(Workload workload, Truth truth)
+    {
+        foreach (Request request in _kept)
+        {
+            using var restored = new RestoredCluster(request.Output.ToArray(), workload, cluster.Clock.WallUnixMs);
+            for (int shard = 0; shard < workload.Shards; shard++)
+            {
+                Require.That(
+                    restored.Cut[shard].Value >= request.Applied[shard],
+                    $"P17: {request.Name} lacks entries of shard {shard} that were applied before it began");
+            }
+
+            RestoreRecord record = restored.Drain(request.Name);
+            Exchange[] before = [.. truth.Shards.SelectMany(shard => shard.ExchangesThrough(restored.Cut[shard.Shard.Value]))];
+            RestoreChecker.Check(record with { BeforeBackup = before });
+            RunTally.Count(tally.Healed, "backups restored");
+            RunTally.Count(tally.Healed, "messages pending in restored backups", record.Pending.Count);
+        }
+    }
+
+    private static bool HasMessages(SimulatedNode node) =>
+        node.Node is { } process && Array.Exists(process.Parts.Applies, shard => shard.Link.Applied.HasMessages);
+
+    private static long AppliedIndex(SimulatedNode node, ShardId shard) =>
+        node.Node?.Parts.Applies[shard.Value].Link.AppliedIndex.Value ?? 0;
+
+    /// <summary>
+    /// The node is still writing a checkpoint of one shard when the backup begins, as is common with large states. It skips the
+    /// next checkpoint of that shard, so the checkpoints of the backup are seconds apart.
+    /// </summary>
+    private void KeepShardBusy(SimulatedNode node, ShardId shard)
+    {
+        if (node.Loops!.StandsSince(Loop.Checkpoint) is not null) return;
+        node.Loops.Hold(Loop.Checkpoint, node.Clock.MonotonicMicroseconds + (random.NextBelow(MaxBusyMs) * 1000));
+        _ = node.Node!.NameCheckpointAsync(shard).AsTask();
+    }
+
+    private void Poll()
+    {
+        for (int i = _running.Count - 1; i >= 0; i--)
+        {
+            Request request = _running[i];
+            // Nothing of a dead process may run, not even the cleanup of a canceled backup.
+            bool isAlive = request.Node.Node == request.Process;
+            if (isAlive && NowMs >= request.LeavesAtMs) request.Left.Cancel();
+            if (isAlive && !request.Written.IsCompleted) continue;
+            _running.RemoveAt(i);
+            if (IsComplete(request.Written)) Keep(request);
+            else RunTally.Count(tally.Healed, "backups that did not complete");
+        }
+    }
+
+    /// <summary>Rethrows any exception that a fault cannot explain.</summary>
+    private static bool IsComplete(Task<NotAppliedReason> written)
+    {
+        if (!written.IsCompleted || written.IsCanceled) return false;
+        if (written.Exception?.InnerException is IOException or SimulatedCrashException) return false;
+        return written.GetAwaiter().GetResult() == NotAppliedReason.None;
+    }
+
+    /// <summary>Reservoir sampling: every completed backup is equally likely to be restored.</summary>
+    private void Keep(Request request)
+    {
+        RunTally.Count(tally.Accepted, "backups");
+        long place = random.NextBelow(++_completed);
+        if (_kept.Count < MaxRestores) _kept.Add(request);
+        else if (place < MaxRestores) _kept[(int)place] = request;
+    }
+
+    private sealed record Request(SimulatedNode Node, Node Process, string Name)
+    {
+        public MemoryStream Output { get; } = new();
+
+        public CancellationTokenSource Left { get; } = new();
+
+        public Task<NotAppliedReason> Written { get; set; } = null!;
+
+        public long LeavesAtMs { get; set; }
+
+        /// <summary>By shard, the highest index that any node had applied when the backup was requested.</summary>
+        public required long[] Applied { get; init; }
+    }
+}

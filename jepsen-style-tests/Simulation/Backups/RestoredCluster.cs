@@ -1,0 +1,222 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using RaftQueue.Checkers;
+using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.Views;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+using RaftQueue.Runtime;
+
+namespace RaftQueue.Simulation;
+
+/// <summary>A single node without faults that starts from a backup, long after the idempotency window has passed.</summary>
+internal sealed class RestoredCluster : IDisposable
+{
+    private const long DrainMs = 600_000;
+    private const int JobsPerLease = 500;
+
+    private readonly SimulatedCluster _cluster;
+    private readonly Workload _workload;
+
+    /// <param name="backup">The content of the backup file.</param>
+    /// <param name="workload">The workload of the original cluster.</param>
+    /// <param name="originalEndMs">When the original run ended, Unix ms.</param>
+    public RestoredCluster(byte[] backup, Workload workload, long originalEndMs)
+    {
+        _workload = workload;
+        _cluster = new SimulatedCluster(1, workload.Shards, seed: 1, options => options with
+        {
+            Settings = workload.Settings,
+            ResidentPagesPerShard = 4_096,
+        });
+        _cluster.IsToldElsewhere = true;
+        _cluster.Clock.JumpWallMs(originalEndMs + (2 * workload.Settings.IdempotencyWindowMs) - _cluster.Clock.WallUnixMs);
+        _cluster.Restore(_cluster[1], backup);
+        _cluster.StartAll();
+        using var file = new BackupFile(new MemoryStream(backup), "backup");
+        Cut = [.. Node.Shards.Select(shard => file.CheckpointOf(shard).Info.Index)];
+    }
+
+    private delegate void BodyWriter(in MessagePackWriter writer);
+
+    /// <summary>By shard, the index of the backup's checkpoint in the log of the original cluster.</summary>
+    public IReadOnlyList<LogIndex> Cut { get; }
+
+    private Node Node => _cluster[1].Node!;
+
+    /// <summary>Lets the pending messages arrive, lifts all limits, and acks every job that can run.</summary>
+    public RestoreRecord Drain(string name)
+    {
+        // No entry has been applied yet.
+        ShardMessage[] pending = [.. Node.Shards.SelectMany(shard => StoreOf(shard).Messages())];
+        LogIndex[] start = [.. Node.Shards.Select(shard => StoreOf(shard).AppliedIndex)];
+        _cluster.RunUntil(() => Node.IsReady, "the restored cluster is ready");
+        LiftLimits();
+        AwaitQuiet();
+        (Exchange, bool)[] delivered = Array.ConvertAll(pending, message =>
+            (Exchange.Read(message.To, message.Type, message.Body)!.Value, EffectIndex(message, name) > start[message.To.Value]));
+
+        long endMs = _cluster.Clock.WallUnixMs + DrainMs;
+        for (long waitMs = 100; WorkOnce(out bool hasFinishedJobs); AwaitQuiet())
+        {
+            Require.That(_cluster.Clock.WallUnixMs < endMs, $"P17: {name}: jobs are still unfinished after {DrainMs} ms");
+            if (!hasFinishedJobs) _cluster.RunFor(waitMs = Math.Min(2 * waitMs, 5_000));
+        }
+
+        return new RestoreRecord
+        {
+            Name = name,
+            Pending = delivered,
+            Blocked = [.. Node.Shards.SelectMany(BlockedJobs)],
+            Permits = [.. Node.Shards.SelectMany(Permits)],
+        };
+    }
+
+    public void Dispose() => _cluster.Dispose();
+
+    private JobStore StoreOf(ShardId shard) => Node.Parts.Applies[shard.Value].Store;
+
+    private void AwaitQuiet() => _cluster.RunUntil(
+        () => Node.Shards.All(shard => StoreOf(shard) is { HasMessages: false, HasDueWork: false }),
+        "the restored cluster delivers its messages and completes its bulk operations");
+
+    /// <summary>Repeats a delivered message. The response names the entry in which the receiver applied it.</summary>
+    private LogIndex EffectIndex(ShardMessage message, string name)
+    {
+        CommandOutcome outcome = Submit(message.To, message.Type, message.Body);
+        Require.Readable(CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result));
+        Require.That(result.Replayed, $"P17: {name}: shard {message.To} does not remember {message.Type} {message.From}");
+        return result.Index;
+    }
+
+    private void LiftLimits()
+    {
+        byte[] noSettings = Encode((in writer) => new SettingsPatch().Write(writer));
+        foreach (ShardId shard in Node.Shards)
+        {
+            foreach (byte[] name in (_workload.HasSchedules ? Workload.Schedules : []).Select(Encoding.UTF8.GetBytes))
+                Submit(shard, CommandType.DeleteSchedule, Encode((in writer) => ScheduleCommand.Write(writer, default, name)));
+            foreach (byte[] name in (_workload.HasNamedLimits ? Workload.LimitSettings : []).Select(Encoding.UTF8.GetBytes))
+            {
+                var ample = new Limit(Concurrency: 1_000_000, Rate: null);
+                Submit(shard, CommandType.PutLimit, Encode((in writer) => PutLimitCommand.Write(writer, default, name, ample)));
+            }
+
+            foreach (byte[] name in Queues(shard).Select(queue => queue.Name))
+            {
+                Submit(shard, CommandType.Resume, TestCommands.OfQueue(name));
+                Submit(shard, CommandType.PutQueue, Encode((in writer) =>
+                    PutQueueCommand.Write(writer, default, name, true, noSettings)));
+            }
+        }
+    }
+
+    /// <summary>Leases and acks one batch of each queue. Returns false if no job was ready, scheduled or leased.</summary>
+    private bool WorkOnce(out bool hasFinishedJobs)
+    {
+        hasFinishedJobs = false;
+        bool hasWork = false;
+        foreach (ShardId shard in Node.Shards)
+        {
+            foreach ((byte[] queue, _) in Queues(shard).Where(queue => queue.Unfinished > 0))
+            {
+                hasWork = true;
+                var lease = new LeaseSegment(shard, TestCommands.Lease(queue, JobsPerLease, 60_000));
+                CommandOutcome leased = _cluster.Await(Node.LeaseAsync([lease], waitMs: 0, default), "a lease after the restore");
+                List<(JobId Job, ulong Fence, string)> grants = TestCommands.Grants(leased);
+                if (grants.Count == 0) continue;
+                hasFinishedJobs = true;
+                Submit(shard, CommandType.Ack, Encode((in writer) =>
+                {
+                    TokenCommand.WriteStart(writer, default, grants.Count);
+                    foreach ((JobId job, ulong fence, _) in grants)
+                        new AckItem { Lease = new LeaseReference(job.Slot, job.Sequence, fence) }.Write(writer);
+                }));
+            }
+        }
+
+        return hasWork;
+    }
+
+    private List<(byte[] Name, long Unfinished)> Queues(ShardId shard)
+    {
+        using var buffer = new PooledBuffer();
+        StoreOf(shard).WriteQueues([], int.MaxValue, int.MaxValue, buffer);
+        var queues = new List<(byte[], long)>();
+        for (var reader = new MessagePackReader(buffer.WrittenSpan); !reader.IsAtEnd;)
+        {
+            Require.Readable(QueueView.TryRead(ref reader, out QueueView view));
+            long unfinished = view.CountOf(JobState.Ready) + view.CountOf(JobState.Scheduled) + view.CountOf(JobState.Leased);
+            queues.Add((view.Name.ToArray(), unfinished));
+        }
+
+        return queues;
+    }
+
+    private List<(string Job, bool HasUnmetDependency)> BlockedJobs(ShardId shard)
+    {
+        using var found = new PooledBuffer();
+        JobFilter blocked = new ModelFilter { States = [JobState.Blocked] }.Encoded();
+        long next = 0;
+        do next = StoreOf(shard).FindJobs(blocked, default, new ListedJob(long.MaxValue, ulong.MaxValue, 0), next, found);
+        while (next != 0);
+
+        var jobs = new List<(string, bool)>();
+        using var buffer = new PooledBuffer();
+        foreach (ListedJob listed in MemoryMarshal.Cast<byte, ListedJob>(found.WrittenSpan))
+        {
+            var id = new JobId(listed.Sequence, shard, listed.Slot);
+            Require.Readable(TryReadJob(id, buffer, out JobView job));
+            bool hasUnmetDependency = false;
+            for (int i = 0; i < job.DependencyCount; i++)
+            {
+                Require.Readable(DependencyRow.TryRead(ref job.Dependencies, out DependencyRow dependency));
+                using var other = new PooledBuffer();
+                hasUnmetDependency |= TryReadJob(dependency.Id, other, out JobView view) && view.State != JobState.Succeeded;
+            }
+
+            jobs.Add(($"{id}", hasUnmetDependency));
+        }
+
+        return jobs;
+    }
+
+    private bool TryReadJob(JobId id, PooledBuffer buffer, out JobView job)
+    {
+        job = default;
+        buffer.Clear();
+        if (!StoreOf(id.Shard).TryWriteJob(id, withPayload: false, new MessagePackWriter(buffer))) return false;
+        var reader = new MessagePackReader(buffer.WrittenSpan);
+        return JobView.TryRead(ref reader, out job);
+    }
+
+    private List<(string Limit, long Running)> Permits(ShardId shard)
+    {
+        using var buffer = new PooledBuffer();
+        StoreOf(shard).WriteLimits([], int.MaxValue, int.MaxValue, buffer);
+        var permits = new List<(string, long)>();
+        for (var reader = new MessagePackReader(buffer.WrittenSpan); !reader.IsAtEnd;)
+        {
+            Require.Readable(LimitView.TryRead(ref reader, out LimitView view));
+            permits.Add(($"{Encoding.UTF8.GetString(view.Name)} of shard {shard}", view.Running));
+        }
+
+        return permits;
+    }
+
+    private CommandOutcome Submit(ShardId shard, CommandType type, byte[] body)
+    {
+        CommandOutcome outcome = _cluster.Await(Node.SubmitAsync(shard, type, body), $"{type} after the restore");
+        Require.That(outcome.Kind == OutcomeKind.Applied, $"P17: the restored cluster does not apply {type}: {outcome.Reason}");
+        return outcome;
+    }
+
+    private static byte[] Encode(BodyWriter write)
+    {
+        using var buffer = new PooledBuffer();
+        write(new MessagePackWriter(buffer));
+        return buffer.WrittenSpan.ToArray();
+    }
+}

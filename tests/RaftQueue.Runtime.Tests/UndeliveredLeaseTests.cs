@@ -1,0 +1,106 @@
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Views;
+using RaftQueue.MessagePack;
+using RaftQueue.Simulation;
+using RaftQueue.TestKit;
+
+namespace RaftQueue.Runtime.Tests;
+
+/// <summary>A job does not lose an attempt to a lease that a live worker never receives.</summary>
+public sealed class UndeliveredLeaseTests
+{
+    private const long WaitMs = 20_000;
+    private const long LeaseMs = 10_000;
+
+    /// <summary>
+    /// The worker waits at the leader. After a failure it repeats its request at the next node, as the .NET client does.
+    /// </summary>
+    [Theory]
+    [InlineData(Loop.Apply, true)]
+    [InlineData(Loop.Apply, false)]
+    [InlineData(Loop.Log, true)]
+    [InlineData(Loop.Log, false)]
+    public void AWorkerAtALeaderWithAStalledDiskReceivesTheFirstAttempt(string stalledLoop, bool hasKey)
+    {
+        using SimulatedCluster cluster = Started(out SimulatedNode stalled, out SimulatedNode other);
+        byte key = hasKey ? (byte)1 : (byte)0;
+        Task<CommandOutcome> lease = Lease(stalled, key);
+        cluster.RunFor(100);
+        stalled.Loops!.Hold(stalledLoop, ManualLoopHost.Forever);
+
+        // Other traffic continues, more than a leader sends to a follower that stores nothing.
+        for (int i = 0; i < 100; i++) cluster.Enqueue(other, "other", new string('1', 200_000));
+        cluster.RunUntil(() => cluster.Leader() is { } leader && leader != stalled, "another node leads");
+        cluster.RunFor(2_000);
+        cluster.Enqueue(other, "work", "1");
+
+        CommandOutcome outcome = cluster.Await(new ValueTask<CommandOutcome>(lease), "a response", 60_000);
+        if (outcome.Kind != OutcomeKind.Applied) outcome = Await(cluster, Lease(other, key));
+        Assert.Equal(1, AttemptOf(outcome));
+    }
+
+    [Fact]
+    public void AStalledNodeRejectsLeaseRequestsUntilItRecovers()
+    {
+        using SimulatedCluster cluster = Started(out SimulatedNode leader, out SimulatedNode follower);
+        follower.Loops!.Hold(Loop.Apply, cluster.Clock.MonotonicMicroseconds + 5_000_000);
+        cluster.Enqueue(leader, "work", "1");
+        cluster.RunFor(2_000);
+        CommandOutcome rejected = Await(cluster, Lease(follower, key: 1));
+        Assert.Equal((OutcomeKind.NotApplied, NotAppliedReason.CannotAnswer), (rejected.Kind, rejected.Reason));
+        cluster.RunFor(4_000);
+        Assert.Equal(1, AttemptOf(Await(cluster, Lease(follower, key: 1))));
+    }
+
+    /// <summary>
+    /// The node sent its request twice. The worker acks the first grant, which frees the key, before the copy arrives.
+    /// </summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void ALateCopyOfAnAnsweredRequestLeasesNothing(bool isSecondJobReady)
+    {
+        using SimulatedCluster cluster = Started(out SimulatedNode leader, out SimulatedNode follower);
+        Task<CommandOutcome> lease = Lease(follower, key: 1);
+        cluster.RunFor(100);
+        cluster.Network.Clog(follower.Id, leader.Id, cluster.Clock.MonotonicMicroseconds + 200_000);
+        ReplicaLoop loop = follower.Node!.Parts.Replica;
+        loop.Post(now => loop.Shard(default).Router.LeaderChanged(now));
+        cluster.RunFor(1);
+        cluster.Enqueue(leader, "work", "1");
+        (JobId job, ulong fence, _) = Assert.Single(TestCommands.Grants(Await(cluster, lease)));
+        cluster.Await(leader.Node!.SubmitAsync(default, CommandType.Ack, TestCommands.Ack(job, fence)), "an ack");
+
+        if (isSecondJobReady) cluster.Enqueue(leader, "work", "2");
+        cluster.RunFor(1_000);
+        Assert.Equal(0, leader.Node.Parts.Applies[0].Leases.Count);
+        if (!isSecondJobReady) cluster.Enqueue(leader, "work", "2");
+        Assert.Equal(1, AttemptOf(Await(cluster, Lease(follower, key: 2))));
+    }
+
+    private static SimulatedCluster Started(out SimulatedNode leader, out SimulatedNode follower)
+    {
+        var cluster = new SimulatedCluster(3, 1, seed: 50, options => options with { ResidentPagesPerShard = 16_384 });
+        cluster.StartAll();
+        SimulatedNode first = leader = cluster.AwaitLeader();
+        follower = cluster.Nodes.Find(node => node != first)!;
+        cluster.Enqueue(follower, "other", "1");
+        return cluster;
+    }
+
+    private static Task<CommandOutcome> Lease(SimulatedNode node, byte key) =>
+        node.Node!.LeaseAsync([new(default, TestCommands.Lease("work"u8, 1, LeaseMs, key))], WaitMs, default).AsTask();
+
+    private static CommandOutcome Await(SimulatedCluster cluster, Task<CommandOutcome> lease) =>
+        cluster.Await(new ValueTask<CommandOutcome>(lease), "a response", 60_000);
+
+    private static long AttemptOf(CommandOutcome leased)
+    {
+        Assert.Equal((OutcomeKind.Applied, ResultCode.Ok), (leased.Kind, leased.Code));
+        Assert.True(CommandResultReader.TryRead(leased.Result.Span, out CommandResultReader result));
+        MessagePackReader body = result.Body;
+        Assert.True(body.TryReadArrayHeader(out _));
+        Assert.True(GrantView.TryRead(ref body, out GrantView grant));
+        return grant.Job.Attempt;
+    }
+}

@@ -40,16 +40,32 @@ public sealed class DependencyCheckerTests
         Judge(holds, "had not ended", made);
     }
 
-    /// <summary>The first answer to the enqueue was lost, and what it did became known when it was repeated after the retry.</summary>
     [Fact]
-    public void P15AJobThatWasRetriedBeforeItsEnqueueWasRepeatedWaitsForNothing()
+    public void P15ARetryDoesNotFreeAJobFromItsDependencies()
     {
-        Made made = new();
-        made.Enqueue(1, (10, 11), 1);
+        Made made = OneAfterTheOther(runsAfterFailure: false);
         made.OnLease(OperationKind.Retry, 2, (30, 31), 4, 0);
-        made.Enqueue(2, (40, 41), 5, after: 1, replayed: true);
         made.Lease(2, (50, 51), 6, 1);
-        Judge(holds: true, "", made);
+        Judge(holds: false, "had not succeeded", made);
+    }
+
+    [Fact]
+    public void P15ACopyDoesNotFreeAJobFromItsDependencies()
+    {
+        Made made = OneAfterTheOther(runsAfterFailure: false);
+        made.Lease(3, (50, 51), 6, 1, payload: "p2", queue: "dead letters");
+        Judge(holds: false, "is a copy", made);
+    }
+
+    [Theory]
+    [InlineData(JobState.Dead, true)]
+    [InlineData(JobState.Succeeded, false)]
+    public void P15ARetriedJobWaitsOnlyForADependencyThatHasNotSucceeded(JobState dependency, bool holds)
+    {
+        Made made = OneAfterTheOther(runsAfterFailure: false);
+        made.OnLease(OperationKind.Retry, 2, (30, 31), 4, 0);
+        made.Final(1, (1, dependency, "p1"), (2, JobState.Blocked, "p2"));
+        Judge(holds, "still waits", made);
     }
 
     [Theory]

@@ -17,7 +17,7 @@ public sealed class WatchTests
     [InlineData(500, 1, 0, false)] // failed, and was given a later time
     public void AJobStartsOnlyIfNoJobOfItsGroupIsAhead(long otherRunAtMs, int otherAttempt, int otherDependencies, bool mayStart)
     {
-        var other = new ModelJob { Queue = _queue, RunAt = otherRunAtMs, Attempt = otherAttempt, OpenDependencies = otherDependencies };
+        var other = new ModelJob { Queue = _queue, RunAt = otherRunAtMs, Attempt = otherAttempt, AwaitsDependencies = otherDependencies > 0 };
         var job = new ModelJob { Queue = _queue, RunAt = 20 };
         Assert.Equal(mayStart, GroupWatch.FindViolation(job, [other, job], NowMs) is null);
     }

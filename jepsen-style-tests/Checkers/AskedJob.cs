@@ -39,6 +39,9 @@ public sealed class AskedJob
     [JsonIgnore]
     public bool RunsAfterFailure { get; init; }
 
+    /// <summary>The job is enqueued as dead.</summary>
+    public bool IsDead { get; init; }
+
     /// <summary>The same asked for once more; what was answered is no part of it.</summary>
     public AskedJob Again() => new()
     {
@@ -54,6 +57,7 @@ public sealed class AskedJob
         Group = Group,
         DependsOn = DependsOn,
         RunsAfterFailure = RunsAfterFailure,
+        IsDead = IsDead,
     };
 
     /// <summary>The job that the answer named: the new one, or the holder of the key.</summary>

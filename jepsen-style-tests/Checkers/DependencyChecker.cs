@@ -5,56 +5,107 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P15: no job is leased before all that it depends on have succeeded, or ended where it runs after a failure as well; and in the end no job still waits for
-/// others that have all ended. By what clients asked for and were told; only that a job of another shard was not kept the log tells. O(n log n).
+/// P15: work that was enqueued with <c>dependsOn</c> is never leased before all its dependencies have succeeded (or ended, with
+/// <c>onDependencyFailure: run</c>), whatever path it took: retry, redrive, replacement, move or dead-lettering. Once the cluster is
+/// idle, every job that is blocked or has ended because of a dependency has a reason to be. The checker uses requests and
+/// responses, not the model's rules for dependencies. O(n log n).
 /// </summary>
 public static class DependencyChecker
 {
+    private static readonly LogIndex End = new(long.MaxValue);
+
     public static void Check(RunRecord record)
     {
         ArgumentNullException.ThrowIfNull(record);
-        foreach (Operation call in record.History.Ok(OperationKind.Enqueue))
+        ILookup<JobId, Edge> edges = (
+            from call in record.History.Ok(OperationKind.Enqueue)
+            from asked in call.Jobs
+            where asked is { Created: true } or { Replaced: true }
+            from one in asked.DependsOn
+            select new Edge(call, asked, IdOf(call, one))).ToLookup(edge => edge.Asked.Job!.Value.Key());
+        foreach (IGrouping<JobId, Edge> job in edges)
         {
-            foreach (AskedJob asked in call.Jobs)
+            foreach ((Operation lease, Grant grant) in record.GrantsByJob[job.Key])
             {
-                if (asked is not { Created: true, DependsOn.Count: > 0, Job: { } made }) continue;
-                List<JobId> dependencies = [.. asked.DependsOn.Select(one => IdOf(call, one))];
-                CheckStart(record, made.Key(), dependencies, asked.RunsAfterFailure);
-                CheckEnd(record, made.Key(), dependencies);
+                foreach (Edge edge in job.Where(edge => edge.Asked.Created || edge.Call.Index < lease.Index)) CheckLease(record, edge, lease, grant);
             }
         }
-    }
 
-    private static void CheckStart(RunRecord record, JobId job, List<JobId> dependencies, bool runsAfterFailure)
-    {
-        (Operation? lease, Grant? grant) = record.GrantsByJob[job].FirstOrDefault();
-        // Begun anew after it died it waits for nothing.
-        if (lease is null || record.MayBeginAnew(job, JobState.Dead, LogIndex.Zero, lease.Index)) return;
-        foreach (JobId dependency in dependencies)
+        CheckCopies(record, edges);
+        foreach (IReadOnlyDictionary<JobId, JobSnapshot> jobs in record.IdleJobs is { } idle ? [idle] : record.FinalJobs.Values)
         {
-            bool wasGone = dependency.Shard != job.Shard && record.Truth?.Shards[dependency.Shard.Value].NotKept.Contains(dependency.Sequence) == true;
-            bool maySucceed = wasGone || record.CallsByJob[dependency].Any(call => call.Kind == OperationKind.Ack && (call.IsOpen || (call.TookToken && !IsAfter(call, lease))));
-            Require.That(runsAfterFailure || maySucceed, $"P15: {grant} in {lease}, and job {dependency}, which it depends on, had not succeeded");
-            Operation? later = record.GrantsByJob[dependency].Select(pair => pair.Call).FirstOrDefault(call => IsAfter(call, lease));
-            bool hadEnded = later is null || record.MayBeginAnew(dependency, JobState.Dead, LogIndex.Zero, later.Index);
-            Require.That(hadEnded, $"P15: {grant} in {lease}, and job {dependency}, which it depends on, had not ended: {later}");
+            foreach (IGrouping<JobId, Edge> job in edges) CheckIdle(record, edges, jobs, job.Key);
         }
     }
 
-    private static void CheckEnd(RunRecord record, JobId job, List<JobId> dependencies)
+    private static void CheckLease(RunRecord record, Edge edge, Operation lease, Grant grant)
     {
-        foreach ((int node, IReadOnlyDictionary<JobId, JobSnapshot> jobs) in record.FinalJobs)
+        if (!edge.Asked.RunsAfterFailure)
         {
-            bool waits = jobs.TryGetValue(job, out JobSnapshot? end) && end is { State: JobState.Blocked, Reason: JobReason.Dependency };
-            // What is gone has ended as well.
-            bool hasReason = waits && dependencies.Exists(dependency => jobs.TryGetValue(dependency, out JobSnapshot? other) && !other.IsFinished);
-            Require.That(!waits || hasReason, $"P15: job {job} still waits on node {node}, and all that it depends on has ended: {string.Join(' ', dependencies)}");
+            bool mayHaveSucceeded = record.CallsByJob[edge.Dependency].Any(call =>
+                call.Kind == OperationKind.Ack && (call.IsOpen || (call.TookToken && !IsAfter(call, lease))));
+            Require.That(mayHaveSucceeded, $"P15: {grant} in {lease}, and its dependency {edge.Dependency} had not succeeded");
+            return;
+        }
+
+        // A dependency that had ended is leased again only after a retry.
+        Operation? later = record.GrantsByJob[edge.Dependency].Select(pair => pair.Call).FirstOrDefault(call => IsAfter(call, lease));
+        bool mayHaveEnded = later is null || MayHaveBeenRetried(record, edge.Dependency, later.Index);
+        Require.That(mayHaveEnded, $"P15: {grant} in {lease}, and its dependency {edge.Dependency} had not ended: {later}");
+    }
+
+    /// <summary>A copy has a new id and no dependencies, so it is recognized by its payload, which is unique to one request.</summary>
+    private static void CheckCopies(RunRecord record, ILookup<JobId, Edge> edges)
+    {
+        HashSet<string> payloads = [.. edges.SelectMany(job => job).Select(edge => edge.Asked.Payload).Where(payload => payload.Length > 0)];
+
+        // A repeated request whose outcome is unknown may have created a job that no response names.
+        payloads.ExceptWith(record.History.Operations.Where(call => call.IsOpen).SelectMany(call => call.Jobs).Select(asked => asked.Payload));
+        foreach ((Operation lease, Grant grant) in record.History.Grants)
+        {
+            bool isCopy = payloads.Contains(grant.Payload) && !edges.Contains(grant.Job.Key());
+            Require.That(!isCopy, $"P15: {grant} in {lease} is a copy of a job, without that job's dependencies");
         }
     }
 
-    private static JobId IdOf(Operation enqueue, Dependency one) =>
-        one.Slot == 0 ? enqueue.Jobs[one.EarlierJob].Job!.Value.Key() : new JobId(one.Sequence, new ShardId((ushort)one.Shard), 0);
+    private static void CheckIdle(RunRecord record, ILookup<JobId, Edge> edges, IReadOnlyDictionary<JobId, JobSnapshot> jobs, JobId id)
+    {
+        if (jobs.GetValueOrDefault(id) is not { Reason: JobReason.Dependency } job) return;
 
-    /// <summary>It certainly took effect later. Logs of different shards have no order.</summary>
-    private static bool IsAfter(Operation call, Operation other) => call.Shard == other.Shard ? call.Index > other.Index : call.InvokedNs > other.ReturnedNs;
+        // A request whose outcome is unknown may have added dependencies by replacing the job.
+        if (record.History.Operations.Any(call => call.IsOpen && call.Jobs.Any(asked => asked.OnConflict == ConflictChoice.Replace))) return;
+        List<(Edge Edge, JobSnapshot? State)> dependencies = [.. edges[id].Select(edge => (edge, jobs.GetValueOrDefault(edge.Dependency)))];
+        string names = string.Join(' ', dependencies.Select(one => $"{one.Edge.Dependency} ({one.State?.State.ToString() ?? "gone"})"));
+        if (job.State == JobState.Blocked)
+        {
+            // Only a retry leaves a job waiting for a dependency that is dead or cancelled.
+            bool hasReason = dependencies.Exists(one => one.State is { IsFinished: false }
+                || (one.State is { State: not JobState.Succeeded, MovedTo: null } && !one.Edge.Asked.RunsAfterFailure
+                    && MayHaveBeenRetried(record, id, End)));
+            Require.That(hasReason, $"P15: job {id} still waits, and all its dependencies have ended: {names}");
+            return;
+        }
+
+        // The API keeps a job from returning with its dependency if its unique key is taken, and after a late ack.
+        bool isLeftBehind = !job.HasUniqueKey
+            && dependencies.TrueForAll(one => one.State is { State: JobState.Succeeded } && !MayHaveBeenAckedLate(record, one.Edge.Dependency));
+        Require.That(!isLeftBehind, $"P15: job {id} is {job.State} because of a dependency, and all of them have succeeded: {names}");
+    }
+
+    private static bool MayHaveBeenRetried(RunRecord record, JobId job, LogIndex through) =>
+        record.MayBeginAnew(job, JobState.Dead, LogIndex.Zero, through);
+
+    private static bool MayHaveBeenAckedLate(RunRecord record, JobId job) =>
+        record.Truth is not { } truth || truth.GrantsByJob[job].Any(grant => grant is { HadExpired: true, EndedBy: "ack" });
+
+    internal static JobId IdOf(Operation enqueue, Dependency one) => one.Slot == 0
+        ? enqueue.Jobs[one.EarlierJob].Job!.Value.Key()
+        : new JobId(one.Sequence, new ShardId((ushort)one.Shard), 0);
+
+    /// <summary>The call certainly took effect later. The logs of different shards have no common order.</summary>
+    private static bool IsAfter(Operation call, Operation other) =>
+        call.Shard == other.Shard ? call.Index > other.Index : call.InvokedNs > other.ReturnedNs;
+
+    /// <summary>One entry of <c>dependsOn</c> in a request that created or replaced a job.</summary>
+    private sealed record Edge(Operation Call, AskedJob Asked, JobId Dependency);
 }

@@ -16,6 +16,8 @@ public sealed record JobSnapshot(
     /// <summary>The job as which this one went on in a dead letter queue.</summary>
     public JobId? MovedTo { get; init; }
 
+    public bool HasUniqueKey { get; init; }
+
     public bool IsFinished => State is JobState.Succeeded or JobState.Dead or JobState.Cancelled;
 
     /// <summary>Reads an encoded job, and also gives all of it as the model writes it.</summary>
@@ -36,6 +38,7 @@ public sealed record JobSnapshot(
         return new JobSnapshot(
             view.State, view.Reason, view.Version, shot.Payload ?? "", view.Attempt, view.RunAtMs, view.FinishedAtMs, made)
         {
+            HasUniqueKey = !view.UniqueKey.IsEmpty,
             Origin = view.Origin.IsNone ? null : view.Origin.Id,
             MovedTo = view.MovedTo.IsNone ? null : view.MovedTo.Id,
         };

@@ -36,6 +36,9 @@ public sealed class LogGrant
     /// <summary>What ended it last: a verb, or "expiry", also when a late extend undid that; null while it lasts.</summary>
     public string? EndedBy { get; set; }
 
+    /// <summary>The lease ran out, whatever a late call did afterwards.</summary>
+    public bool HadExpired { get; set; }
+
     /// <summary>Where it ended first: a late call may have come after it had run out.</summary>
     public LogIndex EndIndex { get; set; }
 

@@ -53,7 +53,8 @@ public static class LossChecker
             OperationKind? needs = job.State switch
             {
                 JobState.Succeeded => OperationKind.Ack,
-                JobState.Cancelled when job.MovedTo is null => OperationKind.Cancel,
+                // P15 checks jobs that were cancelled with a dependency.
+                JobState.Cancelled when job.MovedTo is null && job.Reason != JobReason.Dependency => OperationKind.Cancel,
                 _ => null,
             };
             bool wanted = needs is null || record.CallsByJob[id.Key()].Any(call => call.Kind == needs && (call.IsOk || call.IsOpen))

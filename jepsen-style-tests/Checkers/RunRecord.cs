@@ -12,6 +12,7 @@ public sealed class RunRecord
     private readonly Lazy<Dictionary<(ShardId Shard, ulong Fence), long>> _attempts;
     private readonly Lazy<ILookup<(OperationKind Kind, string Queue), Operation>> _byQueue;
     private readonly Lazy<List<Operation>> _replacing;
+    private readonly Dictionary<JobId, bool> _followsDependency = [];
 
     private readonly Lazy<ILookup<(BulkAction Action, ShardId Shard), Operation>> _bulks;
 
@@ -69,6 +70,9 @@ public sealed class RunRecord
     public IReadOnlyDictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> FinalJobs { get; init; } =
         new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>();
 
+    /// <summary>All jobs at a moment when all work was done and no message between shards was in flight; null if there is none.</summary>
+    public IReadOnlyDictionary<JobId, JobSnapshot>? IdleJobs { get; init; }
+
     /// <summary>
     /// By how many ms the stamp of an entry is behind true time. A leader with wrong clocks around it may be late; the next one catches up
     /// in one step, and then a lease or delay that began late seems that much too short. 0 where nobody knows.
@@ -117,7 +121,7 @@ public sealed class RunRecord
 
     /// <summary>
     /// What may have made a finished job ready again by an index: a retry of it by hand, whatever its end was; a bulk retry, if it was dead or
-    /// cancelled; a redrive, if it was dead.
+    /// cancelled; a redrive, if it was dead; and, if it was dead or cancelled, any of these for one of its dependencies.
     /// </summary>
     /// <param name="job">The job.</param>
     /// <param name="end">In which state it was seen, or was left by a call.</param>
@@ -130,7 +134,22 @@ public sealed class RunRecord
         if (byHand || end == JobState.Succeeded) return byHand;
         IEnumerable<Operation> many = Changing(BulkAction.Retry, job);
         if (end == JobState.Dead) many = many.Concat(Operating(OperationKind.Redrive, job));
-        return many.Any(call => call.IsOpen || call.Index <= through) && MayBeReached(BulkAction.Retry, job, after, through);
+        return (many.Any(call => call.IsOpen || call.Index <= through) && MayBeReached(BulkAction.Retry, job, after, through))
+            || MayFollowRetriedDependency(job.Key());
+    }
+
+    /// <summary>The dependencies that accepted requests gave the job.</summary>
+    public IEnumerable<JobId> DependenciesOf(JobId job) => EnqueuesByJob[job.Key()]
+        .Where(pair => pair.Asked is { Created: true } or { Replaced: true })
+        .SelectMany(pair => pair.Asked.DependsOn.Select(one => DependencyChecker.IdOf(pair.Call, one)));
+
+    /// <summary>A dependency may be in another shard, whose indexes say nothing about the job's, so any retry of it counts.</summary>
+    private bool MayFollowRetriedDependency(JobId job)
+    {
+        if (_followsDependency.TryGetValue(job, out bool follows)) return follows;
+        _followsDependency[job] = false;
+        return _followsDependency[job] =
+            DependenciesOf(job).Any(dependency => MayBeginAnew(dependency, JobState.Dead, LogIndex.Zero, new LogIndex(long.MaxValue)));
     }
 
     /// <summary>Whether an operation with this action processed the job between two indexes. True if the log is not known.</summary>

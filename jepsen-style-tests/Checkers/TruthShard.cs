@@ -96,9 +96,6 @@ public sealed class TruthShard
     /// <inheritdoc cref="JobModel.Received"/>
     public IReadOnlyList<(Int128 Key, long At)> Received => _model.Received;
 
-    /// <inheritdoc cref="JobModel.NotKept"/>
-    public IReadOnlySet<ulong> NotKept => _model.NotKept;
-
     public IEnumerable<ModelQueue> Queues => _model.Queues;
 
     /// <summary>
@@ -300,6 +297,7 @@ public sealed class TruthShard
         LogGrant grant = _running[job.Sequence];
         if (grant.EndedBy is null) (grant.EndIndex, grant.EndStampMs) = (new LogIndex(_model.Index), _model.Now);
         grant.EndedBy = by;
+        grant.HadExpired |= by == "expiry";
     }
 
     private void CompareReads()

@@ -57,7 +57,7 @@ public static class UniqueChecker
         double to = asked.Until == UniqueUntil.Window
             ? After(record, call, asked.WindowMs)
             : EndOfHold(record, call, asked, openLease, defaultAgeMs);
-        if (asked.DependsOn.Count > 0 && asked.Until != UniqueUntil.Window) to = call.InvokedNs; // it may die at any time of what it depends on
+        if ((asked.IsDead || record.DependenciesOf(asked.Job!.Value).Any()) && asked.Until != UniqueUntil.Window) to = call.InvokedNs; // it may die at any time of what it depends on
         foreach (Operation deletion in record.Operating(OperationKind.DeleteQueue, asked.Job!.Value.Key())) to = Math.Min(to, deletion.InvokedNs);
         return (call.ReturnedNs, to, call);
     }

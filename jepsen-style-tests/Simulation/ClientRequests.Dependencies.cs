@@ -29,6 +29,20 @@ internal sealed partial class ClientRequests
 
             if (dependsOn.Count > 0) jobs[i] = jobs[i] with { DependsOn = dependsOn, RunsAfterFailure = OneIn(3) };
         }
+
+        if (jobs.Count > 1 && OneIn(4)) MakeFragileChain(jobs);
+    }
+
+    /// <summary>Each job depends on the one before it, and the first fails easily, so that retries meet flows that have failed.</summary>
+    private void MakeFragileChain(List<PlainJob> jobs)
+    {
+        jobs[0] = _random.NextBelow(3) switch
+        {
+            0 => jobs[0] with { MaxAttempts = 1 },
+            1 => jobs[0] with { ExpireAfterMs = 1 + _random.NextBelow(500) },
+            _ => jobs[0] with { IsDead = true, Error = "failed elsewhere", DependsOn = [], RunsAfterFailure = false },
+        };
+        for (int i = 1; i < jobs.Count; i++) jobs[i] = jobs[i] with { DependsOn = [.. jobs[i].DependsOn, new Dependency { EarlierJob = i - 1 }] };
     }
 
     private Dependency Of(JobId job) =>

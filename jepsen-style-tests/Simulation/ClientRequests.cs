@@ -156,6 +156,7 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         Group = job.Group,
         DependsOn = job.DependsOn,
         RunsAfterFailure = job.RunsAfterFailure,
+        IsDead = job.IsDead,
     };
 
     /// <summary>The same call again, byte for byte, through whichever node is asked now; or now and then another one under its key.</summary>

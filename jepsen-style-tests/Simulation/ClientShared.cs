@@ -11,6 +11,7 @@ internal sealed class ClientShared
     private readonly List<(JobId Job, long? Version)> _jobs = [];
     private readonly List<(JobId Job, long? Version)> _unique = [];
     private readonly List<(JobId Job, long? Version)> _finished = [];
+    private readonly List<(JobId Job, long? Version)> _flows = []; // jobs with dependencies or dependents
     private readonly Dictionary<JobId, string> _replaced = [];
     private readonly List<Prepared> _keyed = [];
     private readonly List<Prepared> _lost = [];
@@ -33,6 +34,8 @@ internal sealed class ClientShared
 
             _jobs.Add((job, null));
             if (asked.Replaced == true) _replaced[job] = asked.Payload;
+            if (asked.DependsOn.Count > 0) _flows.Add((job, null));
+            _flows.AddRange(asked.DependsOn.Select(one => DependencyOf(operation, one)).Where(id => id.Slot != 0).Select(id => (id, (long?)null)));
             if (asked.UniqueKey is not null) _unique.Add((job, null));
         }
 
@@ -59,6 +62,9 @@ internal sealed class ClientShared
             if (random.NextBelow(6) == 0) _grants.Add(grant);
         }
     }
+
+    private static JobId DependencyOf(Operation enqueue, Jobs.Commands.Dependency one) =>
+        one.Slot == 0 ? enqueue.Jobs[one.EarlierJob].Job!.Value : new JobId(one.Sequence, new ShardId((ushort)one.Shard), one.Slot);
 
     private static bool MayHaveFinished(Operation call) => call.Kind switch
     {
@@ -128,9 +134,10 @@ internal sealed class ClientShared
     public (JobId Job, long? Version)? AnyJobToCancel(SplitMix64 random) =>
         _unique.Count > 0 && random.NextBelow(2) == 0 ? _unique[_unique.Count - 1 - (int)random.NextBelow(Math.Min(_unique.Count, 5))] : AnyJob(random);
 
-    /// <summary>Mostly one that was finished lately, while it is not forgotten; with its version where a read told it.</summary>
+    /// <summary>A recent job of a flow, or mostly a job that finished recently; with its version if a read returned it.</summary>
     public (JobId Job, long? Version)? AnyJobToRetry(SplitMix64 random) =>
-        _finished.Count > 0 && random.NextBelow(6) > 0 ? _finished[_finished.Count - 1 - (int)random.NextBelow(Math.Min(_finished.Count, 8))] : AnyJob(random);
+        _flows.Count > 0 && random.NextBelow(3) == 0 ? _flows[_flows.Count - 1 - (int)random.NextBelow(Math.Min(_flows.Count, 12))]
+        : _finished.Count > 0 && random.NextBelow(6) > 0 ? _finished[_finished.Count - 1 - (int)random.NextBelow(Math.Min(_finished.Count, 8))] : AnyJob(random);
 
     /// <summary>One whose answer was lost, one of the last, which may be under way, or any, whose key's window may be over.</summary>
     public Prepared? AnyKeyed(SplitMix64 random)

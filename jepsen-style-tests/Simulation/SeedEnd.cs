@@ -10,7 +10,7 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>The end of a run, when everybody is back: every node is tried, all jobs are worked off, and the checkers judge.</summary>
-internal sealed class SeedEnd(SimulatedCluster cluster, ClusterWatch watch, History history, Workload workload, RunTally tally)
+internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch watch, History history, Workload workload, RunTally tally)
 {
     private const long AnswerMs = 15_000;
     private const int MostAttempts = 250;
@@ -101,7 +101,7 @@ internal sealed class SeedEnd(SimulatedCluster cluster, ClusterWatch watch, Hist
     }
 
     /// <summary>
-    /// Leases and acks everything, until every job is finished but those that wait for others though nothing is left to finish: these are judged later.
+    /// Leases and acks everything, until every job is finished. Jobs that still wait for a dependency then are recorded for P15, and cancelled.
     /// P11: nobody is told that there is nothing while jobs are ready.
     /// </summary>
     public void Drain()
@@ -117,7 +117,7 @@ internal sealed class SeedEnd(SimulatedCluster cluster, ClusterWatch watch, Hist
 
             foreach (string name in workload.QueueNames) Drain(name, end);
         }
-        while (HasUnderWay() || workload.QueueNames.Any(name => Counts(name).Unfinished > 0));
+        while (workload.QueueNames.Any(name => Counts(name).Unfinished > 0) || HasUnderWay() || CancelBlockedJobs());
 
         foreach (string name in _refused) DemandRoom(name);
     }
@@ -160,6 +160,7 @@ internal sealed class SeedEnd(SimulatedCluster cluster, ClusterWatch watch, Hist
         var record = new RunRecord(history)
         {
             Truth = truth,
+            IdleJobs = _idleJobs,
             FinalJobs = !ended ? [] : _finalJobs.ToDictionary(pair => pair.Key, pair => (IReadOnlyDictionary<JobId, JobSnapshot>)pair.Value),
             IdempotencyWindowMs = workload.Settings.IdempotencyWindowMs,
             HasFewKeys = workload.Settings.MaxIdempotencyKeys < new ReplicatedSettings().MaxIdempotencyKeys,

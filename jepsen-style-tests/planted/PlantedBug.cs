@@ -242,6 +242,15 @@ public enum PlantedBug
     /// <summary>A job that is cancelled, or dies without a lease, tells nobody who waits for it.</summary>
     DependentNeverStarts,
 
+    /// <summary>A retried job does not wait for a dependency that is dead or cancelled.</summary>
+    RetryIgnoresFailedDependency,
+
+    /// <summary>A job that ended because of a dependency stays dead when that dependency is retried.</summary>
+    DependentNotRetriedWithDependency,
+
+    /// <summary>A job with dependencies moves to the dead letter queue, where its copy has none.</summary>
+    DependentIsDeadLettered,
+
     /// <summary>A job whose lease ran out, because its worker or its node died, counts towards its named limits for ever.</summary>
     ExpiredLeaseKeepsItsPlace,
 }

@@ -168,6 +168,11 @@ public sealed partial class RaftQueueClient : IDisposable
         return PagesAsync(path, cancel).SelectMany(page => page.Jobs!);
     }
 
+    /// <summary>Lists a job's dependencies in the order of <see cref="NewJob.DependsOn"/>, with all their results, however large.</summary>
+    /// <exception cref="RaftQueueException">Code <c>job_not_found</c>: there is no such job.</exception>
+    public IAsyncEnumerable<JobDependency> ListDependenciesAsync(string id, CancellationToken cancellationToken = default) =>
+        PagesAsync(JobPath(id) + "/dependencies?limit=1000", cancellationToken).SelectMany(page => page.Dependencies!);
+
     /// <summary>Cancels, retries, deletes or moves all jobs that fit. Returns the id to ask <see cref="GetOperationAsync"/> for.</summary>
     /// <param name="filter">Which jobs are meant.</param>
     /// <param name="action">What is to become of them.</param>

@@ -40,12 +40,24 @@ public sealed class JobContext
     }
 
     /// <summary>
-    /// The results of the jobs that this one waited for, in the order of <see cref="NewJob.DependsOn"/>. Null for a job that failed or has none, and where all
-    /// together would be more than 8 MiB; numbers are read as <c>int?</c> then. <see cref="Job.Dependencies"/> has them one by one.
+    /// Returns the results of the job's dependencies in the order of <see cref="NewJob.DependsOn"/>; null for a dependency that failed
+    /// or has no result, so read numbers as <c>int?</c>. <see cref="Job.Dependencies"/> has the state of each.
     /// </summary>
     /// <exception cref="JsonException">A result does not fit the type, or there is none and the type has no null.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The results exceed the 8 MiB that a lease carries. Read them with <see cref="RaftQueueClient.ListDependenciesAsync"/>.
+    /// </exception>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    public IReadOnlyList<T?> DependencyResults<T>(JsonSerializerOptions? json = null) => [.. Job.Dependencies.Select(job => (job.Result ?? default).To<T>(json))];
+    public IReadOnlyList<T?> DependencyResults<T>(JsonSerializerOptions? json = null)
+    {
+        if (Job.Dependencies.Any(job => job.ResultOmitted))
+        {
+            throw new InvalidOperationException(
+                "The results of the job's dependencies exceed 8 MiB. Read them with RaftQueueClient.ListDependenciesAsync.");
+        }
+
+        return [.. Job.Dependencies.Select(job => (job.Result ?? default).To<T>(json))];
+    }
 
     /// <inheritdoc cref="JobRun.Then"/>
     [OverloadResolutionPriority(1)] // a NewJob is never a payload

@@ -40,6 +40,9 @@ public static class JobLimits
     /// <summary>Of the results that a job finds of those that it waited for.</summary>
     public const int MaxDependencyResultBytes = 8 << 20;
 
+    /// <summary>How long a shard keeps the outcome of a job for a dependent that is being enqueued in another shard.</summary>
+    public const long DependencyHoldMs = 300_000;
+
     /// <summary>Named limits of a job.</summary>
     public const int MaxLimits = 8;
 

@@ -48,6 +48,9 @@ public ref struct JobSpec
     /// <summary>What a dead one died of, at most <see cref="JobLimits.MaxErrorBytes"/>; empty when that is not known.</summary>
     public ReadOnlySpan<byte> Error;
 
+    /// <summary>Not encoded: set by <see cref="JobDefaults"/> before it fills in the queue's defaults.</summary>
+    internal ProducerSettings ProducerSettings;
+
     private readonly int WrittenFields => FieldCount + (IsDead ? 4 : !Limits.IsEmpty ? 3 : !DependsOn.IsEmpty ? 2 : !Group.IsEmpty ? 1 : 0);
 
     public readonly void Write(in MessagePackWriter writer)

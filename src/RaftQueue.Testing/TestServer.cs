@@ -131,9 +131,11 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
     {
         DateTimeOffset now = time.GetUtcNow();
         Job[] others = [.. entry.DependsOn.Select(other => other.Job)];
-        Job job = entry.Job with { Dependencies = [.. others.Select(other => new JobDependency(other.Id, other.Result) { IsOpen = !other.IsFinished })] };
-        bool dies = entry.Asked.OnDependencyFailure != DependencyFailure.Run && others.Any(other => other.State is JobState.Dead or JobState.Cancelled);
-        entry.Job = dies ? job with { State = JobState.Dead, Reason = "dependency", FinishedAt = now }
+        Job job = entry.Job with { Dependencies = [.. others.Select(other => new JobDependency(other.Id, other.Result) { State = other.State, IsOpen = !other.IsFinished })] };
+        Job? failed = entry.Asked.OnDependencyFailure == DependencyFailure.Run
+            ? null
+            : others.FirstOrDefault(other => other.State is JobState.Dead or JobState.Cancelled);
+        entry.Job = failed is not null ? job with { State = failed.State, Reason = "dependency", FinishedAt = now }
             : others.All(other => other.IsFinished) ? job with { State = job.RunAt > now ? JobState.Scheduled : JobState.Ready, Reason = null }
             : job with { State = JobState.Blocked, Reason = "dependency" };
     }

@@ -92,4 +92,18 @@ public sealed class BatchTests
         Assert.Equal([new JobDependency("b") { IsOpen = true }, new JobDependency("c", new JsonText("""{"n":1.0}"""))], job.Dependencies);
         Assert.Equal(["d"], job.Dependents);
     }
+
+    [Fact]
+    public async Task AllPagesOfAJobsDependenciesAreListed()
+    {
+        Queue<string> pages = new([
+            """{"dependencies":[{"id":"b","state":"succeeded","result":1}],"next":"1"}""",
+            """{"dependencies":[{"id":"c","state":"dead"}]}""",
+        ]);
+        var servers = new FakeServers(_ => FakeServers.Json(200, pages.Dequeue()));
+        using RaftQueueClient client = servers.Client();
+        Assert.Equal(
+            [new JobDependency("b", new JsonText("1")) { State = JobState.Succeeded }, new JobDependency("c") { State = JobState.Dead }],
+            await client.ListDependenciesAsync("a").ToListAsync());
+    }
 }

@@ -40,8 +40,8 @@ public sealed class DeadLetterTests : IDisposable
 
         JobShot letter = Letter();
         Assert.Equal(("""{"to":"bob"}""", "{headers:{trace:1 } tags:[red] type:mail }", 3), (letter.Payload, letter.Content, letter.Priority));
-        Assert.Equal((JobState.Ready, reason, error, 0L, 25L), (letter.State, letter.Reason, letter.Error, letter.Attempt, letter.MaxAttempts));
-        Assert.Equal(($"{id.Sequence} in q", null, null), (letter.Origin, letter.UniqueKey, letter.StartedAt));
+        Assert.Equal((JobState.Ready, reason, error, 0L, dead ? 5L : 1L), (letter.State, letter.Reason, letter.Error, letter.Attempt, letter.MaxAttempts));
+        Assert.Equal(($"{id.Sequence} in q", "k", null), (letter.Origin, letter.UniqueKey, letter.StartedAt));
         JobShot old = _shard.Replica.Shot(id)!;
         Assert.Equal((JobState.Cancelled, reason, $"{letter.Sequence} in dead"), (old.State, old.Reason, old.MovedTo));
         Assert.EndsWith("totals 1/0/1 settings {deadLetterQueue:dead }", _shard.Replica.Queue("q"), StringComparison.Ordinal);

@@ -49,17 +49,17 @@ public sealed class DependencyTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void AfterAFailureItDiesOrRuns(bool runsAfterFailure)
+    public void AfterACancellationADependentIsCancelledOrRuns(bool runsAfterFailure)
     {
         JobId first = _shard.Enqueue("a", new PlainJob())[0];
         JobId last = Enqueue("b", new New { RunsAfterFailure = runsAfterFailure }, first)[0];
         JobId third = Enqueue("b", new New(), last)[0];
         Cancel(first);
         JobId late = Enqueue("b", new New { RunsAfterFailure = runsAfterFailure }, first)[0];
-        (JobState, JobReason) expected = runsAfterFailure ? (JobState.Ready, JobReason.None) : (JobState.Dead, JobReason.Dependency);
+        (JobState, JobReason) expected = runsAfterFailure ? (JobState.Ready, JobReason.None) : (JobState.Cancelled, JobReason.Dependency);
         Assert.Equal(expected, StateOf(last));
         Assert.Equal(expected, StateOf(late));
-        Assert.Equal(runsAfterFailure ? (JobState.Blocked, JobReason.Dependency) : (JobState.Dead, JobReason.Dependency), StateOf(third));
+        Assert.Equal(runsAfterFailure ? (JobState.Blocked, JobReason.Dependency) : (JobState.Cancelled, JobReason.Dependency), StateOf(third));
     }
 
     /// <summary>A flow that failed is mended by running again what died in it.</summary>
@@ -84,8 +84,8 @@ public sealed class DependencyTests : IDisposable
     public void ARepeatedAckIsStillOkWhileARetriedJobWaits()
     {
         JobId first = _shard.Enqueue("a", new PlainJob())[0];
-        JobId last = Enqueue("b", new New(), first)[0];
-        Ack(_shard.Lease("a")[0], "1");
+        JobId last = Enqueue("b", new New { RunsAfterFailure = true }, first)[0];
+        Cancel(first);
         LeaseToken token = _shard.Lease("b")[0];
         Ack(token, "2");
         _shard.Run(CommandType.Retry, Bodies.Steer(first));

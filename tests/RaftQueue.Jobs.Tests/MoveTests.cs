@@ -33,7 +33,7 @@ public sealed class MoveTests : IDisposable
 
         Assert.Equal($"{to} [1,2,0,0,0,0,0] oldest 1000000 totals 3/0/0", _shard.Replica.Queue(to));
         _shard.Enqueue(to, new PlainJob { Key = "k" });
-        Assert.StartsWith($"{to} [1,2,", _shard.Replica.Queue(to), StringComparison.Ordinal); // its key came along
+        Assert.StartsWith($"{to} [1,3,", _shard.Replica.Queue(to), StringComparison.Ordinal); // the copy does not hold its key
     }
 
     /// <summary>Its message is in the shard's outbox at once, and it says where it went when it has arrived.</summary>

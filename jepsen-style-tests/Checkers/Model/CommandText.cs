@@ -65,8 +65,10 @@ internal static class CommandText
                 string name = Text(schedule.Name);
                 if (type == CommandType.DeleteSchedule) return model.DeleteSchedule(name);
                 return type == CommandType.RunSchedule ? model.RunSchedule(name, KeyOf(schedule.Envelope)) : model.Pause(name, type == CommandType.PauseSchedule, KeyOf(schedule.Envelope));
-            case CommandType.DeadLetter or CommandType.MovedJob or CommandType.FollowUps or CommandType.Await or CommandType.DependencyEnded:
+            case CommandType.DeadLetter or CommandType.MovedJob or CommandType.FollowUps or CommandType.Await or CommandType.DependencyChanged:
                 return OfOtherShard(model, type, frame.Body);
+            case CommandType.HoldDependencies:
+                return HoldDependencies(model, frame.Body);
             case CommandType.Delivered:
                 Require.Readable(DeliveredCommand.TryRead(frame.Body, out DeliveredCommand delivered));
                 var result = new MessagePackReader(delivered.Result);
@@ -97,8 +99,9 @@ internal static class CommandText
             case CommandType.Await:
                 return Await(model, body);
             default:
-                Require.Readable(DependencyEndedCommand.TryRead(body, out DependencyEndedCommand ended));
-                return model.DependencyEnded(ended.Number, ended.Succeeded, Shots.Text(ended.Result), KeyOf(ended.Envelope));
+                Require.Readable(DependencyChangedCommand.TryRead(body, out DependencyChangedCommand changed));
+                return model.DependencyChanged(
+                    changed.Number, changed.Version, changed.Status, changed.WasCancelled, Shots.Text(changed.Result), KeyOf(changed.Envelope));
         }
     }
 
@@ -160,7 +163,16 @@ internal static class CommandText
         }
 
         string origin = Shots.Place(command.Origin.Id.Sequence, Text(command.Origin.Queue))!;
-        return model.DeadLetter(new ModelLetter(Text(command.Queue), origin, command.Reason, attempts, Plain(command.Job)), KeyOf(command.Envelope));
+        ulong[] diedIn = System.Runtime.InteropServices.MemoryMarshal.Cast<byte, ulong>(command.DiedIn).ToArray();
+        return model.DeadLetter(new ModelLetter(Text(command.Queue), origin, command.Reason, diedIn, attempts, Plain(command.Job)), KeyOf(command.Envelope));
+    }
+
+    private static string HoldDependencies(JobModel model, ReadOnlySpan<byte> body)
+    {
+        Require.Readable(HoldDependenciesCommand.TryRead(body, out HoldDependenciesCommand command));
+        var sequences = new List<ulong>();
+        for (var each = new DependencyList(command.Jobs); each.MoveNext();) sequences.Add(each.Current.Sequence);
+        return model.HoldDependencies(sequences);
     }
 
     private static string Await(JobModel model, ReadOnlySpan<byte> body)

@@ -36,7 +36,7 @@ public static class GroupWatch
         long dueMs = Math.Min(DueMs(job), nowMs + 1);
         List<ulong> ahead =
         [
-            .. group.Where(other => other != job && (HasStarted(other) || (other.OpenDependencies == 0 && DueMs(other) < dueMs)))
+            .. group.Where(other => other != job && (HasStarted(other) || (!other.AwaitsDependencies && DueMs(other) < dueMs)))
                 .Select(other => other.Sequence),
         ];
 

@@ -24,6 +24,7 @@ public sealed partial class JobModel
         List<string> missing = Missing(queue, specs);
         if (missing.Count > 0) return (ResultCode.JobNotFound, Rows(missing));
         queue ??= AddQueue(name);
+        _referenced = [.. specs.SelectMany(spec => spec.DependsOn).Where(one => one.Slot == 0).Select(one => one.EarlierJob)];
         var rows = new List<string>();
         foreach (PlainJob spec in specs)
         {
@@ -35,6 +36,7 @@ public sealed partial class JobModel
         }
 
         _earlier.Clear();
+        _referenced.Clear();
         TrimAfterFinish(); // one may have died at once
         return (ResultCode.Ok, Rows(rows));
     }
@@ -136,6 +138,7 @@ public sealed partial class JobModel
         if (ifVersion is { } version && version != job.Version) return Head(ResultCode.VersionMismatch);
         if (job.State is JobState.Succeeded or JobState.Dead) return Head(ResultCode.WrongState);
         if (job.State != JobState.Cancelled) TryCancel(job);
+        else if (job.EndedByDependency) (job.Reason, job.Version) = (JobReason.None, job.Version + 1);
         string answer = Accept(key, Rows([job.ShotInAnswer(withPayload: true).ToString()]), isRepeatable: true);
         TrimAfterFinish();
         return answer;
@@ -199,6 +202,7 @@ public sealed partial class JobModel
         {
             Sequence = ++_sequence,
             Queue = queue,
+            Given = spec,
             Spec = spec with
             {
                 ExpireAfterMs = spec.ExpireAfterMs ?? settings.Default("expireAfterMs"),
@@ -228,20 +232,25 @@ public sealed partial class JobModel
         _jobs.Add(job.Sequence, job);
         if (unique is not null && !empty) TakeKey(job);
         queue.Enqueued++;
-        bool hasFailed = false;
-        if (spec.DependsOn.Count > 0) job.OpenDependencies = Depend(job, out hasFailed);
-        if (job.OpenDependencies > 0) job.Reason = JobReason.Dependency;
+        JobState? end = spec.IsDead ? JobState.Dead : Depend(job, Resolve(spec), spec.RunsAfterFailure);
         WaitUntil(job, RunAt(spec.DelayMs, spec.RunAtMs, settings.Default("delayMs")), retry: false);
         job.DiesAt = job.RunAt + job.Spec.ExpireAfterMs;
         Touched(job);
         if (spec.Error is { } error) job.Attempts.Add(new ModelAttempt { StartedAt = Now, EndedAt = Now, Outcome = AttemptOutcome.Failed, Error = error });
-        if (hasFailed || spec.IsDead) Finish(job, JobState.Dead, hasFailed ? JobReason.Dependency : JobReason.None);
+        if (end is not { } state) return job;
+        if (_referenced.Contains(_earlier.Count)) Hold(DependencyOn(job.Sequence), 0);
+        Finish(job, state, spec.IsDead ? JobReason.None : JobReason.Dependency);
         return job;
     }
+
+    /// <summary>A dead letter or a moved job shows its unique key, and never holds it.</summary>
+    private ModelJob CreateCopy(ModelQueue queue, PlainJob copy) => Create(queue, copy with { Until = UniqueUntil.Window, WindowMs = 0 }, copy.Key);
 
     private bool Replace(ModelJob holder, PlainJob spec)
     {
         if (holder.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked)) return false;
+        if (AddedBy(spec, holder) is not { } added) return false;
+        JobState? end = Depend(holder, added, spec.RunsAfterFailure);
         LeaveLine(holder);
         if (holder.Attempt == 0) LeaveGroup(holder);
         if (holder.EndedBy == Expiry) Steered.Add("replaced after its lease ran out");
@@ -258,6 +267,7 @@ public sealed partial class JobModel
         WaitUntil(holder, RunAt(spec.DelayMs, spec.RunAtMs, holder.Queue.Settings.Default("delayMs")), retry: false);
         holder.DiesAt = holder.StartedThisRun ? null : holder.RunAt + holder.Spec.ExpireAfterMs;
         Touched(holder);
+        if (end is { } state) Finish(holder, state, JobReason.Dependency);
         return true;
     }
 

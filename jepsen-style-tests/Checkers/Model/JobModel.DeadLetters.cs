@@ -34,16 +34,23 @@ public sealed partial class JobModel
 
         if (Touch(sequence) is not { IsUnderWay: true } job) return Head(ResultCode.JobNotFound);
         Stay(job, StateOf(movedTo), Now + (job.Spec.KeepDeadMs ?? Settings.DefaultKeepDeadMs), movedTo);
+        if (movedTo is not null) DependencyLost(job);
         _finishedIn = job.Queue;
         TrimAfterFinish();
         Steered.Add(movedTo is null ? "dead letters refused in another shard" : "dead letters in another shard");
         return Head(ResultCode.Ok);
     }
 
-    /// <summary>A job died. It stays where it is when the other queue takes no more, and when it came by dying itself.</summary>
+    /// <summary>A job died. It stays if it is part of a flow, if the other queue is full, or if it has died there before.</summary>
     private void MoveDead(ModelJob job)
     {
-        if (job.Queue.Settings.DeadLetterQueue is not { } name || name == job.Queue.Name || job.IsDeadLetter) return;
+        if (job.Queue.Settings.DeadLetterQueue is not { } name || name == job.Queue.Name || job.DiedIn.Contains(ModelLetter.HashOf(name))) return;
+        if (job.Dependencies.Count > 0 || job.HasDependents)
+        {
+            Steered.Add("jobs of a flow that stayed out of the dead letter queue");
+            return;
+        }
+
         job.GoesTo = name;
         if (!IsOwn(name))
         {
@@ -63,11 +70,12 @@ public sealed partial class JobModel
         ModelQueue? queue = Queue(letter.Queue);
         if (isFull || (queue is null ? _queues.Count >= Settings.MaxQueues : queue.Unfinished >= queue.Settings.MaxJobs)) return null;
         (ModelSchedule? firing, _firing) = (_firing, null);
-        ModelJob job = Create(queue ?? AddQueue(letter.Queue), letter.Job, unique: null);
+        queue ??= AddQueue(letter.Queue);
+        ModelJob job = CreateCopy(queue, queue.Settings.Default("maxAttempts") is null ? letter.Job : letter.Job with { MaxAttempts = null });
         _firing = firing;
         job.Reason = letter.Reason;
         job.Origin = letter.Origin;
-        job.IsDeadLetter = true;
+        job.DiedIn = letter.DiedIn;
         job.Attempts.AddRange(letter.Attempts.Select(attempt => new ModelAttempt
         {
             Number = attempt.Number,

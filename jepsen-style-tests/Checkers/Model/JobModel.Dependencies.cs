@@ -4,35 +4,48 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>
-/// "dependsOn: ids of jobs, of any queue, that must succeed first. Succeeded counts; dead or cancelled: onDependencyFailure at once; unknown or forgotten: 404
-/// job_not_found."
-/// </summary>
+/// <summary>How jobs are linked to their dependencies, within the shard and across shards (docs/guides/flows.md).</summary>
 public sealed partial class JobModel
 {
-    /// <summary>By sequence, or the number of a job of another shard.</summary>
-    private readonly Dictionary<ulong, ModelAwaited> _awaited = [];
+    /// <summary>By <see cref="ModelDependency.Number"/>.</summary>
+    private readonly Dictionary<ulong, ModelDependency> _dependencies = [];
 
-    /// <summary>The jobs that the enqueue under way has made or found.</summary>
+    /// <summary>The jobs that the current enqueue has created or found so far.</summary>
     private readonly List<ModelJob> _earlier = [];
 
-    /// <summary>Jobs that some of another shard were to wait for, and that were not there: these count as succeeded, as a server asks for them before.</summary>
-    public HashSet<ulong> NotKept { get; } = [];
+    /// <summary>The positions of the current enqueue's jobs that later ones depend on.</summary>
+    private HashSet<int> _referenced = [];
 
-    /// <summary>Jobs of another shard wait for some of this one.</summary>
+    /// <summary>A job that is about to be enqueued in another shard depends on these jobs.</summary>
+    public string HoldDependencies(IReadOnlyList<ulong> sequences)
+    {
+        ArgumentNullException.ThrowIfNull(sequences);
+        Last = new ModelEffect();
+        var missing = new List<string>();
+        for (int i = 0; i < sequences.Count; i++)
+        {
+            if (Touch(sequences[i]) is null) missing.Add($"{i}");
+            else Hold(DependencyOn(sequences[i]), JobLimits.DependencyHoldMs);
+        }
+
+        return Accept(null, Rows(missing));
+    }
+
+    /// <summary>Another shard subscribes to jobs of this one.</summary>
     /// <param name="from">That shard.</param>
-    /// <param name="jobs">The jobs here, and the numbers under which they are waited for there.</param>
-    /// <param name="key">The message's.</param>
+    /// <param name="jobs">The jobs, and the numbers under which the shard subscribes.</param>
+    /// <param name="key">The message's idempotency key.</param>
     public string Await(ShardId from, IReadOnlyList<(ulong Sequence, ulong Number)> jobs, (Int128 Key, Int128 Body)? key)
     {
         Last = new ModelEffect();
         if (Known(key, out string known, finishes: true)) return known;
         foreach ((ulong sequence, ulong number) in jobs)
         {
-            ModelJob? job = Touch(sequence);
-            if (job is null) NotKept.Add(sequence);
-            if (job?.State.IsFinished() == false) AwaitedOf(sequence).Waiting.Add((number, from.Value));
-            else Send(from);
+            Touch(sequence);
+            ModelDependency dependency = DependencyOn(sequence);
+            if (dependency.IsFinal) Hold(dependency, 0);
+            else dependency.Links.Add((true, number, from.Value));
+            if (dependency.Status != DependencyStatus.Pending) Send(from);
         }
 
         if (key is { } given) Received.Add((given.Key, Now));
@@ -40,32 +53,33 @@ public sealed partial class JobModel
         return Accept(key, "");
     }
 
-    /// <summary>A job of another shard has ended, or there was none.</summary>
-    public string DependencyEnded(ulong number, bool succeeded, string? result, (Int128 Key, Int128 Body)? key)
+    /// <summary>Another shard reports the status of a job that this shard subscribed to.</summary>
+    public string DependencyChanged(
+        ulong number, ulong version, DependencyStatus status, bool wasCancelled, string? result, (Int128 Key, Int128 Body)? key)
     {
         Last = new ModelEffect();
         if (Known(key, out string known, finishes: true)) return known;
-        TellOfEnd(number, succeeded, result);
+        if (_dependencies.GetValueOrDefault(number) is { IsInUse: true, IsFinal: false, Job: null } dependency && version > dependency.Version)
+        {
+            dependency.Version = version;
+            Change(dependency, status, wasCancelled, result);
+        }
+
         if (key is { } given) Received.Add((given.Key, Now));
         return Accept(key, "");
     }
 
-    private ModelAwaited AwaitedOf(ulong number)
-    {
-        if (_awaited.TryGetValue(number, out ModelAwaited? awaited)) return awaited;
-        _awaited.Add(number, awaited = new ModelAwaited());
-        if (_jobs.TryGetValue(number, out ModelJob? job)) job.Awaited = awaited;
-        return awaited;
-    }
-
-    /// <summary>Of each job the first that it depends on and that is no job of this shard. Whose key is held makes no job, and depends on nothing.</summary>
+    /// <summary>For each job, its first dependency in this shard that does not exist. A duplicate's dependencies do not matter.</summary>
     private List<string> Missing(ModelQueue? queue, IReadOnlyList<PlainJob> specs)
     {
         var rows = new List<string>();
         for (int i = 0; i < specs.Count; i++)
         {
-            if (specs[i].DependsOn.Count == 0 || (queue is not null && KeyOf(queue, specs[i]) is { } key && Holder(queue, key) is not null)) continue;
-            if (FirstMissing(specs[i], earlierJobs: i) is { } missing) rows.Add($"{i} {ResultCode.JobNotFound} {missing.Sequence}");
+            PlainJob spec = specs[i];
+            if (spec.DependsOn.Count == 0) continue;
+            bool mayBeDuplicate = spec.OnConflict != ConflictChoice.Replace && queue is not null;
+            if (mayBeDuplicate && KeyOf(queue, spec) is { } key && Holder(queue!, key) is not null) continue;
+            if (FirstMissing(spec, earlierJobs: i) is { } missing) rows.Add($"{i} {ResultCode.JobNotFound} {missing.Sequence}");
         }
 
         return rows;
@@ -84,111 +98,77 @@ public sealed partial class JobModel
 
     private bool IsOwn(Dependency one) => one.Shard < 0 || one.Shard == Shard.Value;
 
-    /// <summary>A new job looks at all that it depends on. Returns how many of them have to end first.</summary>
-    private int Depend(ModelJob job, out bool hasFailed)
-    {
-        int open = 0;
-        hasFailed = false;
-        foreach (Dependency one in job.Spec.DependsOn)
-        {
-            bool isOwn = one.Slot == 0 || IsOwn(one);
-            ulong sequence = one.Slot == 0 ? _earlier[one.EarlierJob].Sequence : one.Sequence;
-            ulong number = isOwn ? sequence : ++_sequence;
-            ModelAwaited awaited = AwaitedOf(number);
-            job.Dependencies.Add(new ModelDependency(sequence, isOwn ? Shard : new ShardId((ushort)one.Shard), number, awaited));
-            ModelJob? found = isOwn ? Find(sequence) : null;
-            if (!isOwn || found?.State.IsFinished() == false)
-            {
-                // Named twice it is waited for once.
-                if (!isOwn || awaited.Waiting.Add((job.Sequence, ModelAwaited.OwnShard))) open++;
-                continue;
-            }
+    private List<JobId> Resolve(PlainJob spec) =>
+    [
+        .. spec.DependsOn.Select(one => one.Slot == 0 ? new JobId(_earlier[one.EarlierJob].Sequence, Shard, 0)
+            : IsOwn(one) ? new JobId(one.Sequence, Shard, 0)
+            : new JobId(one.Sequence, new ShardId((ushort)one.Shard), one.Slot)),
+    ];
 
-            hasFailed |= found?.State != JobState.Succeeded && !job.Spec.RunsAfterFailure;
-            if (found?.Result is not { } result) continue;
-            awaited.Result = result;
-            awaited.Readers.Add(job.Sequence);
+    /// <summary>The dependencies that the holder of a key gains from a replacement; null if it cannot take them.</summary>
+    private List<JobId>? AddedBy(PlainJob replacement, ModelJob holder)
+    {
+        if (replacement.DependsOn.Count == 0) return [];
+        if (holder.Dependencies.Count > 0 && holder.RunsAfterFailure != replacement.RunsAfterFailure) return null;
+        List<JobId> added = Resolve(replacement).FindAll(id => !holder.Dependencies.Exists(one => one.Id == id));
+        bool mayFormCycle = holder.HasDependents || added.Contains(new JobId(holder.Sequence, Shard, 0));
+        bool fits = holder.Dependencies.Count + added.Count <= JobLimits.MaxDependencies;
+        return added.Count == 0 || (holder.Attempt == 0 && !mayFormCycle && fits) ? added : null;
+    }
+
+    /// <summary>Adds dependencies to a job. Returns the state in which it must end because one has already failed, if any.</summary>
+    private JobState? Depend(ModelJob job, List<JobId> ids, bool runsAfterFailure)
+    {
+        if (ids.Count == 0) return null;
+        JobState? end = null;
+        job.RunsAfterFailure = runsAfterFailure;
+        foreach (JobId id in ids)
+        {
+            ModelDependency dependency = id.Shard == Shard ? DependencyOn(id.Sequence) : AddDependency(id, null);
+            job.Dependencies.Add(dependency);
+            dependency.Dependents.Add(job);
+            if (!dependency.IsFinal) dependency.Links.Add((false, job.Sequence, 0));
+            JobState? failure = Track(job, dependency);
+            end ??= failure;
         }
 
-        if (!hasFailed) AskOthers(job);
-        Steered.Add(hasFailed ? "jobs that died at once of what they depend on" : open > 0 ? "jobs that wait for others" : "jobs that depend on finished ones");
-        return open;
+        foreach (ushort shard in ids.Where(id => id.Shard != Shard).Select(id => id.Shard.Value).Distinct().Order()) Send(new ShardId(shard));
+        job.AwaitsDependencies = job.Unmet.Count > 0;
+        if (job.AwaitsDependencies) job.Reason = JobReason.Dependency;
+        Steered.Add(end is not null ? "jobs that died at once of what they depend on"
+            : job.AwaitsDependencies ? "jobs that wait for others"
+            : "jobs that depend on finished ones");
+        return end;
     }
 
-    /// <summary>A job that ended is to run again, and waits for what runs again as well. Returns how many are open.</summary>
-    private int DependAnew(ModelJob job)
+    /// <summary>What new dependents of a job of this shard refer to. The job may be gone, or may never have existed.</summary>
+    private ModelDependency DependencyOn(ulong sequence)
     {
-        int open = 0;
-        foreach (ModelDependency one in job.Dependencies.DistinctBy(one => one.Number))
-        {
-            ModelJob? found = one.Shard == Shard ? Find(one.Sequence) : null;
-            if (found?.State.IsFinished() == false) one.Awaited.Waiting.Add((job.Sequence, ModelAwaited.OwnShard));
-            if (found is { Result: { } result } && found.State.IsFinished())
-            {
-                one.Awaited.Result = result;
-                one.Awaited.Readers.Add(job.Sequence);
-            }
-
-            if (!one.Awaited.Waiting.Contains((job.Sequence, ModelAwaited.OwnShard))) continue;
-            one.Awaited.NoLonger.Remove(job.Sequence);
-            open++;
-        }
-
-        if (open > 0) Steered.Add("jobs that wait for others once more");
-        return open;
+        if (Ever(sequence)?.AsDependency is { } shared) return shared;
+        ModelJob? job = Find(sequence);
+        ModelDependency dependency = AddDependency(new JobId(sequence, Shard, 0), job);
+        dependency.Status = job is null || (job.State == JobState.Cancelled && (job.HasMoved || job.MovedTo is not null)) ? DependencyStatus.Lost
+            : !job.State.IsFinished() ? DependencyStatus.Pending
+            : job.State == JobState.Succeeded ? DependencyStatus.Succeeded
+            : DependencyStatus.Failed;
+        dependency.WasCancelled = job?.State == JobState.Cancelled;
+        if (dependency.HasSucceeded) dependency.Result = job!.Result;
+        if (job is not null) job.AsDependency = dependency;
+        return dependency;
     }
 
-    /// <summary>One message to each shard that has a job which this one depends on.</summary>
-    private void AskOthers(ModelJob job)
+    private ModelDependency AddDependency(JobId id, ModelJob? job)
     {
-        ModelDependency[] elsewhere = [.. job.Dependencies.Where(one => one.Shard != Shard)];
-        foreach (ModelDependency one in elsewhere) one.Awaited.Waiting.Add((job.Sequence, ModelAwaited.OwnShard));
-        foreach (ushort shard in elsewhere.Select(one => one.Shard.Value).Distinct().Order()) Send(new ShardId(shard));
+        var dependency = new ModelDependency(++_sequence, id, job);
+        _dependencies.Add(dependency.Number, dependency);
+        return dependency;
     }
 
-    private void TellOfEnd(ulong number, bool succeeded, string? result)
+    private void Hold(ModelDependency dependency, long durationMs)
     {
-        if (!_awaited.TryGetValue(number, out ModelAwaited? awaited) || awaited.Waiting.Count == 0) return;
-        awaited.Succeeded = succeeded;
-        awaited.Result = result;
-        if (!awaited.IsBeingTold) _calendar.Add((Now, DependentsAreTold, number, 0));
-        awaited.IsBeingTold = true;
-    }
-
-    /// <summary>The next of those who wait for a job that has ended goes on, or dies.</summary>
-    private void TellNext((long Time, int Kind, ulong Sequence, Int128 Key) due)
-    {
-        ModelAwaited awaited = _awaited[due.Sequence];
-        if (awaited.Waiting.Count == 0)
-        {
-            _calendar.Remove(due);
-            awaited.IsBeingTold = false;
-            return;
-        }
-
-        (ulong Sequence, int Shard) next = awaited.Waiting.Min;
-        awaited.Waiting.Remove(next);
-        if (next.Shard != ModelAwaited.OwnShard) Send(new ShardId((ushort)next.Shard));
-        else if (_jobs[next.Sequence] is { OpenDependencies: > 0 } job && SettleClaims(job) && job.OpenDependencies > 0) GoOn(job, awaited);
-    }
-
-    private void GoOn(ModelJob job, ModelAwaited ended)
-    {
-        if (!ended.Succeeded && !job.Spec.RunsAfterFailure)
-        {
-            Finish(job, JobState.Dead, JobReason.Dependency);
-            Steered.Add("jobs that died of what they waited for");
-            return;
-        }
-
-        if (ended.Result is not null) ended.Readers.Add(job.Sequence);
-        if (--job.OpenDependencies > 0) return;
-        LeaveLine(job);
-        job.Reason = JobReason.None;
-        job.Version++;
-        job.WaitedUntil = Now;
-        WaitUntil(job, Math.Max(job.RunAt, Now), retry: false);
-        Touched(job);
-        Steered.Add("jobs that had waited for others");
+        if (dependency.HeldUntil >= Now + durationMs) return;
+        if (dependency.HeldUntil is { } before) _calendar.Remove((before, DependentsAreTold, dependency.Number, HoldEnds));
+        dependency.HeldUntil = Now + durationMs;
+        _calendar.Add((Now + durationMs, DependentsAreTold, dependency.Number, HoldEnds));
     }
 }

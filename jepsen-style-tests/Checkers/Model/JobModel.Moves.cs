@@ -20,10 +20,10 @@ public sealed partial class JobModel
     /// <summary>Not one that others wait for, who would miss it, or that depends on others.</summary>
     private bool TryMove(ModelJob job, string to)
     {
-        bool isTied = job.Dependencies.Count > 0 || job.Awaited?.Waiting.Count > 0;
+        bool isTied = job.Dependencies.Count > 0 || job.HasDependents;
         if (to == job.Queue.Name || job.IsUnderWay || isTied) return false;
         if (Settings.Shards == 0 || (IsOwn(to) && Queue(to) is null && _queues.Count >= Settings.MaxQueues)) return false;
-        var move = new ModelMove(to, Shots.Place(job.Sequence, job.Queue.Name)!, AsEnqueuedNow(job));
+        var move = new ModelMove(to, Shots.Place(job.Sequence, job.Queue.Name)!, job.Copy() with { RunAtMs = job.State == JobState.Dead ? Now : job.RunAt });
         if (!job.State.IsFinished()) Finish(job, JobState.Cancelled, JobReason.None);
         job.GoesTo = to;
         Stay(job, JobState.Cancelled, job.ForgetAt, movedTo: null);
@@ -34,34 +34,12 @@ public sealed partial class JobModel
         return true;
     }
 
-    /// <summary>For the time for which it waits, with the key that it holds.</summary>
-    private PlainJob AsEnqueuedNow(ModelJob job) => job.Spec with
-    {
-        Payload = job.Payload,
-        Bytes = job.PayloadKind == PayloadKind.Bytes,
-        ContentType = job.ContentType,
-        Priority = job.Priority,
-        DelayMs = null,
-        RunAtMs = job.State == JobState.Dead ? Now : job.RunAt,
-        Key = job.HoldsKey ? job.Key : null,
-        WindowMs = job.WindowEnd is { } end ? Math.Max(1, end - Now) : 0,
-        OnConflict = ConflictChoice.Return,
-        MaxAttempts = job.IsDeadLetter ? null : (int)job.MaxAttempts,
-        KeepMs = job.KeepMs,
-        Group = job.Group,
-        Limits = job.Limits,
-        DependsOn = [],
-        RunsAfterFailure = false,
-    };
-
-    /// <summary>No limit of the queue refuses it. It has its unique key here as well, unless another job holds that.</summary>
+    /// <summary>No limit of the queue refuses it.</summary>
     private string TakeIn(ModelMove move)
     {
         ArgumentNullException.ThrowIfNull(move);
         ModelQueue queue = Queue(move.Queue) ?? AddQueue(move.Queue);
-        PlainJob job = move.Job;
-        if (job.Key is not null && Holder(queue, job.Key) is not null) job = job with { Key = null };
-        ModelJob made = Create(queue, job, job.Key);
+        ModelJob made = CreateCopy(queue, move.Job);
         made.Origin = move.Origin;
         return Shots.Place(made.Sequence, move.Queue)!;
     }

@@ -86,6 +86,7 @@ public sealed partial class JobModel
         ModelJob? job = Touch(sequence);
         if (job is null) return Head(ResultCode.JobNotFound);
         if (ifVersion is { } version && version != job.Version) return Head(ResultCode.VersionMismatch);
+        if (job.State == JobState.Blocked) return Accept(key, Rows([job.ShotInAnswer(withPayload: true).ToString()]));
         if (!job.State.IsFinished()) return Head(ResultCode.WrongState);
         string came = $"retry by hand of {job.State}";
         ResultCode code = BeginAnew(job);
@@ -141,9 +142,8 @@ public sealed partial class JobModel
         if (job.WindowEnd is null) ReleaseKey(job);
         if (!job.State.IsFinished())
         {
-            TellOfEnd(job.Sequence, succeeded: false, result: null);
-            if (job.OpenDependencies > 0) job.Reason = JobReason.None;
-            job.StopWaiting();
+            if (job.AwaitsDependencies) job.Reason = JobReason.None;
+            job.AwaitsDependencies = false;
             job.State = JobState.Cancelled;
         }
 
@@ -156,6 +156,7 @@ public sealed partial class JobModel
     private ResultCode BeginAnew(ModelJob job)
     {
         if (job.MovedTo is not null || job.HasMoved || job.IsUnderWay) return ResultCode.WrongState;
+        if (job.Unmet.ContainsValue(DependencyStatus.Lost)) return ResultCode.WrongState;
         bool heldUntilFirstLease = job.Spec.Key is not null && job.Spec.Until == UniqueUntil.Leased;
         bool takesKey = job.Key is not null && job.WindowEnd is null && (!heldUntilFirstLease || job.Fence == 0);
         if (takesKey && Holder(job.Queue, job.Key!) is not null) return ResultCode.UniqueConflict;
@@ -165,14 +166,17 @@ public sealed partial class JobModel
         ForgetExpiry(job);
         job.Attempt = 0;
         job.Version++;
+        long runAt = job.EndedByDependency ? Math.Max(job.RunAt, Now) : Now;
         job.Reason = JobReason.None;
         job.CancelRequested = false;
         job.StartedThisRun = false;
         job.FinishedAt = null;
         job.Result = job.Progress = null;
-        job.OpenDependencies = DependAnew(job);
-        if (job.OpenDependencies > 0) job.Reason = JobReason.Dependency;
-        WaitUntil(job, Now, retry: false);
+        DependencyRetried(job);
+        job.AwaitsDependencies = job.Unmet.Count > 0;
+        if (job.AwaitsDependencies) job.Reason = JobReason.Dependency;
+        if (job.AwaitsDependencies) Steered.Add("jobs that wait for others once more");
+        WaitUntil(job, runAt, retry: false);
         job.DiesAt = job.RunAt + job.Spec.ExpireAfterMs;
         Touched(job);
         return ResultCode.Ok;

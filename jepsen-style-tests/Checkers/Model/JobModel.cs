@@ -150,7 +150,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
                     LetInNext(_everyQueue[(int)due.Key], due);
                     break;
                 case DependentsAreTold:
-                    TellNext(due);
+                    NotifyNext(due);
                     TrimAfterFinish();
                     break;
                 case OperationIsForgotten:
@@ -344,8 +344,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     {
         LeaveLine(job);
         LeaveGroup(job);
-        job.StopWaiting();
-        TellOfEnd(job.Sequence, state == JobState.Succeeded, job.Result);
+        job.AwaitsDependencies = false;
+        DependencyFinished(job, state);
         job.DependentsAtEnd = job.Dependents;
         job.State = state;
         job.Reason = reason;
@@ -399,6 +399,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private void Forget(ModelJob job)
     {
         if (JustFinished(job) is { } shot) _bygone[job.Sequence] = shot;
+        Unlink(job);
         job.Forgotten = true;
         LeaveLine(job);
         LeaveGroup(job);
@@ -417,7 +418,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     {
         job.RunAt = runAt;
         job.IsReleasedHead = false;
-        if (job.OpenDependencies > 0)
+        if (job.AwaitsDependencies)
         {
             job.State = JobState.Blocked;
             job.Queue.Dependent.AddLast(job.Place);

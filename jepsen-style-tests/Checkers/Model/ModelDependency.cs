@@ -1,19 +1,58 @@
-using RaftQueue.Primitives;
+using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>A job that another one depends on.</summary>
-/// <param name="Sequence">The job's.</param>
-/// <param name="Shard">Where it is.</param>
-/// <param name="Number">Under which its end is waited for: its sequence, or for one of another shard a number of its own.</param>
-/// <param name="Awaited">What is known of its end.</param>
-public sealed record ModelDependency(ulong Sequence, ShardId Shard, ulong Number, ModelAwaited Awaited)
+/// <summary>What a shard knows about a job that others depend on. It outlives the job for as long as anything refers to it.</summary>
+/// <param name="number">Unique within the shard.</param>
+/// <param name="id">The job; the slot is 0 for a job of the same shard.</param>
+/// <param name="job">The job itself, if it belongs to the same shard and existed.</param>
+public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
 {
-    /// <summary>As a job shows it that depends on it.</summary>
+    public ulong Number => number;
+
+    public JobId Id => id;
+
+    public ModelJob? Job => job;
+
+    public DependencyStatus Status { get; set; }
+
+    public bool WasCancelled { get; set; }
+
+    public string? Result { get; set; }
+
+    /// <summary>The version of the newest report from the job's shard.</summary>
+    public ulong Version { get; set; }
+
+    /// <summary>
+    /// The subscribers to changes, in the order in which they are notified: jobs of this shard by sequence, then other shards by
+    /// the number under which they subscribed.
+    /// </summary>
+    public SortedSet<(bool IsRemote, ulong Dependent, int Shard)> Links { get; } = [];
+
+    /// <summary>While subscribers are being notified, the last of them so far.</summary>
+    public (bool IsRemote, ulong Dependent, int Shard)? LastNotified { get; set; }
+
+    public long? HeldUntil { get; set; }
+
+    /// <summary>The jobs of this shard that depend on the job and still exist.</summary>
+    public HashSet<ModelJob> Dependents { get; } = [];
+
+    public bool HasSucceeded => Status is DependencyStatus.Succeeded or DependencyStatus.SucceededLate;
+
+    public bool IsFinal => HasSucceeded || Status == DependencyStatus.Lost;
+
+    public bool IsInUse => Dependents.Count > 0 || Links.Count > 0 || LastNotified is not null || HeldUntil is not null;
+
+    /// <summary>The entry in the <c>dependencies</c> of a dependent.</summary>
     public string TextFor(ModelJob dependent)
     {
         ArgumentNullException.ThrowIfNull(dependent);
-        bool isOpen = dependent.OpenDependencies > 0 && Awaited.Waiting.Contains((dependent.Sequence, ModelAwaited.OwnShard));
-        return Shots.Dependency(Sequence, Shard, isOpen, Awaited.Readers.Contains(dependent.Sequence) ? Awaited.Result : null);
+        bool isReleased = !dependent.AwaitsDependencies && !dependent.State.IsFinished();
+        JobState? state = HasSucceeded ? JobState.Succeeded
+            : Status != DependencyStatus.Pending || isReleased ? WasCancelled ? JobState.Cancelled : JobState.Dead
+            : job is { Queue.IsDeleted: false } ? job.State
+            : null;
+        bool isMet = HasSucceeded || (dependent.RunsAfterFailure && Status != DependencyStatus.Pending);
+        return Shots.Dependency(id.Sequence, id.Shard, state, dependent.AwaitsDependencies && !isMet, Result);
     }
 }

@@ -11,6 +11,9 @@ public sealed class ModelJob
 
     public PlainJob Spec { get; set; } = new();
 
+    /// <summary>The job as its producer set it, without the defaults of its queue.</summary>
+    public PlainJob Given { get; init; } = new();
+
     /// <summary>The job's own policy, else its queue's when it was made, else the built-in one.</summary>
     public RetryPolicy Retry { get; init; } = ModelBackOff.BuiltIn;
 
@@ -62,30 +65,43 @@ public sealed class ModelJob
     /// <summary>What it depends on, in the order given.</summary>
     public List<ModelDependency> Dependencies { get; } = [];
 
-    /// <summary>So many of them have to end before it starts.</summary>
-    public int OpenDependencies { get; set; }
+    public bool RunsAfterFailure { get; set; }
+
+    /// <summary>The dependencies that keep the job from running, each with the status that the job saw last.</summary>
+    public Dictionary<ModelDependency, DependencyStatus> Unmet { get; } = [];
+
+    /// <summary>The job is blocked by its dependencies.</summary>
+    public bool AwaitsDependencies { get; set; }
+
+    public bool EndedByDependency => State.IsFinished() && Reason == JobReason.Dependency;
 
     /// <summary>When the last of them ended; null unless it waited for any.</summary>
     public long? WaitedUntil { get; set; }
 
-    /// <summary>Null while nobody depends on it.</summary>
-    public ModelAwaited? Awaited { get; set; }
-
-    /// <summary>The first of its shard that wait for it.</summary>
-    public string Dependents => string.Join(' ', (Awaited?.Waiting ?? [])
-        .Where(one => one.Shard == ModelAwaited.OwnShard && !Awaited!.NoLonger.Contains(one.Sequence)).Take(MostShownDependents).Select(one => one.Sequence));
-
-    /// <summary>The job has ended before all that it waited for.</summary>
-    public void StopWaiting()
+    /// <summary>What the dependents of the job's current run refer to; null while there are none.</summary>
+    public ModelDependency? AsDependency
     {
-        foreach (ModelDependency one in OpenDependencies > 0 ? Dependencies : []) one.Awaited.NoLonger.Add(Sequence);
-        OpenDependencies = 0;
+        get => field is { IsInUse: true } ? field : null;
+        set
+        {
+            field = value;
+            if (value is not null) _everAsDependency.Add(value);
+        }
     }
+
+    /// <summary>Also counts dependents that recorded the success of an earlier run.</summary>
+    public bool HasDependents => _everAsDependency.Exists(dependency => dependency.IsInUse);
+
+    /// <summary>The first jobs of its shard that still follow it.</summary>
+    public string Dependents => string.Join(
+        ' ', (AsDependency?.Links ?? []).Where(link => !link.IsRemote).Take(MostShownDependents).Select(link => link.Dependent));
 
     /// <summary><see cref="Dependents"/> when it was finished last.</summary>
     public string DependentsAtEnd { get; set; } = "";
 
     private const int MostShownDependents = 100;
+
+    private readonly List<ModelDependency> _everAsDependency = [];
 
     public bool HoldsKey { get; set; }
 
@@ -125,8 +141,8 @@ public sealed class ModelJob
     /// <summary>The job that died, or was moved, and went on as this one.</summary>
     public string? Origin { get; set; }
 
-    /// <summary>It came by dying, and does so no second time.</summary>
-    public bool IsDeadLetter { get; set; }
+    /// <summary>For a dead letter, see <see cref="ModelLetter.DiedIn"/>.</summary>
+    public IReadOnlyList<ulong> DiedIn { get; set; } = [];
 
     /// <summary>The job as which this one went on when it died or was moved; not known while that is on its way to another shard.</summary>
     public string? MovedTo { get; set; }
@@ -221,7 +237,7 @@ public sealed class ModelJob
         ContentType = ContentType,
         Result = Result,
         Progress = Progress,
-        Error = Error(),
+        Error = EndedByDependency ? DependencyError() : Error(),
         CancelRequested = CancelRequested,
         Attempts = string.Join(";", Attempts.TakeLast(10).Select(a =>
             Shots.Attempt(a.Number, a.Worker, a.StartedAt, a.EndedAt, a.Outcome, a.Error))),
@@ -246,6 +262,35 @@ public sealed class ModelJob
             Payload = shot.Payload is { } payload && !Shots.IsLong(payload) ? payload : null,
             Result = shot.Result is { } result && !Shots.IsLong(result) ? result : null,
         };
+    }
+
+    /// <summary>What a dead letter or a moved job keeps: everything that the producer set, except the due time and the expiry.</summary>
+    public PlainJob Copy() => new()
+    {
+        Payload = Payload,
+        Bytes = PayloadKind == PayloadKind.Bytes,
+        ContentType = ContentType,
+        Content = Spec.Content,
+        Priority = Priority,
+        Group = Group,
+        Limits = Limits,
+        Key = Key,
+        MaxAttempts = Given.MaxAttempts,
+        Retry = Given.Retry,
+        TimeoutMs = Given.TimeoutMs,
+        KeepMs = Given.KeepMs,
+        KeepDeadMs = Given.KeepDeadMs,
+    };
+
+    private string DependencyError()
+    {
+        (ModelDependency? failed, DependencyStatus seen) = Unmet
+            .Where(pair => pair.Value != DependencyStatus.Pending)
+            .OrderBy(pair => (pair.Value != DependencyStatus.Lost, pair.Key.Number))
+            .FirstOrDefault();
+        if (failed is null) return "a dependency had failed";
+        string what = seen == DependencyStatus.Lost ? "no longer exists" : failed.WasCancelled ? "was cancelled" : "died";
+        return $"dependency {failed.Id.Sequence} {what}";
     }
 
     private string? Error() => Attempts.TakeLast(10).Reverse()

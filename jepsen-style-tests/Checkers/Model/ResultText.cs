@@ -134,6 +134,9 @@ public static class ResultText
                 Require.Readable(GrantView.TryRead(ref body, out GrantView grant));
                 tokens?.Add(new LeaseToken(new JobId(grant.Job.Sequence, new Primitives.ShardId(0), grant.Job.Slot), grant.Fence));
                 return $"{grant.Fence} {grant.ExpiresAtMs} {grant.RemainingMs} {Shots.Of(grant.Job)}";
+            case CommandType.HoldDependencies:
+                Require.Readable(body.TryReadInt32(out int missing));
+                return $"{missing}";
             case CommandType.Extend:
                 Require.Readable(ExtendRow.TryRead(ref body, out ExtendRow extend));
                 return extend.ToString();

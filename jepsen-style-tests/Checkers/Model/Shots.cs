@@ -26,7 +26,7 @@ public static class Shots
         for (int i = 0; i < view.DependencyCount; i++)
         {
             Require.Readable(DependencyRow.TryRead(ref reader, out DependencyRow row));
-            dependencies.Add(Dependency(row.Id.Sequence, row.Id.Shard, row.IsOpen, Text(row.Result)));
+            dependencies.Add(Dependency(row.Id.Sequence, row.Id.Shard, row.State, row.IsOpen, Text(row.Result)));
         }
 
         var dependents = new List<ulong>();
@@ -61,7 +61,7 @@ public static class Shots
             ContentType = Text(view.ContentType),
             Result = Text(view.Result),
             Progress = Text(view.Progress),
-            Error = Text(view.Error),
+            Error = view.Reason == JobReason.Dependency ? WithoutSlots(Text(view.Error)) : Text(view.Error),
             CancelRequested = view.CancelRequested,
             Attempts = string.Join(";", attempts),
             Lease = view.HasLease ? $"{Text(view.LeaseWorker)}/{view.LeaseFence}/{view.LeaseExpiresAtMs}" : null,
@@ -122,7 +122,12 @@ public static class Shots
     public static string Attempt(long number, string? worker, long started, long? ended, AttemptOutcome outcome, string? error) =>
         $"{number}:{worker}:{started}-{ended}:{outcome}:{error}";
 
-    public static string Dependency(ulong sequence, ShardId shard, bool isOpen, string? result) => $"{sequence} of shard {shard.Value}{(isOpen ? " open" : "")}{(result is null ? "" : $": {result}")}";
+    public static string Dependency(ulong sequence, ShardId shard, JobState? state, bool isOpen, string? result) =>
+        $"{sequence} of shard {shard.Value} {state}{(isOpen ? " open" : "")}{(result is null ? "" : $": {result}")}";
+
+    /// <summary>Replaces each job id by its sequence, because the model does not know slots.</summary>
+    private static string? WithoutSlots(string? text) => text is null ? null : string.Join(
+        ' ', text.Split(' ').Select(word => JobId.TryParse(Encoding.UTF8.GetBytes(word), out JobId id) ? $"{id.Sequence}" : word));
 
     /// <summary>Of the limits of a job.</summary>
     public static IReadOnlyList<string> Names(ReadOnlySpan<byte> limits) => limits.IsEmpty ? [] : (string[])ModelMap.ReadValue(limits)!;

@@ -187,7 +187,7 @@ internal sealed class RestoredCluster : IDisposable
     {
         job = default;
         buffer.Clear();
-        if (!StoreOf(id.Shard).TryWriteJob(id, withPayload: false, new MessagePackWriter(buffer))) return false;
+        if (!StoreOf(id.Shard).TryWriteJob(id, withPayload: true, new MessagePackWriter(buffer))) return false;
         var reader = new MessagePackReader(buffer.WrittenSpan);
         return JobView.TryRead(ref reader, out job);
     }

@@ -81,7 +81,7 @@ internal sealed record LeaseItems
 /// <summary>A part of one of these lists, and where the next one begins; null on the last.</summary>
 internal sealed record Page(
     IReadOnlyList<Job>? Jobs = null, IReadOnlyList<QueueInfo>? Queues = null, IReadOnlyList<ScheduleInfo>? Schedules = null,
-    IReadOnlyList<LimitInfo>? Limits = null, string? Next = null);
+    IReadOnlyList<LimitInfo>? Limits = null, IReadOnlyList<JobDependency>? Dependencies = null, string? Next = null);
 
 internal sealed record BulkRequest(JobFilter Filter, BulkAction Action, bool All, string? To = null);
 

@@ -15,7 +15,7 @@ public readonly record struct Dependency
     /// <summary>-1: the shard that has the list.</summary>
     public int Shard { get; init; }
 
-    /// <summary>Under which the shard that has the list waits for a job of another one; 0 for its own.</summary>
+    /// <summary>In an <see cref="AwaitCommand"/>, the number under which the sender subscribes; otherwise 0.</summary>
     public ulong Number { get; init; }
 
     public void Write(in MessagePackWriter writer)

@@ -5,8 +5,8 @@ namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
 /// The jobs that must succeed before one starts, as an array: <c>[ runsAfterFailure, dependency, … ]</c>. A dependency is <c>[ index ]</c>, an earlier job
-/// of the same command; <c>[ sequence, slot, shard ]</c>; or, in the state, <c>[ sequence, slot ]</c> for a job of the same shard and
-/// <c>[ sequence, slot, shard, number ]</c> for one of another.
+/// of the same command; <c>[ sequence, slot, shard ]</c>; <c>[ sequence, slot ]</c> for a job of the shard that applies the command;
+/// or, in an <see cref="AwaitCommand"/>, <c>[ sequence, slot, shard, number ]</c>.
 /// </summary>
 public ref struct DependencyList
 {

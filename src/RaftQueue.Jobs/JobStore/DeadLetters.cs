@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Structures;
@@ -14,12 +16,13 @@ namespace RaftQueue.Jobs;
 internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqueues enqueues, ViewWriter views) : JobStorePart(state)
 {
     /// <summary>
-    /// The job died just now and is saved. It stays dead where it is when the other queue takes no more, and when it came by dying itself, so that no
-    /// job goes round.
+    /// The job has just died and is saved. It stays dead in its queue if the dead letter queue is full, if it has dependencies or
+    /// dependents, or if it has already died in that queue, which would be a cycle.
     /// </summary>
     public void GoOn(QueueState queue, long slot, ref JobRecord job)
     {
-        if (queue.Settings.DeadLetterQueue is not { } name || job.Has(JobFlags.DeadLetter) || name.AsSpan().SequenceEqual(queue.Name)) return;
+        if (queue.Settings.DeadLetterQueue is not { } name || !JobCopies.CanCopy(_state, job)) return;
+        if (MemoryMarshal.Cast<byte, ulong>(DiedIn(queue, job)).Contains(StableHash.Hash64(name))) return;
         if (!_state.IsOwn(name))
         {
             lifecycle.Stay(queue, slot, ref job, JobState.Dead, JobRecord.UntilDelivered, new JobReference { Queue = name });
@@ -36,22 +39,21 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     public void Write(in MessagePackWriter writer, in CommandEnvelope envelope, byte[] name, long slot, in JobRecord job)
     {
         _jobs.Run.Load(job.Run);
-        var origin = new JobReference { Id = new JobId(job.Sequence, _state.Shard, slot), Queue = _queues.At(job.Queue).Name };
-        DeadLetterCommand.WriteStart(writer, envelope, name, origin, job.Reason);
+        QueueState queue = _queues.At(job.Queue);
+        var origin = new JobReference { Id = new JobId(job.Sequence, _state.Shard, slot), Queue = queue.Name };
+        DeadLetterCommand.WriteStart(writer, envelope, name, origin, job.Reason, DiedIn(queue, job));
         views.WriteAttempts(writer, _jobs.Run.AttemptCount);
-        byte[] payload = new byte[job.Payload.Length];
-        if (!job.Payload.IsNone) _jobs.Blobs.Read(job.Payload, payload);
-        RareFields rare = _jobs.Rare(job);
-        new JobSpec
-        {
-            PayloadKind = job.PayloadKind,
-            Payload = payload,
-            ContentType = rare.ContentType,
-            Content = rare.Content,
-            Priority = job.Priority,
-            Group = rare.Group,
-            Limits = rare.Limits,
-        }.Write(writer);
+        JobCopies.SpecOf(_jobs, job).Write(writer);
+    }
+
+    /// <summary>Returns <see cref="DeadLetterCommand.DiedIn"/> for a job that has died in its current queue.</summary>
+    private byte[] DiedIn(QueueState queue, in JobRecord job)
+    {
+        ReadOnlySpan<byte> before = _jobs.Rare(job).DiedIn;
+        byte[] hashes = new byte[before.Length + sizeof(ulong)];
+        before.CopyTo(hashes);
+        BinaryPrimitives.WriteUInt64LittleEndian(hashes.AsSpan(before.Length), StableHash.Hash64(queue.Name));
+        return hashes;
     }
 
     /// <summary>The result says as which job it goes on, or nil. Both are remembered under the key, so that no late copy is taken that was refused before.</summary>
@@ -62,7 +64,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         return ResultCode.Ok;
     }
 
-    /// <summary>Makes the new job: like any of its queue, but that it has no unique key and so is never taken for another.</summary>
+    /// <summary>Creates the copy. It does not hold its unique key, so it is never treated as a duplicate.</summary>
     private bool TryDeliver(scoped in DeadLetterCommand letter, out JobReference there)
     {
         there = default;
@@ -76,16 +78,19 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         if (code != ResultCode.Ok) return false;
         queue ??= _queues.Create(letter.Queue);
         JobSpec spec = letter.Job;
+
+        // The queue that the job died in has used up its attempts: a dead letter queue that sets its own number decides.
+        if (queue.Settings.Defaults.MaxAttempts is not null) spec.MaxAttempts = null;
         using var content = new PooledBuffer();
         queue.Settings.Defaults.Complete(ref spec, content);
-        long slot = enqueues.Create(queue, spec, key: default, schedule: null, scheduledForMs: 0);
+        long slot = enqueues.CreateCopy(queue, spec);
         JobRecord job = _jobs.Load(slot);
         int district = _jobs.DistrictOf(slot);
-        job.Set(JobFlags.DeadLetter);
         job.Reason = letter.Reason;
         job.Run = KeepAttempts(letter, district);
         RareFields rare = _jobs.Rare(job);
         rare.Origin = letter.Origin;
+        rare.DiedIn = letter.DiedIn;
         _jobs.SetRare(ref job, rare, district);
         _jobs.Save(slot, job);
         there = new JobReference { Id = new JobId(job.Sequence, _state.Shard, slot), Queue = queue.Name };
@@ -113,6 +118,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     public void HasArrived(QueueState queue, long slot, ref JobRecord job, scoped in JobReference there)
     {
         lifecycle.Stay(queue, slot, ref job, there.IsNone ? JobState.Dead : JobState.Cancelled, _entry.Now + (_jobs.Rare(job).KeepDeadMs ?? _state.Settings.DefaultKeepDeadMs), there);
+        if (!there.IsNone) _state.Dependencies.JobLost(job.Sequence, _entry.Now); // for dependents that came after its death
         lifecycle.TrimAfterFinishIn(queue);
     }
 }

@@ -13,7 +13,8 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
 {
     private readonly PooledBuffer _content = new();
     private readonly DerivedKey _derivedKey = new();
-    private readonly List<(ulong Sequence, long Slot)> _earlier = []; // what the command made or found, where jobs wait for others
+    private readonly List<JobId> _earlier = []; // the jobs that a command with dependencies has created or found so far
+    private readonly HashSet<int> _referenced = []; // the positions of its jobs that later ones depend on
     private ulong[] _batchHashes = new ulong[128];
 
     /// <summary>The slot of the job that was made or found last.</summary>
@@ -36,16 +37,18 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         _queues.MarkDirty(queue);
         var writer = new MessagePackWriter(_entry.Reply);
         if (_entry.IsShown && !command.Single) writer.WriteArrayHeader(command.Count);
+        if (command.HasDependencies) FindReferenced(command);
         MessagePackReader jobs = command.Jobs;
         for (int i = 0; i < command.Count; i++)
         {
             Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were read once already");
             Enqueue(queue, ref spec, schedule, scheduledForMs, out bool isNew, out bool? replaced);
             if (_entry.IsShown) Write(writer, command.Single, isNew, replaced);
-            if (command.HasDependencies) _earlier.Add((_jobs.Load(LastSlot).Sequence, LastSlot));
+            if (command.HasDependencies) _earlier.Add(new JobId(_jobs.Load(LastSlot).Sequence, _state.Shard, LastSlot));
         }
 
         _earlier.Clear();
+        _referenced.Clear();
         return ResultCode.Ok;
     }
 
@@ -138,7 +141,8 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         for (int i = 0; i < command.Count; i++)
         {
             Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were read once already");
-            if (spec.DependsOn.IsEmpty || IsHeld(_queues.Find(command.Queue), spec)) continue;
+            if (spec.DependsOn.IsEmpty) continue;
+            if (spec.OnConflict != ConflictChoice.Replace && IsHeld(_queues.Find(command.Queue), spec)) continue;
             if (dependents.IsAnyMissing(spec.DependsOn, i, out Dependency missing)) rows.Add((i, missing));
         }
 
@@ -156,6 +160,19 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         }
 
         return true;
+    }
+
+    private void FindReferenced(scoped in EnqueueCommand command)
+    {
+        MessagePackReader jobs = command.Jobs;
+        for (int i = 0; i < command.Count; i++)
+        {
+            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were read once already");
+            for (var each = new DependencyList(spec.DependsOn); each.MoveNext();)
+            {
+                if (each.Current.Slot == 0) _referenced.Add(each.Current.EarlierJob);
+            }
+        }
     }
 
     /// <summary>The job is no new one: what it depends on does not matter.</summary>
@@ -195,7 +212,14 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         writer.WriteInt64(holder);
     }
 
-    public long Create(QueueState queue, scoped in JobSpec spec, ReadOnlySpan<byte> key, byte[]? schedule, long scheduledForMs)
+    /// <summary>Creates a dead letter or a moved job, which shows its unique key and never holds it, not even after a retry.</summary>
+    public long CreateCopy(QueueState queue, scoped JobSpec spec)
+    {
+        (spec.UniqueUntil, spec.UniqueWindowMs) = (UniqueUntil.Window, 0);
+        return Create(queue, spec, spec.UniqueKey, schedule: null, scheduledForMs: 0);
+    }
+
+    private long Create(QueueState queue, scoped in JobSpec spec, ReadOnlySpan<byte> key, byte[]? schedule, long scheduledForMs)
     {
         long runAt = _entry.DueTime(spec.DelayMs, spec.RunAtMs);
         int district = _state.DistrictOf(runAt);
@@ -209,7 +233,9 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
             MaxAttempts = (uint)(spec.MaxAttempts ?? _state.Settings.DefaultMaxAttempts),
             CreatedAt = _entry.Now,
             RunAt = runAt,
+            ProducerSettings = spec.ProducerSettings,
         };
+        var id = new JobId(job.Sequence, _state.Shard, slot);
         _jobs.SetPayload(ref job, spec.PayloadKind, spec.Payload, district);
         var rare = new RareFields
         {
@@ -227,9 +253,13 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
             Limits = spec.Limits,
         };
         job.IsLimited = !spec.Limits.IsEmpty;
-        int open = 0;
-        bool hasFailed = false;
-        if (!spec.DependsOn.IsEmpty) rare.DependsOn = dependents.Begin(job.Sequence, slot, spec.DependsOn, _earlier, out open, out hasFailed);
+        JobState? end = spec.IsDead ? JobState.Dead : null;
+        if (!spec.DependsOn.IsEmpty)
+        {
+            bool runsAfterFailure = new DependencyList(spec.DependsOn).RunsAfterFailure;
+            rare.DependsOn = dependents.Link(id, default, dependents.Resolve(spec.DependsOn, _earlier), runsAfterFailure, out end);
+        }
+
         if (!rare.Group.IsEmpty) job.Set(JobFlags.Grouped);
         if (!rare.Schedule.IsEmpty) job.Set(JobFlags.OfSchedule);
         if (!key.IsEmpty) TakeKey(queue, slot, ref job, spec, ref rare);
@@ -237,13 +267,18 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
         queue.Record.EnqueuedTotal++;
         _state.Recent.Now.Enqueued++;
-        if (open == 0 && !hasFailed && !spec.IsDead) states.Wait(queue, slot, ref job, retry: false);
-        else states.Await(queue, slot, ref job, (uint)open);
-        _entry.Output.Created?.Add(new JobId(job.Sequence, _state.Shard, slot));
+        bool isBlocked = end is not null || (!spec.DependsOn.IsEmpty && HasUnmetDependencies(job));
+        if (isBlocked) states.Await(queue, slot, ref job);
+        else states.Wait(queue, slot, ref job, retry: false);
+        _entry.Output.Created?.Add(id);
+        if (end is not { } state) return slot;
         if (!spec.Error.IsEmpty) job.Run = Remember(spec.Error, district);
-        if (hasFailed || spec.IsDead) lifecycle.Finish(queue, slot, ref job, JobState.Dead, hasFailed ? JobReason.Dependency : JobReason.None, runLoaded: false);
+        if (_referenced.Contains(_earlier.Count)) dependents.Hold(id, durationMs: 0); // keeps it out of the dead letter queue
+        lifecycle.Finish(queue, slot, ref job, state, spec.IsDead ? JobReason.None : JobReason.Dependency, runLoaded: false);
         return slot;
     }
+
+    private bool HasUnmetDependencies(in JobRecord job) => _state.Dependencies.Unmet.Worst(job.Sequence, out _) != UnmetDependency.None;
 
     /// <summary>What a job died of elsewhere, as an attempt before its first one here.</summary>
     private BlobRef Remember(ReadOnlySpan<byte> error, int district)
@@ -281,12 +316,24 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
 
     /// <summary>
     /// Gives the holder the newcomer's payload, content, priority and schedule. False while it is leased, and when only its
-    /// window is left of it.
+    /// window is left of it. The new payload must not run before the newcomer's dependencies either: the holder gets them in
+    /// addition to its own, and is not replaced if it cannot take them.
     /// </summary>
     private bool TryReplace(QueueState queue, long slot, scoped in JobSpec spec, byte[]? schedule, long scheduledForMs)
     {
         JobRecord job = _jobs.Load(slot);
         if (job.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked)) return false;
+        List<JobId>? added = spec.DependsOn.IsEmpty ? null : dependents.Resolve(spec.DependsOn, _earlier);
+        bool runsAfterFailure = new DependencyList(spec.DependsOn).RunsAfterFailure;
+        if (added is not null && !dependents.CanAdd(job, added, runsAfterFailure)) return false;
+        JobState? end = null;
+        byte[]? dependsOn = null;
+        if (added is { Count: > 0 })
+        {
+            var stored = new StoredDependencies(_jobs.Rare(job).DependsOn.ToArray());
+            dependsOn = dependents.Link(new JobId(job.Sequence, _state.Shard, slot), stored, added, runsAfterFailure, out end);
+        }
+
         states.Leave(queue, slot, ref job);
         if (job.Attempt == 0) states.Groups.LeaveGroup(queue, slot, ref job);
         states.DisarmExpiry(slot, ref job);
@@ -299,6 +346,7 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         rare.Content = spec.Content;
         rare.Schedule = schedule;
         rare.ScheduledForMs = scheduledForMs;
+        if (dependsOn is not null) rare.DependsOn = dependsOn;
         _jobs.SetRare(ref job, rare, district);
         job.Clear(JobFlags.OfSchedule);
         if (schedule is not null) job.Set(JobFlags.OfSchedule);
@@ -307,7 +355,9 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         JobLifecycle.ForgetExpiry(ref job);
         if (!job.Has(JobFlags.Started)) states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
         job.Version++;
-        states.Wait(queue, slot, ref job, retry: false);
+        if (dependsOn is not null && HasUnmetDependencies(job)) states.Await(queue, slot, ref job);
+        else states.Wait(queue, slot, ref job, retry: false);
+        if (end is { } state) lifecycle.Finish(queue, slot, ref job, state, JobReason.Dependency, runLoaded: false);
         return true;
     }
 

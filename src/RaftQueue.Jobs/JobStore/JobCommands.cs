@@ -5,7 +5,7 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>Commands on one job: cancel, retry, and other values for one that is not leased.</summary>
-internal sealed class JobCommands(ShardState state, StateChanges states, JobLifecycle lifecycle, CurrentJobs current, Dependents dependents, ViewWriter views) : JobStorePart(state)
+internal sealed class JobCommands(ShardState state, StateChanges states, JobLifecycle lifecycle, CurrentJobs current, ViewWriter views) : JobStorePart(state)
 {
     public ResultCode ApplyCancelOrRetry(CommandType type, ReadOnlySpan<byte> body)
     {
@@ -15,9 +15,10 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
         if (type == CommandType.Cancel)
         {
             if (job.State is JobState.Succeeded or JobState.Dead) return ResultCode.WrongState;
-            lifecycle.TryCancel(queue, command.Slot, ref job);
+            if (job.EndedByDependency) ConfirmCancellation(command.Slot, ref job);
+            else lifecycle.TryCancel(queue, command.Slot, ref job);
         }
-        else
+        else if (job.State != JobState.Blocked) // the retry of its dependency may have come first
         {
             if (!job.State.IsFinished()) return ResultCode.WrongState;
             ResultCode code = TryRetry(queue, command.Slot, command.Sequence);
@@ -30,15 +31,25 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
         return ResultCode.Ok;
     }
 
+    /// <summary>A job that was cancelled with its dependency is now cancelled on request, so it does not return with that dependency.</summary>
+    private void ConfirmCancellation(long slot, ref JobRecord job)
+    {
+        job.Reason = JobReason.None;
+        job.Version++;
+        _jobs.Save(slot, job);
+    }
+
     /// <summary>
     /// A finished job begins anew, without attempts. Not when somebody else has the unique key that it takes back: one until it is finished,
     /// or one until its first lease when it never had any; and not when the job has moved, or is about to, or its work would be done twice.
+    /// The job is blocked while a dependency is unmet, and is refused if a dependency is lost.
     /// </summary>
     public ResultCode TryRetry(QueueState queue, long slot, ulong sequence)
     {
         JobRecord job = _jobs.Load(slot);
         RareFields rare = _jobs.Rare(job);
-        if (!rare.MovedTo.IsNone) return ResultCode.WrongState;
+        UnmetDependency unmet = _state.Dependencies.Unmet.Worst(sequence, out _);
+        if (!rare.MovedTo.IsNone || unmet == UnmetDependency.Lost) return ResultCode.WrongState;
         bool takesKey = !rare.UniqueKey.IsEmpty && !job.Has(JobFlags.KeyUntilWindow) && (!job.Has(JobFlags.KeyUntilLeased) || job.Fence == 0);
         if (takesKey)
         {
@@ -56,9 +67,10 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
         JobLifecycle.ForgetExpiry(ref job);
         job.Attempt = 0;
         job.Version++;
+        // A job that only ended because of a dependency still waits for its own due time.
+        job.RunAt = job.EndedByDependency ? Math.Max(job.RunAt, _entry.Now) : _entry.Now;
         job.Reason = JobReason.None;
         job.Clear(JobFlags.Started | JobFlags.CancelRequested);
-        job.RunAt = _entry.Now;
         _jobs.Run.Load(job.Run);
         _jobs.Run.FinishedAt = 0;
         _jobs.Run.SetResult(default);
@@ -66,8 +78,8 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
         lifecycle.SaveRun(ref job);
         rare = _jobs.Rare(job);
         states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
-        int open = rare.DependsOn.IsEmpty ? 0 : dependents.BeginAnew(sequence, slot, rare.DependsOn);
-        if (open > 0) states.Await(queue, slot, ref job, (uint)open);
+        _state.Dependencies.JobRetried(sequence, _entry.Now);
+        if (unmet != UnmetDependency.None) states.Await(queue, slot, ref job);
         else states.Wait(queue, slot, ref job, retry: false);
         return ResultCode.Ok;
     }

@@ -49,7 +49,7 @@ public sealed partial class JobStore
                 _states.Groups.LetInNext(_queues.At((uint)timer.Value), timer);
                 break;
             case TimerKind.Dependents:
-                _dependents.TellNext(timer);
+                _dependencyChanges.NotifyNext(timer);
                 break;
             case TimerKind.Limit:
                 _states.Limited.LookAgain(timer);

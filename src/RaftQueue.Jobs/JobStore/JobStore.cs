@@ -30,6 +30,7 @@ public sealed partial class JobStore : IDisposable
     private readonly ReadAhead _readAhead;
     private readonly CurrentJobs _current;
     private readonly Dependents _dependents;
+    private readonly DependencyChanges _dependencyChanges;
     private readonly Enqueues _enqueues;
     private readonly LeaseRequests _leases;
     private readonly LeaseVerbs _verbs;
@@ -62,12 +63,13 @@ public sealed partial class JobStore : IDisposable
         _views = new ViewWriter(_state, _states.Limited);
         _readAhead = new ReadAhead(_state);
         _current = new CurrentJobs(_state, _states, _lifecycle, _readAhead);
-        _dependents = new Dependents(_state, _states, _lifecycle, _current);
+        _dependents = new Dependents(_state, _current);
         _enqueues = new Enqueues(_state, _states, _lifecycle, _current, _dependents, _views);
         _leases = new LeaseRequests(_state, _states, _limits, _lifecycle, _current, _readAhead, _views);
-        _jobCommands = new JobCommands(_state, _states, _lifecycle, _current, _dependents, _views);
+        _jobCommands = new JobCommands(_state, _states, _lifecycle, _current, _views);
+        _dependencyChanges = new DependencyChanges(_state, _states, _lifecycle, _current, _dependents, _jobCommands);
         _deadLetters = new DeadLetters(_state, _lifecycle, _enqueues, _views);
-        _moved = new MovedJobs(_state, _lifecycle, _current, _enqueues, _views);
+        _moved = new MovedJobs(_state, _lifecycle, _enqueues, _views);
         _outbox = new Outbox(_state, _current, _deadLetters, _moved);
         _followUps = new FollowUps(_state, _enqueues, _current, _dependents);
         _verbs = new LeaseVerbs(_state, _states, _lifecycle, _current, _followUps);
@@ -172,6 +174,18 @@ public sealed partial class JobStore : IDisposable
         _pages.BeginStep();
         if (!_state.TryFind(id, out JobRecord job)) return false;
         _views.WriteJob(writer, id.Slot, job, withPayload ? JobParts.All : JobParts.Run);
+        return true;
+    }
+
+    /// <summary>
+    /// Writes one page of a job's dependencies as <c>[ total, [ row, … ] ]</c>, see <see cref="Views.DependencyRow"/>. No result is
+    /// omitted: the page is shorter instead. Returns false, and writes nothing, if there is no such job.
+    /// </summary>
+    public bool TryWriteDependencies(in JobId id, int first, int maxRows, in MessagePackWriter writer)
+    {
+        _pages.BeginStep();
+        if (!_state.TryFind(id, out JobRecord job)) return false;
+        _views.Dependencies.WritePage(writer, job, first, maxRows);
         return true;
     }
 
@@ -316,7 +330,6 @@ public sealed partial class JobStore : IDisposable
     public void TrimBuffers()
     {
         _entry.Reply.Clear(ApplyOutput.KeptBytes);
-        _dependents.TrimBuffers();
         _enqueues.TrimBuffers();
         _views.TrimBuffers();
         _idempotency.TrimBuffers();
@@ -327,7 +340,6 @@ public sealed partial class JobStore : IDisposable
     public void Dispose()
     {
         _jobs.Dispose();
-        _dependents.Dispose();
         _enqueues.Dispose();
         _entry.Dispose();
     }

@@ -142,7 +142,7 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     /// </summary>
     private bool Fits(in JobRecord job, scoped ref LeaseRoom room)
     {
-        long bytes = job.Payload.Length + (long)job.Rare.Length + job.Run.Length + _state.Dependencies.ResultBytes(job.Sequence);
+        long bytes = job.Payload.Length + (long)job.Rare.Length + job.Run.Length + views.Dependencies.ResultBytes(job);
         if ((Granted.Count > 0 && bytes > room.Bytes) || (_leasedBytes > 0 && _leasedBytes + bytes > JobLimits.LeasedBytesPerEntry))
         {
             // Smaller jobs of later queues do not overtake it.

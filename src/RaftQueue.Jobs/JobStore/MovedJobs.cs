@@ -10,7 +10,7 @@ namespace RaftQueue.Jobs;
 /// Jobs that are moved to another queue: each is cancelled, and goes on there as a new job, in one step or through the <see cref="Outbox"/>. No limit of the
 /// other queue refuses it, so that none is lost on its way.
 /// </summary>
-internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, CurrentJobs current, Enqueues enqueues, ViewWriter views) : JobStorePart(state)
+internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueues enqueues, ViewWriter views) : JobStorePart(state)
 {
     /// <summary>
     /// False for a job that depends on others, whose results it would miss, or that others wait for: they would miss it. Likewise for one that is there already.
@@ -18,7 +18,7 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Curren
     public bool TryMove(QueueState queue, long slot, ref JobRecord job, byte[] to)
     {
         if (to.AsSpan().SequenceEqual(queue.Name)) return false;
-        if (job.IsUnderWay || !_jobs.Rare(job).DependsOn.IsEmpty || _state.Dependencies.IsAwaited(job.Sequence)) return false;
+        if (job.IsUnderWay || !JobCopies.CanCopy(_state, job)) return false;
         if (_state.Settings.Shards == 0 || (_state.IsOwn(to) && _queues.Find(to) is null && _queues.Count >= _state.Settings.MaxQueues)) return false;
         using var content = new PooledBuffer();
         Write(new MessagePackWriter(content), to, queue, slot, job);
@@ -62,7 +62,6 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Curren
         _jobs.Save(slot, job);
     }
 
-    /// <summary>It has its unique key here as well, unless another job holds that.</summary>
     private JobId TakeIn(scoped in MovedJobCommand moved)
     {
         QueueState queue = _queues.Find(moved.Queue) ?? _queues.Create(moved.Queue);
@@ -70,8 +69,7 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Curren
         JobSpec spec = moved.Job;
         using var content = new PooledBuffer();
         queue.Settings.Defaults.Complete(ref spec, content);
-        if (!spec.UniqueKey.IsEmpty && current.FindHolder(queue, spec.UniqueKey) != 0) spec.UniqueKey = default;
-        long slot = enqueues.Create(queue, spec, spec.UniqueKey, schedule: null, scheduledForMs: 0);
+        long slot = enqueues.CreateCopy(queue, spec);
         JobRecord job = _jobs.Load(slot);
         RareFields rare = _jobs.Rare(job);
         rare.Origin = moved.Origin;
@@ -80,35 +78,11 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Curren
         return new JobId(job.Sequence, _state.Shard, slot);
     }
 
-    /// <summary>The job as somebody would enqueue it now, for the time for which it waits.</summary>
+    /// <summary>A job that is not due yet keeps its due time, so that a move never makes it run early.</summary>
     private void Write(in MessagePackWriter writer, byte[] to, QueueState queue, long slot, in JobRecord job)
     {
-        byte[] payload = new byte[job.Payload.Length];
-        if (!job.Payload.IsNone) _jobs.Blobs.Read(job.Payload, payload);
-        RareFields rare = _jobs.Rare(job);
-        bool holdsKey = job.Has(JobFlags.HoldsKey);
-        UniqueUntil until = job.Has(JobFlags.KeyUntilWindow) ? UniqueUntil.Window : job.Has(JobFlags.KeyUntilLeased) ? UniqueUntil.Leased : UniqueUntil.Finished;
-        var spec = new JobSpec
-        {
-            PayloadKind = job.PayloadKind,
-            Payload = payload,
-            ContentType = rare.ContentType,
-            Content = rare.Content,
-            Priority = job.Priority,
-            RunAtMs = job.State == JobState.Dead ? _entry.Now : job.RunAt,
-            UniqueKey = holdsKey ? rare.UniqueKey : default,
-            UniqueUntil = until,
-            UniqueWindowMs = until == UniqueUntil.Window ? Math.Max(1, (rare.WindowEndMs ?? 0) - _entry.Now) : 0,
-            // A dead letter has them from its queue, and goes back to one that has others.
-            MaxAttempts = job.Has(JobFlags.DeadLetter) ? null : (int)job.MaxAttempts,
-            Retry = rare.Retry,
-            ExpireAfterMs = rare.ExpireAfterMs,
-            KeepMs = rare.KeepMs,
-            KeepDeadMs = rare.KeepDeadMs,
-            TimeoutMs = rare.TimeoutMs,
-            Group = rare.Group,
-            Limits = rare.Limits,
-        };
+        JobSpec spec = JobCopies.SpecOf(_jobs, job);
+        spec.RunAtMs = job.State == JobState.Dead ? _entry.Now : job.RunAt;
         var origin = new JobReference { Id = new JobId(job.Sequence, _state.Shard, slot), Queue = queue.Name };
         MovedJobCommand.WriteContent(writer, to, origin, spec);
     }

@@ -1,6 +1,4 @@
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
-using RaftQueue.Jobs.Structures;
 using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 
@@ -9,9 +7,9 @@ namespace RaftQueue.Jobs;
 /// <summary>Writes jobs and queues as <see cref="JobView"/> and <see cref="QueueView"/> read them.</summary>
 internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobStorePart(state)
 {
-    private const int MostShownDependents = 100;
-
     private readonly ScratchBuffer _payload = new();
+
+    public DependencyViews Dependencies { get; } = new(state);
 
     public void TrimBuffers() => _payload.Trim();
 
@@ -29,7 +27,7 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         bool hasGroup = !rare.Group.IsEmpty;
         ReadOnlySpan<byte> heldBackBy = job.State == JobState.Ready ? limited.HeldBackBy(job) : default;
         bool showsLimits = job.IsLimited || !heldBackBy.IsEmpty;
-        bool depends = parts.HasFlag(JobParts.Dependencies) && (!rare.DependsOn.IsEmpty || _state.Dependencies.IsAwaited(job.Sequence));
+        bool depends = parts.HasFlag(JobParts.Dependencies) && (!rare.DependsOn.IsEmpty || _state.Dependencies.HasDependents(job.Sequence));
         writer.WriteArrayHeader(showsLimits ? JobView.LimitedFieldCount : depends ? JobView.DependentFieldCount : hasGroup ? JobView.GroupedFieldCount : isMoved ? JobView.MovedFieldCount : JobView.FieldCount);
         writer.WriteUInt64(job.Sequence);
         writer.WriteInt64(slot);
@@ -38,7 +36,7 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         writer.WriteInt64((byte)job.State);
         writer.WriteInt64((byte)(job.AwaitsOthers ? JobReason.Dependency : !heldBackBy.IsEmpty ? JobReason.Limit : job.Reason));
         writer.WriteInt64(job.Priority);
-        writer.WriteInt64(job.AwaitsOthers ? 0 : job.Attempt);
+        writer.WriteInt64(job.Attempt);
         writer.WriteInt64(job.MaxAttempts);
         writer.WriteInt64(job.Runs);
         writer.WriteInt64(_state.VersionOf(job));
@@ -58,14 +56,14 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         if (!hasGroup && !depends && !showsLimits) return;
         writer.WriteString(rare.Group);
         if (!depends && !showsLimits) return;
-        WriteDependencies(writer, slot, job, depends, rare.DependsOn, mostBytes);
+        WriteDependencies(writer, job, depends, rare.DependsOn, mostBytes);
         if (!showsLimits) return;
         writer.WriteRawOrNil(rare.Limits);
         writer.WriteStringOrNil(heldBackBy);
     }
 
     /// <summary>As <see cref="DependencyRow"/>s what the job waits or waited for, and then the first that wait for it.</summary>
-    private void WriteDependencies(in MessagePackWriter writer, long slot, in JobRecord job, bool areShown, ReadOnlySpan<byte> dependsOn, int mostBytes)
+    private void WriteDependencies(in MessagePackWriter writer, in JobRecord job, bool areShown, ReadOnlySpan<byte> dependsOn, int mostBytes)
     {
         if (!areShown)
         {
@@ -74,38 +72,8 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
             return;
         }
 
-        var each = new DependencyList(dependsOn);
-        int resultBytes = Math.Min(mostBytes, JobLimits.MaxDependencyResultBytes);
-        writer.WriteArrayHeader(each.Count);
-        while (each.MoveNext())
-        {
-            Dependency one = each.Current;
-            ulong number = one.Number != 0 ? one.Number : one.Sequence;
-            byte[] result = _state.Dependencies.ReadResult(job.Sequence, number);
-            if (result.Length > resultBytes) result = [];
-            resultBytes -= result.Length;
-            writer.WriteArrayHeader(DependencyRow.FieldCount);
-            writer.WriteUInt64(one.Sequence);
-            writer.WriteInt64(one.Slot);
-            writer.WriteInt64(one.Shard < 0 ? _state.Shard.Value : one.Shard);
-            writer.WriteBool(job.AwaitsOthers && _state.Dependencies.IsOpen(number, job.Sequence, slot));
-            writer.WriteBinaryOrNil(result);
-        }
-
-        var waiting = new List<TreeEntry>();
-        for (TreeEntry last = default; waiting.Count < MostShownDependents && _state.Dependencies.TryNextDependent(job.Sequence, ref last);)
-        {
-            // One that ended meanwhile stands there until it would be told.
-            if (_jobs.TryLoad(last.Value, (ulong)last.Sequence, out JobRecord dependent) && dependent.AwaitsOthers) waiting.Add(last);
-        }
-
-        writer.WriteArrayHeader(waiting.Count);
-        foreach (TreeEntry dependent in waiting)
-        {
-            writer.WriteArrayHeader(2);
-            writer.WriteInt64(dependent.Sequence);
-            writer.WriteInt64(dependent.Value);
-        }
+        Dependencies.WriteAll(writer, job, new StoredDependencies(dependsOn), mostBytes);
+        Dependencies.WriteDependents(writer, job);
     }
 
     /// <summary>
@@ -142,7 +110,8 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         RunData run = _jobs.Run;
         writer.WriteBinaryOrNil(parts.HasFlag(JobParts.Result) && run.Result.Length <= mostBytes ? run.Result : default);
         writer.WriteBinaryOrNil(parts.HasFlag(JobParts.Progress) ? run.Progress : default);
-        writer.WriteStringOrNil(parts.HasFlag(JobParts.Error) ? run.LastError : default);
+        if (!parts.HasFlag(JobParts.Error)) writer.WriteNil();
+        else writer.WriteStringOrNil(job.EndedByDependency ? Dependencies.ErrorOf(job) : run.LastError);
         writer.WriteBool(job.Has(JobFlags.CancelRequested));
         WriteAttempts(writer, parts.HasFlag(JobParts.Attempts) ? run.AttemptCount : 0);
         if (job.State != JobState.Leased)

@@ -96,7 +96,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
 
         _jobs.Run.FinishedAt = _entry.Now;
         SaveRun(ref job);
-        _state.Dependencies.End(job.Sequence, state == JobState.Succeeded, _jobs.Run.Result, _entry.Now);
+        _state.Dependencies.JobFinished(job.Sequence, state, _jobs.Run.Result, _entry.Now);
         if (job.Has(JobFlags.HoldsKey) && !job.Has(JobFlags.KeyUntilWindow)) ReleaseKey(slot, ref job);
         RareFields rare = _jobs.Rare(job);
         job.Time = _entry.Now + (state == JobState.Dead
@@ -224,7 +224,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     public void Forget(QueueState queue, long slot, ref JobRecord job)
     {
         if (job.State == JobState.Leased) EndLease(job); // of a deleted queue
-        _state.Dependencies.ForgetResultsFor(job.Sequence);
+        if (!_state.Dependencies.IsEmpty) Unlink(slot, job);
         _states.Leave(queue, slot, ref job);
         _states.Gone(queue, slot, job);
         _groups.LeaveGroup(queue, slot, ref job);
@@ -245,15 +245,19 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _jobs.Save(slot, job);
     }
 
+    /// <summary>A job that is gone has failed for good unless it succeeded, and no longer keeps the results of its dependencies.</summary>
+    private void Unlink(long slot, in JobRecord job)
+    {
+        _state.Dependencies.JobLost(job.Sequence, _entry.Now);
+        var stored = new StoredDependencies(_jobs.Rare(job).DependsOn);
+        for (int i = 0; i < stored.Count; i++)
+            _state.Dependencies.RemoveDependent(stored[i], DependencyLink.OfJob(stored[i], job.Sequence, slot, stored.RunsAfterFailure));
+    }
+
     /// <summary>A job is gone, whatever its state; a leased one only with its queue.</summary>
     public void Delete(QueueState queue, long slot, ref JobRecord job)
     {
-        if (!job.State.IsFinished())
-        {
-            _entry.Output.Finished.Add(new JobId(job.Sequence, _state.Shard, slot));
-            _state.Dependencies.End(job.Sequence, succeeded: false, default, _entry.Now);
-        }
-
+        if (!job.State.IsFinished()) _entry.Output.Finished.Add(new JobId(job.Sequence, _state.Shard, slot));
         _states.DisarmExpiry(slot, ref job);
         if (job.Has(JobFlags.HoldsKey) && !job.Has(JobFlags.KeyUntilWindow)) ReleaseKey(slot, ref job);
         Forget(queue, slot, ref job);

@@ -101,7 +101,7 @@ internal sealed class StateChanges : JobStorePart
     {
         if (job.AwaitsOthers)
         {
-            Await(queue, slot, ref job, job.OpenDependencies);
+            Await(queue, slot, ref job);
             return;
         }
 
@@ -123,12 +123,11 @@ internal sealed class StateChanges : JobStorePart
         if (!retry) _entry.Wake(queue);
     }
 
-    /// <summary>Blocked until so many other jobs are finished.</summary>
-    public void Await(QueueState queue, long slot, ref JobRecord job, uint openDependencies)
+    /// <summary>Blocks the job until its dependencies are met.</summary>
+    public void Await(QueueState queue, long slot, ref JobRecord job)
     {
         job.State = JobState.Blocked;
         job.Reason = JobReason.AwaitsOthers;
-        job.OpenDependencies = openDependencies;
         _jobs.PushBack(ref queue.Record.Dependent, slot, ref job);
         Enter(queue, slot, job);
         _jobs.Save(slot, job);
@@ -147,9 +146,7 @@ internal sealed class StateChanges : JobStorePart
 
     public static void StopAwaiting(ref JobRecord job)
     {
-        if (!job.AwaitsOthers) return;
-        job.Reason = JobReason.None;
-        job.OpenDependencies = 0;
+        if (job.AwaitsOthers) job.Reason = JobReason.None;
     }
 
     /// <summary>Behind the ready jobs of its priority, unless its group is busy.</summary>

@@ -68,6 +68,11 @@ public sealed class JobDefaults
     /// <summary>Says what the job itself does not. The job's content may then stand in the buffer.</summary>
     internal void Complete(ref JobSpec job, PooledBuffer content)
     {
+        job.ProducerSettings = (job.MaxAttempts is null ? ProducerSettings.None : ProducerSettings.MaxAttempts)
+            | (job.Retry is null ? ProducerSettings.None : ProducerSettings.Retry)
+            | (job.TimeoutMs is null ? ProducerSettings.None : ProducerSettings.Timeout)
+            | (job.KeepMs is null ? ProducerSettings.None : ProducerSettings.Keep)
+            | (job.KeepDeadMs is null ? ProducerSettings.None : ProducerSettings.KeepDead);
         job.Content = JobContent.Join(job.Content, Content, content);
         if (job.ContentType.IsEmpty && job.PayloadKind == PayloadKind.Bytes) job.ContentType = ContentType;
         if (job.RunAtMs is null) job.DelayMs ??= DelayMs;

@@ -27,7 +27,7 @@ internal struct RootPage
     public const int LimitsHeader = 1472;
     public const int LimitUsesHeader = 1536;
 
-    private const ulong Magic = 0x37_73_62_6f_4a_51_52; // "RQJobs7"
+    private const ulong Magic = 0x38_73_62_6f_4a_51_52; // "RQJobs8"
     private const int SettingsField = 128;
 
     private ulong _magic;

@@ -37,8 +37,8 @@ public enum CommandType : ushort
     /// <summary>Jobs of another shard wait for some of this one, by its leader.</summary>
     Await = 38,
 
-    /// <summary>A job of another shard that some of this one wait for has ended, by its leader.</summary>
-    DependencyEnded = 39,
+    /// <summary>The leader of another shard reports the status of a job that jobs of this shard depend on.</summary>
+    DependencyChanged = 39,
     PutSchedule = 40,
     DeleteSchedule = 41,
     PauseSchedule = 42,
@@ -57,6 +57,9 @@ public enum CommandType : ushort
     Pause = 50,
     Resume = 51,
     DeleteQueue = 52,
+
+    /// <summary>A job that is about to be enqueued in another shard depends on jobs of this shard.</summary>
+    HoldDependencies = 60,
 
     /// <summary>Pauses or resumes the exchange of messages with other shards while a backup selects its checkpoints.</summary>
     PauseDelivery = 70,

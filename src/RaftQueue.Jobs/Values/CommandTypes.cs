@@ -11,7 +11,7 @@ public static class CommandTypes
 
     /// <summary>The command is a message from the outbox of another shard. Only these types may be added to an outbox.</summary>
     public static bool IsShardMessage(this CommandType type) => type is CommandType.DeadLetter or CommandType.FollowUps
-        or CommandType.Await or CommandType.DependencyEnded or CommandType.MovedJob or CommandType.LimitPlace;
+        or CommandType.Await or CommandType.DependencyChanged or CommandType.MovedJob or CommandType.LimitPlace;
 
     /// <summary>A second copy changes nothing, without a key as well.</summary>
     public static bool IsRepeatable(this CommandType type) =>

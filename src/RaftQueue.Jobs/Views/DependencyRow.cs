@@ -3,18 +3,27 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Views;
 
-/// <summary>A job that another one waits or waited for: <c>[ sequence, slot, shard, isOpen, result ]</c>.</summary>
+/// <summary>One dependency of a job: <c>[ sequence, slot, shard, state, isOpen, result, isResultOmitted ]</c>.</summary>
 public ref struct DependencyRow
 {
-    internal const int FieldCount = 5;
+    internal const int FieldCount = 7;
 
     public JobId Id;
 
-    /// <summary>It is not finished yet.</summary>
+    /// <summary>
+    /// The state of the dependency; <see cref="JobState.Dead"/> also if it was deleted while unfinished. Null for a blocked
+    /// job's unfinished dependency in another shard, whose exact state the dependent's shard does not know.
+    /// </summary>
+    public JobState? State;
+
+    /// <summary>The dependent is blocked and waits for this dependency.</summary>
     public bool IsOpen;
 
-    /// <summary>JSON text; empty for none, and where there was no room for it.</summary>
+    /// <summary>JSON text; empty if there is none or if <see cref="IsResultOmitted"/>.</summary>
     public ReadOnlySpan<byte> Result;
+
+    /// <summary>The dependency has a result that did not fit into the response.</summary>
+    public bool IsResultOmitted;
 
     public static bool TryRead(scoped ref MessagePackReader reader, out DependencyRow row)
     {
@@ -23,9 +32,12 @@ public ref struct DependencyRow
             & reader.TryReadUInt64(out ulong sequence)
             & reader.TryReadInt64(out long slot)
             & reader.TryReadInt32(out int shard)
+            & reader.TryReadInt32OrNil(0, JobStates.Count - 1, out int? state)
             & reader.TryReadBool(out row.IsOpen)
-            & reader.TryReadBinaryOrNil(out row.Result);
+            & reader.TryReadBinaryOrNil(out row.Result)
+            & reader.TryReadBool(out row.IsResultOmitted);
         row.Id = new JobId(sequence, new ShardId((ushort)shard), slot);
+        row.State = (JobState?)state;
         return isWhole;
     }
 }

@@ -12,8 +12,8 @@ namespace RaftQueue.Server.Endpoints;
 internal static class EnqueueRefusals
 {
     /// <summary>
-    /// The command knows only the jobs of its own shard. Looks up those of others, and adds what does not exist to <paramref name="missing"/>, with the place
-    /// of the job that is to wait for it. Null when that could be found out.
+    /// The enqueue command only knows the jobs of its own shard. Holds the dependencies in other shards, and adds those that do not
+    /// exist to <paramref name="missing"/>, with the position of their dependent. Returns null unless a shard did not respond.
     /// </summary>
     public static async Task<Problem?> FindMissingAsync(RequestContext context, EnqueueRequest request, ShardId shard, List<(int Job, JobId Id)> missing)
     {
@@ -24,8 +24,9 @@ internal static class EnqueueRefusals
                select (one.Job, new JobId(one.On.Sequence, new ShardId((ushort)one.On.Shard), one.On.Slot)),
         ];
         var ids = new HashSet<JobId>();
-        if (await context.Server.JobLookup.FindMissingAsync(others.Select(one => one.Id), ids).ConfigureAwait(false) is { } undecided)
-            return Outcomes.NotApplied(undecided.IsBehind ? NotAppliedReason.CannotAnswer : NotAppliedReason.NoLeader);
+        // Whatever became of the hold, the enqueue itself has not been submitted.
+        if (await context.Server.Dependencies.HoldAsync(others.Select(one => one.Id), ids).ConfigureAwait(false) is { } failed)
+            return Outcomes.NotApplied(failed.Kind == OutcomeKind.NotApplied ? failed.Reason : NotAppliedReason.NoLeader);
         missing.AddRange(others.Where(one => ids.Contains(one.Id)));
         return null;
     }

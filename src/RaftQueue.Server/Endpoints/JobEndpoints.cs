@@ -18,13 +18,16 @@ namespace RaftQueue.Server.Endpoints;
 /// <summary><c>POST /v1/queues/{queue}/jobs</c>, <c>GET</c>, <c>PATCH</c> and <c>DELETE /v1/jobs/{id}</c>, <c>POST /v1/jobs/{id}/retry</c>.</summary>
 internal static class JobEndpoints
 {
+    private const string NotRetriable = "The job cannot be retried: it is not finished, it has moved to another queue (see movedTo), "
+        + "or one of its dependencies was deleted or expired before it succeeded (see dependencies).";
+
     private static readonly CommandEndpoint<JobId> Cancel = new(CommandType.Cancel, BodyKind.None) { Parse = ParseSteer, Write = WriteJobAsync };
 
     private static readonly CommandEndpoint<JobId> Retry = new(CommandType.Retry, BodyKind.NoFields)
     {
         Parse = ParseSteer,
         Refusal = static (_, outcome) => outcome.Code == ResultCode.WrongState
-            ? new Problem(ProblemCode.WrongState, "Only a finished job is tried again, and one that went on in a dead letter queue only there: see its movedTo.")
+            ? new Problem(ProblemCode.WrongState, NotRetriable)
             : Outcomes.Refused(outcome.Code),
         Write = WriteJobAsync,
     };
@@ -41,6 +44,7 @@ internal static class JobEndpoints
         routes.MapPost("/v1/queues/{queue}/jobs", server.Handle(WorkLane.NewWork, EnqueueEndpoint.EnqueueAsync));
         routes.MapGetAndHead("/v1/jobs", server.Handle(WorkLane.NewWork, JobListing.ListAsync));
         routes.MapGetAndHead("/v1/jobs/{id}", server.Handle(WorkLane.NewWork, GetAsync));
+        routes.MapGetAndHead("/v1/jobs/{id}/dependencies", server.Handle(WorkLane.NewWork, ListDependenciesAsync));
         routes.MapPatch("/v1/jobs/{id}", Change.For(server));
         routes.MapDelete("/v1/jobs/{id}", Cancel.For(server));
         routes.MapPost("/v1/jobs/{id}/retry", Retry.For(server));
@@ -66,6 +70,22 @@ internal static class JobEndpoints
             var body = new MessagePackReader(found.Result.Span);
             return JobReplies.TryWriteJob(reply, found.Shard, ref body);
         }).ConfigureAwait(false);
+    }
+
+    /// <summary>The cursor is the position in <c>dependsOn</c> at which the page begins.</summary>
+    private static async Task<Problem?> ListDependenciesAsync(RequestContext context)
+    {
+        var query = new QueryParameters(context.Http.Request);
+        int limit = query.Limit();
+        int first = (int)(query.Integer("cursor", 0, JobLimits.MaxDependencies) ?? 0);
+        ReadConsistency consistency = query.Consistency();
+        if (query.End() is { } wrong) return wrong;
+        if (!TryReadId(context, out JobId id)) return Outcomes.Refused(ResultCode.JobNotFound);
+        ReadOutcome read = await context.Server.Dependencies.ReadAsync(id, first, limit, consistency).ConfigureAwait(false);
+        if (context.MarkRead(read) is { } undecided) return undecided;
+        if (!read.Found) return Outcomes.Refused(ResultCode.JobNotFound);
+        return await context.WriteAsync(StatusCodes.Status200OK, (read, first), static (reply, page) =>
+            JobReplies.TryWriteDependencyPage(reply, page.read.Result.Span, page.first)).ConfigureAwait(false);
     }
 
     private static Problem? ParseSteer(RequestContext context, IdempotencyKey? key, out ShardId shard, out JobId id)

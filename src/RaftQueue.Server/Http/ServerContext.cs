@@ -43,7 +43,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
 
     public LeaseService Leases { get; } = new(node);
 
-    public JobLookup JobLookup { get; } = new(node);
+    public DependencyService Dependencies { get; } = new(node);
 
     public JobLists JobLists { get; } = new(node);
 

@@ -41,7 +41,14 @@ public sealed partial class ModelRun
     private void HearFromOthers(Choices choices)
     {
         (int, int)? key = choices.OneIn(3) ? (39 + choices.Below(2), 0) : null;
-        if (choices.OneIn(2))
+        if (choices.OneIn(6))
+        {
+            JobId[] held = [AnyJob(choices), AnyJob(choices)];
+            Add(CommandType.HoldDependencies, Bodies.HoldDependencies(held), () => _model.HoldDependencies([.. held.Select(id => id.Sequence)]));
+            return;
+        }
+
+        if (choices.OneIn(3))
         {
             var jobs = new List<Dependency>();
             for (int i = 1 + choices.Below(3); i > 0; i--)
@@ -55,13 +62,14 @@ public sealed partial class ModelRun
         }
 
         ulong number = _awaitedThere.Count == 0 || choices.OneIn(20) ? 1 + (ulong)choices.Below(50) : _awaitedThere[choices.Below(_awaitedThere.Count)];
-        End(number, !choices.OneIn(3), choices.Of(null, "\"there\"", "7"), key);
+        DependencyStatus status = choices.OneIn(2) ? DependencyStatus.Failed : choices.Of(Enum.GetValues<DependencyStatus>());
+        Report(number, (ulong)(_index + choices.Below(4)), status, choices.OneIn(3), choices.Of(null, "\"there\"", "7"), key);
     }
 
-    private void End(ulong number, bool succeeded, string? result, (int, int)? key = null) => Add(
-        CommandType.DependencyEnded,
-        Bodies.DependencyEnded(number, succeeded, result, key),
-        () => _model.DependencyEnded(number, succeeded, result, key));
+    private void Report(ulong number, ulong version, DependencyStatus status, bool wasCancelled, string? result, (int, int)? key = null) => Add(
+        CommandType.DependencyChanged,
+        Bodies.DependencyChanged(number, version, status, wasCancelled, result, key),
+        () => _model.DependencyChanged(number, version, status, wasCancelled, result, key));
 
     /// <summary>The other shard has got a message.</summary>
     private void TakeThere(ShardMessage message)
@@ -82,7 +90,7 @@ public sealed partial class ModelRun
                 Add(CommandType.Delivered, Bodies.Delivered(message.From, null), () => _model.Moved(message.From.Sequence, null));
             }
 
-            foreach (ulong number in _awaitedThere) End(number, succeeded: false, result: null);
+            foreach (ulong number in _awaitedThere) Report(number, ulong.MaxValue, DependencyStatus.Lost, wasCancelled: false, result: null);
             _awaitedThere.Clear();
             Tick();
             while (_local.Store.HasDueWork) Tick();

@@ -499,7 +499,7 @@ public sealed partial class ModelRun : IDisposable
         foreach (JobId id in _ids.Values) Add(CommandType.Cancel, Bodies.Steer(id), () => _model.Cancel(id.Sequence, null));
         Flush();
         HearAllFromOthers();
-        for (int i = 0; i < 3 || _local.Store.HasDueWork; i++)
+        for (int i = 0; i < 4 || _local.Store.HasDueWork; i++)
         {
             _now += 100_000; // leases run out, what that finished is forgotten, and so are operations
             HearAllFromOthers();

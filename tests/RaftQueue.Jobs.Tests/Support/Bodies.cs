@@ -128,7 +128,7 @@ public static class Bodies
     public static byte[] DeadLetter(string queue, PlainJob job, (int Key, int Body)? idempotency = null) => Command.Encode((in MessagePackWriter writer) =>
     {
         var origin = new JobReference { Id = new JobId(5, new Primitives.ShardId(1), 5), Queue = "q"u8 };
-        DeadLetterCommand.WriteStart(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(queue), origin, JobReason.Attempts);
+        DeadLetterCommand.WriteStart(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(queue), origin, JobReason.Attempts, BitConverter.GetBytes(ModelLetter.HashOf("q")));
         writer.WriteArrayHeader(1);
         writer.WriteArrayHeader(6);
         writer.WriteInt64(1);
@@ -147,12 +147,17 @@ public static class Bodies
         AwaitCommand.WriteContent(writer, from, jobs);
     });
 
-    public static byte[] DependencyEnded(ulong number, bool succeeded, string? result, (int Key, int Body)? idempotency = null) =>
+    public static byte[] DependencyChanged(
+        ulong number, ulong version, DependencyStatus status, bool wasCancelled, string? result, (int Key, int Body)? idempotency = null) =>
         Command.Encode((in MessagePackWriter writer) =>
         {
             Envelope(idempotency).WriteStart(writer, 2);
-            DependencyEndedCommand.WriteContent(writer, number, succeeded, Utf8(result));
+            new DependencyChangedCommand { Number = number, Version = version, Status = status, WasCancelled = wasCancelled, Result = Utf8(result) }
+                .WriteContent(writer);
         });
+
+    public static byte[] HoldDependencies(params JobId[] jobs) =>
+        Command.Encode((in MessagePackWriter writer) => HoldDependenciesCommand.Write(writer, jobs));
 
     /// <param name="id">A dead job.</param>
     /// <param name="movedTo">What it is in another shard; null when it was refused there.</param>

@@ -71,7 +71,7 @@ public sealed class ShardsTests : IAsyncLifetime
         }
 
         JsonNode leased = (await _node.Http.PostAsync("/v1/leases", $$"""{"queues":["{{whole}}"],"waitMs":60000}""")).Json["jobs"]![0]!;
-        Assert.Equal(ids.Select((id, i) => $$"""{"id":"{{id}}","result":{{i}}}"""), leased["dependencies"]!.AsArray().Select(one => one!.ToJsonString()));
+        Assert.Equal(ids.Select((id, i) => $$"""{"id":"{{id}}","state":"succeeded","result":{{i}}}"""), leased["dependencies"]!.AsArray().Select(one => one!.ToJsonString()));
     }
 
     [Fact]

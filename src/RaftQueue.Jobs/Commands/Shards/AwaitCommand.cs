@@ -9,6 +9,7 @@ namespace RaftQueue.Jobs.Commands;
 public ref struct AwaitCommand
 {
     private const int FieldCount = 2;
+    private const ulong MaxNumber = (1UL << 52) - 1;
 
     public CommandEnvelope Envelope;
 
@@ -37,7 +38,7 @@ public ref struct AwaitCommand
         command._left = count - 1;
         for (int i = 1; i < count; i++)
         {
-            if (!DependencyList.TryReadOne(ref reader, out Dependency one) || one.Number == 0) return false;
+            if (!DependencyList.TryReadOne(ref reader, out Dependency one) || one.Number is 0 or > MaxNumber) return false;
         }
 
         return true;

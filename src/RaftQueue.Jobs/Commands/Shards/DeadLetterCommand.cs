@@ -4,12 +4,12 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// A job that died goes on in this queue: <c>[ envelope, queue, origin, reason, [ attempt, … ], job ]</c>, see <see cref="JobReference"/>,
+/// A job that died goes on in this queue: <c>[ envelope, queue, origin, reason, diedIn, [ attempt, … ], job ]</c>, see <see cref="JobReference"/>,
 /// <see cref="AttemptView"/> and <see cref="JobSpec"/>. Written by <see cref="WriteStart"/>, then the attempts, then the job.
 /// </summary>
 public ref struct DeadLetterCommand
 {
-    private const int FieldCount = 6;
+    private const int FieldCount = 7;
 
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Queue;
@@ -17,6 +17,9 @@ public ref struct DeadLetterCommand
 
     /// <summary>Why it died.</summary>
     public JobReason Reason;
+
+    /// <summary>An 8-byte hash of the name of each queue in which the job has died, including the queue of <see cref="Origin"/>.</summary>
+    public ReadOnlySpan<byte> DiedIn;
     public int AttemptCount;
 
     /// <summary>Stands at the first of <see cref="AttemptCount"/> attempts, oldest first, which are all over; take copies.</summary>
@@ -24,12 +27,18 @@ public ref struct DeadLetterCommand
     public JobSpec Job;
 
     public static void WriteStart(
-        in MessagePackWriter writer, in CommandEnvelope envelope, ReadOnlySpan<byte> queue, scoped in JobReference origin, JobReason reason)
+        in MessagePackWriter writer,
+        in CommandEnvelope envelope,
+        ReadOnlySpan<byte> queue,
+        scoped in JobReference origin,
+        JobReason reason,
+        scoped ReadOnlySpan<byte> diedIn)
     {
         envelope.WriteStart(writer, FieldCount);
         writer.WriteString(queue);
         origin.Write(writer);
         writer.WriteInt64((byte)reason);
+        writer.WriteBinary(diedIn);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out DeadLetterCommand command)
@@ -40,6 +49,9 @@ public ref struct DeadLetterCommand
             && JobReference.TryRead(ref reader, out read.Origin)
             && QueueName.IsValid(read.Origin.Queue)
             && reader.TryReadEnum(out read.Reason)
+            && read.Reason < JobReason.Dependency
+            && reader.TryReadBinary(out read.DiedIn)
+            && read.DiedIn.Length % sizeof(ulong) == 0
             && read.TryReadAttempts(ref reader)
             && JobSpec.TryRead(ref reader, out read.Job)
             && read.Job.DependsOn.IsEmpty;

@@ -30,9 +30,6 @@ internal enum JobFlags : ushort
     /// <summary>Ready, and handed back: among the queue's <see cref="ReturnedJobs"/>.</summary>
     Returned = 1 << 10,
 
-    /// <summary>Came to its queue by dying in another: it stays when it dies again.</summary>
-    DeadLetter = 1 << 11,
-
     /// <summary>Has a group, which stands among its <see cref="RareFields"/>.</summary>
     Grouped = 1 << 12,
 

@@ -15,6 +15,8 @@ internal struct JobRecord
     private const byte LimitedBit = 0x80;
     private const byte BorrowsPlaceBit = 0x40;
     private const byte PriorityMask = 0x0f;
+    private const int ReasonBits = 3;
+    private const int ReasonMask = (1 << ReasonBits) - 1;
 
     /// <summary>Where <see cref="Previous"/> stands, for a neighbour to be relinked in place.</summary>
     public const int PreviousOffset = 50;
@@ -30,7 +32,7 @@ internal struct JobRecord
     private byte _priority;
     public JobFlags Flags;
     public uint Version;
-    /// <summary>In this run, 0 before the first. While the job <see cref="AwaitsOthers"/>, how many of them are not finished.</summary>
+    /// <summary>In this run, 0 before the first.</summary>
     public uint Attempt;
     public uint MaxAttempts;
     public uint Runs;
@@ -49,7 +51,7 @@ internal struct JobRecord
     public UInt48 Previous;
     public UInt48 Next;
     public LeaseEnd LastEnd;
-    public JobReason Reason;
+    private byte _reasonAndSettings;
     public BlobRef Payload;
 
     /// <summary>What few jobs have (see <see cref="RareFields"/>).</summary>
@@ -64,11 +66,19 @@ internal struct JobRecord
     /// <summary>Blocked until other jobs are finished, and not leased yet in this run.</summary>
     public readonly bool AwaitsOthers => State == JobState.Blocked && Reason == JobReason.AwaitsOthers;
 
-    /// <summary>Of a job that <see cref="AwaitsOthers"/>.</summary>
-    public uint OpenDependencies
+    /// <summary>Dead or cancelled because a dependency was.</summary>
+    public readonly bool EndedByDependency => State.IsFinished() && Reason == JobReason.Dependency;
+
+    public JobReason Reason
     {
-        readonly get => Attempt;
-        set => Attempt = value;
+        readonly get => (JobReason)(_reasonAndSettings & ReasonMask);
+        set => _reasonAndSettings = (byte)((_reasonAndSettings & ~ReasonMask) | (int)value);
+    }
+
+    public ProducerSettings ProducerSettings
+    {
+        readonly get => (ProducerSettings)(_reasonAndSettings >> ReasonBits);
+        set => _reasonAndSettings = (byte)((_reasonAndSettings & ReasonMask) | ((int)value << ReasonBits));
     }
 
     public PayloadKind PayloadKind

@@ -28,9 +28,12 @@ internal ref struct RareFields
 
     /// <summary>The job as which this one went on when it died; only its queue while it is on its way to another shard.</summary>
     public JobReference MovedTo;
+
+    /// <summary>For a dead letter, see <see cref="Commands.DeadLetterCommand.DiedIn"/>. Stored only with <see cref="Origin"/>.</summary>
+    public ReadOnlySpan<byte> DiedIn;
     public ReadOnlySpan<byte> Group;
 
-    /// <summary>See <see cref="Commands.DependencyList"/>.</summary>
+    /// <summary>See <see cref="StoredDependencies"/>.</summary>
     public ReadOnlySpan<byte> DependsOn;
 
     /// <summary>See <see cref="Commands.LimitNames"/>.</summary>
@@ -53,11 +56,12 @@ internal ref struct RareFields
         writer.WriteInt64(Schedule.IsEmpty ? 0 : ScheduledForMs);
         if (!goesOn) return;
         Origin.Write(writer);
+        if (!Origin.IsNone) writer.WriteBinaryOrNil(DiedIn);
         MovedTo.Write(writer);
         if (Group.IsEmpty && DependsOn.IsEmpty && Limits.IsEmpty) return;
         writer.WriteStringOrNil(Group);
         if (DependsOn.IsEmpty && Limits.IsEmpty) return;
-        writer.WriteRawOrNil(DependsOn);
+        writer.WriteBinaryOrNil(DependsOn);
         if (!Limits.IsEmpty) writer.WriteRaw(Limits);
     }
 
@@ -75,9 +79,11 @@ internal ref struct RareFields
             && reader.TryReadStringOrNil(out fields.UniqueKey)
             && reader.TryReadInt64OrNil(out fields.TimeoutMs)
             && (reader.IsAtEnd || (reader.TryReadStringOrNil(out fields.Schedule) && reader.TryReadInt64(out fields.ScheduledForMs)))
-            && (reader.IsAtEnd || (JobReference.TryRead(ref reader, out fields.Origin) && JobReference.TryRead(ref reader, out fields.MovedTo)))
+            && (reader.IsAtEnd || (JobReference.TryRead(ref reader, out fields.Origin)
+                && (fields.Origin.IsNone || reader.TryReadBinaryOrNil(out fields.DiedIn))
+                && JobReference.TryRead(ref reader, out fields.MovedTo)))
             && (reader.IsAtEnd || reader.TryReadStringOrNil(out fields.Group))
-            && (reader.IsAtEnd || reader.TryReadRawOrNil(out fields.DependsOn))
+            && (reader.IsAtEnd || reader.TryReadBinaryOrNil(out fields.DependsOn))
             && (reader.IsAtEnd || reader.TryReadRaw(out fields.Limits))
             && reader.IsAtEnd;
         Invariant.That(isWhole, "a job's rare fields fill their blob");

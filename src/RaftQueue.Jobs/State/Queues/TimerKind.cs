@@ -29,7 +29,7 @@ internal enum TimerKind
     /// <summary>An operation that is done is forgotten. Value: its slot.</summary>
     Operation = 8,
 
-    /// <summary>A job has ended that others wait for. Value: its slot among the <see cref="Dependencies"/>.</summary>
+    /// <summary>The status of a dependency has changed, or a hold on it ends. Value: see <see cref="Dependencies"/>.</summary>
     Dependents = 9,
 
     /// <summary>A named limit may have room, or be needed no longer. Value: its slot among the <see cref="LimitUses"/>.</summary>

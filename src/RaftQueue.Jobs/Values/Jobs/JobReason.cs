@@ -14,7 +14,7 @@ public enum JobReason : byte
     /// <summary>A worker said so (<c>dead: true</c>).</summary>
     Nacked = 3,
 
-    /// <summary>Blocked, it waits for other jobs; dead, one of those failed.</summary>
+    /// <summary>A blocked job waits for its dependencies; a dead or cancelled job ended because one of them did.</summary>
     Dependency = 4,
 
     /// <summary>What the state has for <see cref="Dependency"/> while the job is blocked. Views do not show it.</summary>

@@ -21,6 +21,6 @@ public enum JobState : byte
     /// <summary>Not wanted any more, or gone on in a dead letter queue. It is kept for a while.</summary>
     Cancelled = 5,
 
-    /// <summary>It is due, and others of its group come first.</summary>
+    /// <summary>The job waits for its dependencies, or is due and waits for earlier jobs of its group.</summary>
     Blocked = 6,
 }

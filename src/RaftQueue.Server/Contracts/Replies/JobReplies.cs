@@ -162,7 +162,8 @@ public static class JobReplies
         if (job.CancelRequested && TryName(reply, JsonNames.CancelRequested, fields)) reply.Value(true);
         if (Wants(fields, JsonNames.Attempts) && !TryWriteAttempts(reply, job)) return false;
         if (!job.Limits.IsEmpty && Wants(fields, JsonNames.Limits) && !TryWriteTexts(reply, JsonNames.Limits, job.Limits, isMap: false)) return false;
-        return TryWriteDependencies(reply, job) && TryWriteDependents(reply, shard, job);
+        if (job.DependencyCount > 0 && !TryWriteDependencies(reply, job.Dependencies, job.DependencyCount)) return false;
+        return TryWriteDependents(reply, shard, job);
     }
 
     /// <summary>Texts are there where they were given, and lists always, but for a header that is shown as another field.</summary>
@@ -242,17 +243,33 @@ public static class JobReplies
         return true;
     }
 
-    private static bool TryWriteDependencies(ReplyWriter reply, scoped in JobView job)
+    /// <summary>Writes a page from <see cref="JobStore.TryWriteDependencies"/> that begins at position <paramref name="first"/>.</summary>
+    public static bool TryWriteDependencyPage(ReplyWriter reply, ReadOnlySpan<byte> page, int first)
     {
-        if (job.DependencyCount == 0) return true;
+        var reader = new MessagePackReader(page);
+        if (!(reader.TryReadArrayHeader(out _) & reader.TryReadInt32(out int total) & reader.TryReadArrayHeader(out int count))) return false;
+        reply.BeginObject();
+        if (!TryWriteDependencies(reply, reader, count)) return false;
+        if (first + count < total) reply.Member("next"u8, (first + count).ToString(System.Globalization.CultureInfo.InvariantCulture));
+        reply.EndObject();
+        return true;
+    }
+
+    private static bool TryWriteDependencies(ReplyWriter reply, MessagePackReader rows, int count)
+    {
         reply.Name(JsonNames.Dependencies);
         reply.BeginArray();
-        MessagePackReader rows = job.Dependencies;
-        for (int i = 0; i < job.DependencyCount; i++)
+        for (int i = 0; i < count; i++)
         {
             if (!DependencyRow.TryRead(ref rows, out DependencyRow row)) return false;
             reply.BeginObject();
             WriteId(reply, row.Id);
+            if (row.State is { } state)
+            {
+                reply.Name(JsonNames.State);
+                reply.Value(JsonNames.Of(state));
+            }
+
             if (row.IsOpen)
             {
                 reply.Name(JsonNames.Open);
@@ -260,6 +277,12 @@ public static class JobReplies
             }
 
             Json(reply, JsonNames.Result, row.Result, fields: null);
+            if (row.IsResultOmitted)
+            {
+                reply.Name(JsonNames.ResultOmitted);
+                reply.Value(true);
+            }
+
             reply.EndObject();
         }
 

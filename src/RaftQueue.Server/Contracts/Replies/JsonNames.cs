@@ -15,6 +15,7 @@ internal static class JsonNames
     public static readonly JsonName ContentType = new("contentType");
     public static readonly JsonName CreatedAt = new("createdAt");
     public static readonly JsonName Dependencies = new("dependencies");
+    public static readonly JsonName ResultOmitted = new("resultOmitted");
     public static readonly JsonName Dependents = new("dependents");
     public static readonly JsonName Duplicate = new("duplicate");
     public static readonly JsonName EndedAt = new("endedAt");

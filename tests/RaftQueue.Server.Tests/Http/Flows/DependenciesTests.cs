@@ -14,20 +14,20 @@ public sealed class DependenciesTests(TestNode node) : IClassFixture<TestNode>
         string[] ids = [.. batch.Json["jobs"]!.AsArray().Select(job => job!["id"]!.GetValue<string>())];
         JsonNode waiting = await JobAsync(ids[1]);
         Assert.Equal(("blocked", "dependency"), (Text(waiting, "state"), Text(waiting, "reason")));
-        Assert.Equal($$"""[{"id":"{{ids[0]}}","open":true},{"id":"{{other}}","open":true}]""", waiting["dependencies"]!.ToJsonString());
+        Assert.Equal($$"""[{"id":"{{ids[0]}}","state":"ready","open":true},{"id":"{{other}}","state":"ready","open":true}]""", waiting["dependencies"]!.ToJsonString());
         Assert.Equal($$"""["{{ids[1]}}"]""", (await JobAsync(other))["dependents"]!.ToJsonString());
 
         await AckAsync("whole", ""","result":[ 1.0 ]""");
         Assert.Equal("blocked", Text(await JobAsync(ids[1]), "state"));
         await AckAsync("parts");
         Reply leased = await node.Http.PostAsync("/v1/leases", """{"queues":["whole"]}""");
-        Assert.Contains($$"""[{"id":"{{ids[0]}}","result":[ 1.0 ]},{"id":"{{other}}"}]""", leased.Text, StringComparison.Ordinal);
+        Assert.Contains($$"""[{"id":"{{ids[0]}}","state":"succeeded","result":[ 1.0 ]},{"id":"{{other}}","state":"succeeded"}]""", leased.Text, StringComparison.Ordinal);
         Assert.Null((await JobAsync(other))["dependents"]);
         foreach (JsonNode? job in (await node.Http.GetReplyAsync("/v1/jobs?queue=whole")).Json["jobs"]!.AsArray()) Assert.Null(job!["dependencies"]);
     }
 
     [Theory]
-    [InlineData("", "dead", "dependency")]
+    [InlineData("", "cancelled", "dependency")]
     [InlineData(""","onDependencyFailure":"run" """, "ready", null)]
     public async Task AFailureIsPassedOnUnlessTheJobRunsAllTheSame(string field, string state, string? reason)
     {

@@ -1,0 +1,120 @@
+using RaftQueue.Jobs;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Checkers.Model;
+
+/// <summary>What the end, retry or loss of a job does to its dependents (docs/guides/flows.md).</summary>
+public sealed partial class JobModel
+{
+    /// <summary>Distinguishes the end of a hold from a notification in the calendar.</summary>
+    private const int HoldEnds = 1;
+
+    private void DependencyFinished(ModelJob job, JobState state)
+    {
+        if (job.AsDependency is not { } dependency) return;
+        DependencyStatus status = state != JobState.Succeeded ? DependencyStatus.Failed
+            : dependency.Status == DependencyStatus.Failed ? DependencyStatus.SucceededLate
+            : DependencyStatus.Succeeded;
+        Change(dependency, status, state == JobState.Cancelled, job.Result);
+    }
+
+    /// <summary>A recorded success stays recorded: only later dependents wait for the new run.</summary>
+    private void DependencyRetried(ModelJob job)
+    {
+        if (job.AsDependency is not { } dependency) return;
+        if (dependency.HasSucceeded) job.AsDependency = null;
+        else Change(dependency, DependencyStatus.Pending, dependency.WasCancelled, null);
+    }
+
+    private void DependencyLost(ModelJob job)
+    {
+        if (job.AsDependency is not { IsFinal: false } dependency) return;
+        Change(dependency, DependencyStatus.Lost, dependency is { Status: DependencyStatus.Failed, WasCancelled: true }, null);
+    }
+
+    /// <summary>A job is gone, both as a dependency and as a dependent.</summary>
+    private void Unlink(ModelJob job)
+    {
+        DependencyLost(job);
+        job.Unmet.Clear();
+        foreach (ModelDependency dependency in job.Dependencies)
+        {
+            dependency.Dependents.Remove(job);
+            dependency.Links.Remove((false, job.Sequence, 0));
+        }
+    }
+
+    private void Change(ModelDependency dependency, DependencyStatus status, bool wasCancelled, string? result)
+    {
+        dependency.Status = status;
+        dependency.WasCancelled = wasCancelled;
+        if (dependency.HasSucceeded) dependency.Result = result;
+        if (dependency.LastNotified is null) _calendar.Add((Now, DependentsAreTold, dependency.Number, 0));
+        dependency.LastNotified = (false, 0, 0);
+    }
+
+    /// <summary>Ends a hold, or notifies the next subscriber of a dependency's status.</summary>
+    private void NotifyNext((long Time, int Kind, ulong Sequence, Int128 Key) due)
+    {
+        ModelDependency dependency = _dependencies[due.Sequence];
+        if (due.Key == HoldEnds)
+        {
+            _calendar.Remove(due);
+            dependency.HeldUntil = null;
+            return;
+        }
+
+        (bool IsRemote, ulong Dependent, int Shard) last = dependency.LastNotified!.Value;
+        (bool IsRemote, ulong Dependent, int Shard) next =
+            dependency.Links.GetViewBetween(last with { Shard = last.Shard + 1 }, (true, ulong.MaxValue, 0)).Min;
+        if (next == default)
+        {
+            _calendar.Remove(due);
+            dependency.LastNotified = null;
+            return;
+        }
+
+        dependency.LastNotified = next;
+        if (dependency.IsFinal) dependency.Links.Remove(next);
+        if (next.IsRemote) Send(new ShardId((ushort)next.Shard));
+        else Notify(_jobs[next.Dependent], dependency);
+    }
+
+    private void Notify(ModelJob job, ModelDependency dependency)
+    {
+        bool hadFailed = job.Unmet.GetValueOrDefault(dependency) == DependencyStatus.Failed;
+        JobState? end = Track(job, dependency);
+        if (!SettleClaims(job)) return;
+        if (!job.AwaitsDependencies)
+        {
+            if (!hadFailed || dependency.Status is not (DependencyStatus.Pending or DependencyStatus.Succeeded) || !job.EndedByDependency) return;
+            Steered.Add(BeginAnew(job) == ResultCode.Ok ? "jobs that were retried with their dependency" : "jobs that could not follow their dependency");
+        }
+        else if (end is { } state)
+        {
+            Finish(job, state, JobReason.Dependency);
+            Steered.Add("jobs that died of what they waited for");
+        }
+        else if (job.Unmet.Count == 0)
+        {
+            LeaveLine(job);
+            job.AwaitsDependencies = false;
+            job.Reason = JobReason.None;
+            job.Version++;
+            job.WaitedUntil = Now;
+            WaitUntil(job, Math.Max(job.RunAt, Now), retry: false);
+            Touched(job);
+            Steered.Add("jobs that had waited for others");
+        }
+    }
+
+    /// <summary>The job sees the status of a dependency. Returns the state in which it ends if it is blocked, or null.</summary>
+    private static JobState? Track(ModelJob job, ModelDependency dependency)
+    {
+        bool hadFailed = job.Unmet.Remove(dependency, out DependencyStatus seen) && seen == DependencyStatus.Failed;
+        if (dependency.HasSucceeded || (job.RunsAfterFailure && dependency.Status != DependencyStatus.Pending)) return null;
+        job.Unmet.Add(dependency, dependency.Status);
+        if (dependency.Status == DependencyStatus.Pending) return null;
+        return dependency.WasCancelled && (dependency.Status == DependencyStatus.Failed || !hadFailed) ? JobState.Cancelled : JobState.Dead;
+    }
+}

@@ -1,0 +1,63 @@
+using System.Runtime.InteropServices;
+using RaftQueue.Checkers;
+using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Simulation;
+
+/// <summary>Jobs that are still blocked when everything else has been drained.</summary>
+internal sealed partial class SeedEnd
+{
+    /// <summary>All jobs at the first moment when nothing was left to do. P15 checks that those that are blocked have a reason.</summary>
+    private Dictionary<JobId, JobSnapshot>? _idleJobs;
+
+    /// <summary>
+    /// A job that was retried while its dependency is dead stays blocked until an operator acts. Cancels such jobs, and returns
+    /// whether there were any.
+    /// </summary>
+    private bool CancelBlockedJobs()
+    {
+        _idleJobs ??= FindJobs(new ModelFilter()).ToDictionary(job => job.Id with { Slot = 0 }, job => job.State);
+        List<(JobId Id, JobSnapshot State)> blocked = FindJobs(new ModelFilter { States = [JobState.Blocked] });
+        blocked.RemoveAll(job => job.State.Reason != JobReason.Dependency);
+        foreach ((JobId id, _) in blocked)
+        {
+            SimulatedNode node = cluster.Nodes[history.NextId % cluster.Nodes.Count];
+            Operation cancel = New(node, OperationKind.Cancel, "", id);
+            cancel.Shard = id.Shard;
+            Complete(node, cancel, ClientCommands.Steer(cancel));
+        }
+
+        RunTally.Count(tally.Healed, "jobs that still waited for a failed dependency", blocked.Count);
+        return blocked.Count > 0;
+    }
+
+    /// <summary>Reads each shard from the node that has applied most of it. No time passes, so the result is one cut over all shards.</summary>
+    private List<(JobId Id, JobSnapshot State)> FindJobs(ModelFilter filter)
+    {
+        using var encoded = new PooledBuffer();
+        filter.Encoded().Write(new MessagePackWriter(encoded));
+        Require.Readable(JobFilter.TryRead(encoded.WrittenSpan, out JobFilter wanted));
+        var jobs = new List<(JobId, JobSnapshot)>();
+        using var view = new PooledBuffer();
+        for (int shard = 0; shard < workload.Shards; shard++)
+        {
+            JobStore store = cluster.Nodes.Select(node => node.Node!.Parts.Applies[shard].Store).MaxBy(each => each.AppliedIndex.Value)!;
+            using var found = new PooledBuffer();
+            long next = 0;
+            do next = store.FindJobs(wanted, default, new ListedJob(long.MaxValue, ulong.MaxValue, 0), next, found);
+            while (next != 0);
+
+            foreach (ListedJob listed in MemoryMarshal.Cast<byte, ListedJob>(found.WrittenSpan))
+            {
+                var id = new JobId(listed.Sequence, new ShardId((ushort)shard), listed.Slot);
+                view.Clear();
+                if (store.TryWriteJob(id, withPayload: false, new MessagePackWriter(view))) jobs.Add((id, JobSnapshot.Read(view.WrittenSpan, out _)));
+            }
+        }
+
+        return jobs;
+    }
+}

@@ -1,0 +1,54 @@
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.Views;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+using RaftQueue.Runtime;
+
+namespace RaftQueue.JobService;
+
+/// <summary>Operations on the dependencies of jobs, in any shard. Thread-safe.</summary>
+public sealed class DependencyService(Node node)
+{
+    /// <summary>
+    /// Prepares an enqueue that depends on jobs of other shards: see <see cref="HoldDependenciesCommand"/>. Adds the jobs that do
+    /// not exist to <paramref name="missing"/>. Returns the outcome of a command that did not succeed, or null if all did.
+    /// </summary>
+    public async Task<CommandOutcome?> HoldAsync(IEnumerable<JobId> jobs, HashSet<JobId> missing)
+    {
+        ArgumentNullException.ThrowIfNull(missing);
+        JobId[][] shards = [.. jobs.Distinct().GroupBy(job => job.Shard).Select(shard => shard.ToArray())];
+        CommandOutcome[] outcomes = await Task.WhenAll(shards.Select(HoldAsync)).ConfigureAwait(false);
+        foreach ((JobId[] held, CommandOutcome outcome) in shards.Zip(outcomes))
+        {
+            if (outcome is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok }) return outcome;
+            missing.UnionWith(Positions(outcome).Select(position => held[position]));
+        }
+
+        return null;
+    }
+
+    /// <summary>Reads one page of a job's dependencies, as <see cref="JobStore.TryWriteDependencies"/> writes it.</summary>
+    public ValueTask<ReadOutcome> ReadAsync(JobId job, int first, int maxRows, ReadConsistency consistency) => node.ReadAsync(
+        job.Shard,
+        consistency,
+        (job, first, maxRows),
+        static (store, page, into) => store.TryWriteDependencies(page.job, page.first, page.maxRows, new MessagePackWriter(into)));
+
+    private Task<CommandOutcome> HoldAsync(JobId[] jobs)
+    {
+        using var body = new PooledBuffer();
+        HoldDependenciesCommand.Write(new MessagePackWriter(body), jobs);
+        return node.SubmitAsync(jobs[0].Shard, CommandType.HoldDependencies, body.WrittenSpan.ToArray()).AsTask();
+    }
+
+    private static int[] Positions(CommandOutcome outcome)
+    {
+        bool isRead = CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result)
+            & result.Body.TryReadArrayHeader(out int count);
+        int[] positions = new int[count];
+        for (int i = 0; i < count; i++) isRead &= result.Body.TryReadInt32(out positions[i]);
+        Invariant.That(isRead, "the result of a hold can be read");
+        return positions;
+    }
+}

@@ -1,0 +1,51 @@
+using RaftQueue.MessagePack;
+
+namespace RaftQueue.Jobs.Commands;
+
+/// <summary>
+/// Another shard reports the status of a job that this shard subscribed to with an <see cref="AwaitCommand"/>:
+/// <c>[ envelope, [ number, version, status, wasCancelled, result ] ]</c>.
+/// </summary>
+public ref struct DependencyChangedCommand
+{
+    private const int FieldCount = 2;
+    private const int ContentFieldCount = 5;
+
+    public CommandEnvelope Envelope;
+
+    /// <summary>The number under which this shard subscribed.</summary>
+    public ulong Number;
+
+    /// <summary>Greater than that of every earlier report under this number.</summary>
+    public ulong Version;
+    public DependencyStatus Status;
+
+    /// <summary>The job's last failure was a cancellation, not a death.</summary>
+    public bool WasCancelled;
+
+    /// <summary>JSON text; empty for none.</summary>
+    public ReadOnlySpan<byte> Result;
+
+    /// <summary>Writes the part that follows the envelope.</summary>
+    public readonly void WriteContent(in MessagePackWriter writer)
+    {
+        writer.WriteArrayHeader(ContentFieldCount);
+        writer.WriteUInt64(Number);
+        writer.WriteUInt64(Version);
+        writer.WriteInt64((byte)Status);
+        writer.WriteBool(WasCancelled);
+        writer.WriteBinaryOrNil(Result);
+    }
+
+    public static bool TryRead(ReadOnlySpan<byte> body, out DependencyChangedCommand command)
+    {
+        command = default;
+        return CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)
+            && reader.TryReadArray(ContentFieldCount)
+            && reader.TryReadUInt64(out command.Number)
+            && reader.TryReadUInt64(out command.Version)
+            && reader.TryReadEnum(out command.Status)
+            && reader.TryReadBool(out command.WasCancelled)
+            && reader.TryReadBinaryOrNil(out command.Result);
+    }
+}

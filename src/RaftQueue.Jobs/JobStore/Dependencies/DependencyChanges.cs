@@ -1,0 +1,42 @@
+using RaftQueue.Jobs.State;
+using RaftQueue.Jobs.Structures;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>
+/// Passes a change in the status of a dependency on to its dependents: they are unblocked, end with it, or are retried with it.
+/// A dependent that ends or is retried notifies its own dependents in turn, which makes both transitive.
+/// </summary>
+internal sealed class DependencyChanges(
+    ShardState state, StateChanges states, JobLifecycle lifecycle, CurrentJobs current, Dependents dependents, JobCommands commands)
+    : JobStorePart(state)
+{
+    /// <summary>Notifies one dependent. The timer stays until all have been notified.</summary>
+    public void NotifyNext(in TreeEntry timer)
+    {
+        if (!_state.Dependencies.TryTakeNext(timer, out long recordSlot, out DependencyLink link)) return;
+        DependencyRecord record = _state.Dependencies[recordSlot];
+        if (link.IsRemote)
+        {
+            dependents.Report(link, record);
+            return;
+        }
+
+        JobState? end = dependents.Track(link, recordSlot, out UnmetDependency previous);
+        long slot = link.DependentSlot;
+        JobRecord job = _jobs.Load(slot);
+        QueueState queue = _queues.At(job.Queue);
+        if (!current.TrySettleClaims(queue, slot, ref job)) return;
+        if (job.AwaitsOthers)
+        {
+            if (end is { } state) lifecycle.Finish(queue, slot, ref job, state, JobReason.Dependency, runLoaded: false);
+            else if (_state.Dependencies.Unmet.Worst(job.Sequence, out _) == UnmetDependency.None) states.GoOn(queue, slot, ref job);
+            return;
+        }
+
+        // The status may have advanced to Succeeded before the dependent saw Pending. A retry that is refused, because the unique
+        // key is taken or another dependency is lost, leaves the job as it is.
+        bool wasRetried = previous == UnmetDependency.Failed && record.Status is DependencyStatus.Pending or DependencyStatus.Succeeded;
+        if (wasRetried && job.EndedByDependency) commands.TryRetry(queue, slot, job.Sequence);
+    }
+}

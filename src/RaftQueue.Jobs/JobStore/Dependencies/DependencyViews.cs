@@ -1,0 +1,108 @@
+using System.Text;
+using RaftQueue.Jobs.State;
+using RaftQueue.Jobs.Views;
+using RaftQueue.MessagePack;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>Writes the parts of a <see cref="JobView"/> that describe the job's dependencies and dependents.</summary>
+internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
+{
+    private const int MaxShownDependents = 100;
+
+    private readonly Dependencies _dependencies = state.Dependencies;
+
+    /// <summary>Writes all dependencies as an array of <see cref="DependencyRow"/>s, with the results that fit.</summary>
+    public void WriteAll(in MessagePackWriter writer, in JobRecord job, StoredDependencies stored, int maxResultBytes)
+    {
+        int bytesLeft = Math.Min(maxResultBytes, JobLimits.MaxDependencyResultBytes);
+        writer.WriteArrayHeader(stored.Count);
+        for (int i = 0; i < stored.Count; i++)
+        {
+            DependencyRecord record = _dependencies[stored[i]];
+            int length = _dependencies.ResultLength(record);
+            bool isOmitted = length > bytesLeft;
+            if (!isOmitted) bytesLeft -= length;
+            WriteRow(writer, job, stored.RunsAfterFailure, record, isOmitted);
+        }
+    }
+
+    /// <summary>Writes <c>[ total, [ row, … ] ]</c>. A page ends early instead of omitting a result, and has at least one row.</summary>
+    public void WritePage(in MessagePackWriter writer, in JobRecord job, int first, int maxRows)
+    {
+        var stored = new StoredDependencies(_jobs.Rare(job).DependsOn);
+        int count = 0;
+        for (long bytes = 0; count < maxRows && first + count < stored.Count; count++)
+        {
+            bytes += _dependencies.ResultLength(_dependencies[stored[first + count]]);
+            if (count > 0 && bytes > JobLimits.MaxDependencyResultBytes) break;
+        }
+
+        writer.WriteArrayHeader(2);
+        writer.WriteInt64(stored.Count);
+        writer.WriteArrayHeader(count);
+        for (int i = 0; i < count; i++) WriteRow(writer, job, stored.RunsAfterFailure, _dependencies[stored[first + i]], isOmitted: false);
+    }
+
+    /// <summary>Writes the first jobs of this shard that still follow this job, each as <c>[ sequence, slot ]</c>.</summary>
+    public void WriteDependents(in MessagePackWriter writer, in JobRecord job)
+    {
+        var links = new List<DependencyLink>();
+        if (_dependencies.TryFindCurrent(job.Sequence, out long slot))
+        {
+            DependencyLink link = default;
+            while (links.Count < MaxShownDependents && _dependencies.TryNextLink(slot, ref link) && !link.IsRemote) links.Add(link);
+        }
+
+        writer.WriteArrayHeader(links.Count);
+        foreach (DependencyLink link in links)
+        {
+            writer.WriteArrayHeader(2);
+            writer.WriteUInt64(link.Dependent);
+            writer.WriteInt64(link.DependentSlot);
+        }
+    }
+
+    /// <summary>Returns an upper bound for the bytes of results that a lease of this job carries.</summary>
+    public long ResultBytes(in JobRecord job)
+    {
+        if (_dependencies.IsEmpty) return 0;
+        var stored = new StoredDependencies(_jobs.Rare(job).DependsOn);
+        long bytes = 0;
+        for (int i = 0; i < stored.Count; i++) bytes += _dependencies.ResultLength(_dependencies[stored[i]]);
+        return Math.Min(bytes, JobLimits.MaxDependencyResultBytes);
+    }
+
+    /// <summary>Returns the <c>error</c> of a job that ended because of a dependency, which names that dependency.</summary>
+    public byte[] ErrorOf(in JobRecord job)
+    {
+        UnmetDependency unmet = _dependencies.Unmet.Worst(job.Sequence, out long slot);
+        if (unmet is UnmetDependency.None or UnmetDependency.Pending) return "a dependency had failed"u8.ToArray();
+        DependencyRecord record = _dependencies[slot];
+        string what = unmet == UnmetDependency.Lost ? "no longer exists" : record.WasCancelled ? "was cancelled" : "died";
+        return Encoding.ASCII.GetBytes($"dependency {record.Job} {what}");
+    }
+
+    private void WriteRow(in MessagePackWriter writer, in JobRecord job, bool runsAfterFailure, in DependencyRecord record, bool isOmitted)
+    {
+        bool isMet = record.HasSucceeded || (runsAfterFailure && record.Status != DependencyStatus.Pending);
+        writer.WriteArrayHeader(DependencyRow.FieldCount);
+        writer.WriteUInt64(record.Job.Sequence);
+        writer.WriteInt64(record.Job.Slot);
+        writer.WriteInt64(record.Job.Shard.Value);
+        writer.WriteInt64OrNil((byte?)StateOf(record, job));
+        writer.WriteBool(job.AwaitsOthers && !isMet);
+        writer.WriteBinaryOrNil(isOmitted ? default : _dependencies.ReadResult(record));
+        writer.WriteBool(isOmitted);
+    }
+
+    private JobState? StateOf(in DependencyRecord record, in JobRecord dependent)
+    {
+        if (record.HasSucceeded) return JobState.Succeeded;
+
+        // A dependent that is neither blocked nor finished runs after failures, and shows the failure that released it.
+        bool isReleased = !dependent.AwaitsOthers && !dependent.State.IsFinished();
+        if (record.Status != DependencyStatus.Pending || isReleased) return record.WasCancelled ? JobState.Cancelled : JobState.Dead;
+        return _state.TryFind(record.Job, out JobRecord job) ? job.State : null;
+    }
+}

@@ -1,0 +1,203 @@
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.State;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>
+/// Links jobs to their dependencies, within the shard and across shards. <see cref="DependencyChanges"/> acts on the links when
+/// the status of a dependency changes.
+/// </summary>
+internal sealed class Dependents(ShardState state, CurrentJobs current) : JobStorePart(state)
+{
+    private readonly Dependencies _dependencies = state.Dependencies;
+
+    /// <summary>Finds the first dependency that belongs to this shard and does not exist. Other shards are not checked.</summary>
+    /// <param name="dependsOn">See <see cref="DependencyList"/>.</param>
+    /// <param name="earlierJobs">How many jobs precede the dependent in its command.</param>
+    /// <param name="missing">The dependency.</param>
+    public bool IsAnyMissing(ReadOnlySpan<byte> dependsOn, int earlierJobs, out Dependency missing)
+    {
+        missing = default;
+        for (var each = new DependencyList(dependsOn); each.MoveNext();)
+        {
+            missing = each.Current;
+            bool isMissing = missing.Slot == 0
+                ? missing.EarlierJob >= earlierJobs
+                : IdOf(missing).Shard == _state.Shard && !current.TryTouch(missing.Slot, missing.Sequence, out _, out _);
+            if (isMissing) return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>Returns the ids in a <see cref="DependencyList"/>, given the jobs that its command has created or found so far.</summary>
+    public List<JobId> Resolve(ReadOnlySpan<byte> dependsOn, List<JobId> earlier)
+    {
+        var ids = new List<JobId>();
+        for (var each = new DependencyList(dependsOn); each.MoveNext();)
+            ids.Add(each.Current.Slot == 0 ? earlier[each.Current.EarlierJob] : IdOf(each.Current));
+        return ids;
+    }
+
+    /// <summary>
+    /// Reduces <paramref name="ids"/> to the dependencies that an existing job does not have yet. Returns false if the job cannot
+    /// take them: it has been attempted, has the other failure policy, would have too many, or could become part of a cycle.
+    /// </summary>
+    public bool CanAdd(in JobRecord job, List<JobId> ids, bool runsAfterFailure)
+    {
+        var stored = new StoredDependencies(_jobs.Rare(job).DependsOn);
+        if (stored.Count > 0 && stored.RunsAfterFailure != runsAfterFailure) return false;
+        var known = new HashSet<JobId>();
+        for (int i = 0; i < stored.Count; i++) known.Add(_dependencies[stored[i]].Job);
+        ids.RemoveAll(known.Contains);
+        if (ids.Count == 0) return true;
+        ulong sequence = job.Sequence;
+        bool mayFormCycle = _dependencies.HasDependents(sequence) || ids.Exists(id => id.Shard == _state.Shard && id.Sequence == sequence);
+        return job.Attempt == 0 && !mayFormCycle && stored.Count + ids.Count <= JobLimits.MaxDependencies;
+    }
+
+    /// <summary>Links a job to more dependencies, and returns its new <see cref="StoredDependencies"/>.</summary>
+    /// <param name="dependent">The job.</param>
+    /// <param name="stored">The dependencies that the job already has.</param>
+    /// <param name="ids">The dependencies to add.</param>
+    /// <param name="runsAfterFailure">The job has <c>onDependencyFailure: run</c>.</param>
+    /// <param name="end">The state in which the job must end because a new dependency has already failed, if any.</param>
+    public byte[] Link(in JobId dependent, StoredDependencies stored, List<JobId> ids, bool runsAfterFailure, out JobState? end)
+    {
+        end = null;
+        var records = new List<long>(ids.Count);
+        var remote = new List<Dependency>();
+        foreach (JobId id in ids)
+        {
+            bool isLocal = id.Shard == _state.Shard;
+            long slot = isLocal ? FindOrAdd(id) : Add(id, DependencyIndexing.ByNumber, DependencyStatus.Pending);
+            DependencyRecord record = _dependencies[slot];
+            if (!isLocal) remote.Add(new Dependency { Sequence = id.Sequence, Slot = id.Slot, Shard = id.Shard.Value, Number = record.Number });
+            var link = DependencyLink.OfJob(slot, dependent.Sequence, dependent.Slot, runsAfterFailure);
+            _dependencies.AddDependent(slot, link);
+            JobState? failure = Track(link, slot, out _);
+            end ??= failure;
+            records.Add(slot);
+        }
+
+        Subscribe(remote);
+        return stored.Append(records, runsAfterFailure);
+    }
+
+    /// <summary>
+    /// Updates whether one dependency of a job is met. Returns the state in which the job ends if it is blocked, or null if the
+    /// dependency has not failed or the job runs after failures.
+    /// </summary>
+    public JobState? Track(in DependencyLink link, long slot, out UnmetDependency previous)
+    {
+        DependencyRecord record = _dependencies[slot];
+        UnmetDependency unmet = record.Status == DependencyStatus.Pending ? UnmetDependency.Pending
+            : record.HasSucceeded || link.RunsAfterFailure ? UnmetDependency.None
+            : record.Status == DependencyStatus.Failed ? UnmetDependency.Failed
+            : UnmetDependency.Lost;
+        previous = _dependencies.Unmet.Set(link.Dependent, slot, record.Number, unmet);
+        if (unmet is UnmetDependency.None or UnmetDependency.Pending) return null;
+
+        // A job that was retried after the cancellation dies when the cancelled dependency is gone. If the dependency is gone
+        // before the job has seen the cancellation, the job is cancelled as it would have been with a longer retention.
+        bool isCancelled = record.WasCancelled && (unmet == UnmetDependency.Failed || previous != UnmetDependency.Failed);
+        return isCancelled ? JobState.Cancelled : JobState.Dead;
+    }
+
+    /// <summary>Treats a job of this shard as having dependents, and keeps its outcome, for this long.</summary>
+    public void Hold(in JobId id, long durationMs) => _dependencies.Hold(FindOrAdd(id), _entry.Now + durationMs);
+
+    public ResultCode ApplyHold(ReadOnlySpan<byte> body)
+    {
+        if (!HoldDependenciesCommand.TryRead(body, out HoldDependenciesCommand command)) return ResultCode.InvalidCommand;
+        var missing = new List<int>();
+        var each = new DependencyList(command.Jobs);
+        for (int i = 0; each.MoveNext(); i++)
+        {
+            JobId id = IdOf(each.Current) with { Shard = _state.Shard };
+            if (current.TryTouch(id.Slot, id.Sequence, out _, out _)) Hold(id, JobLimits.DependencyHoldMs);
+            else missing.Add(i);
+        }
+
+        if (!_entry.IsShown) return ResultCode.Ok;
+        var writer = new MessagePackWriter(_entry.Reply);
+        writer.WriteArrayHeader(missing.Count);
+        foreach (int position in missing) writer.WriteInt64(position);
+        return ResultCode.Ok;
+    }
+
+    /// <summary>Another shard subscribes to jobs of this one. A job whose outcome is no longer known is reported as lost.</summary>
+    public ResultCode ApplyAwait(ReadOnlySpan<byte> body)
+    {
+        if (!AwaitCommand.TryRead(body, out AwaitCommand command)) return ResultCode.InvalidCommand;
+        while (command.TryNext(out Dependency one))
+        {
+            var id = new JobId(one.Sequence, _state.Shard, one.Slot);
+            current.TryTouch(id.Slot, id.Sequence, out _, out _);
+            long slot = FindOrAdd(id);
+            var link = DependencyLink.OfShard(slot, command.Shard, one.Number);
+            DependencyRecord record = _dependencies[slot];
+            if (record.IsFinal) _dependencies.Hold(slot, _entry.Now); // frees the record afterwards if it is new
+            else _dependencies.AddShard(slot, link);
+            if (record.Status != DependencyStatus.Pending) Report(link, record);
+        }
+
+        return ResultCode.Ok;
+    }
+
+    public ResultCode ApplyChanged(ReadOnlySpan<byte> body)
+    {
+        if (!DependencyChangedCommand.TryRead(body, out DependencyChangedCommand changed)) return ResultCode.InvalidCommand;
+        _dependencies.Report(changed.Number, changed.Version, changed.Status, changed.WasCancelled, changed.Result, _entry.Now);
+        return ResultCode.Ok;
+    }
+
+    /// <summary>Sends the status of a job of this shard to a shard that has subscribed to it.</summary>
+    public void Report(in DependencyLink link, in DependencyRecord record)
+    {
+        using var body = new PooledBuffer();
+        new DependencyChangedCommand
+        {
+            Number = link.Dependent,
+            Version = _state.Root.LastSequence, // grows with every message
+            Status = record.Status,
+            WasCancelled = record.WasCancelled,
+            Result = _dependencies.ReadResult(record),
+        }.WriteContent(new MessagePackWriter(body));
+        _state.Send(link.Shard, CommandType.DependencyChanged, body.WrittenSpan);
+    }
+
+    private JobId IdOf(in Dependency one) => new(one.Sequence, one.Shard < 0 ? _state.Shard : new ShardId((ushort)one.Shard), one.Slot);
+
+    /// <summary>Returns the slot of the record for a job of this shard. The id may be made up.</summary>
+    private long FindOrAdd(in JobId id)
+    {
+        if (_dependencies.TryFindCurrent(id.Sequence, out long slot) && _dependencies[slot].Job == id) return slot;
+        if (!_state.TryFind(id, out JobRecord job)) return Add(id, DependencyIndexing.ByNumber, DependencyStatus.Lost);
+        DependencyStatus status = !job.State.IsFinished() ? DependencyStatus.Pending
+            : job.State == JobState.Succeeded ? DependencyStatus.Succeeded
+            : job.State == JobState.Cancelled && !_jobs.Rare(job).MovedTo.IsNone ? DependencyStatus.Lost
+            : DependencyStatus.Failed;
+        _jobs.Run.Load(status == DependencyStatus.Succeeded ? job.Run : default);
+        return Add(id, DependencyIndexing.Current, status, job.State == JobState.Cancelled, _jobs.Run.Result);
+    }
+
+    private long Add(in JobId id, DependencyIndexing indexing, DependencyStatus status, bool wasCancelled = false, ReadOnlySpan<byte> result = default)
+    {
+        ulong number = ++_state.Root.LastSequence;
+        return _dependencies.Add(new DependencyRecord { Number = number, Job = id, Indexing = indexing, Status = status, WasCancelled = wasCancelled }, result);
+    }
+
+    /// <summary>Sends one message to each shard that has any of these dependencies.</summary>
+    private void Subscribe(List<Dependency> remote)
+    {
+        foreach (IGrouping<int, Dependency> shard in remote.GroupBy(one => one.Shard).OrderBy(group => group.Key))
+        {
+            using var body = new PooledBuffer();
+            AwaitCommand.WriteContent(new MessagePackWriter(body), _state.Shard, [.. shard]);
+            _state.Send(new ShardId((ushort)shard.Key), CommandType.Await, body.WrittenSpan);
+        }
+    }
+}

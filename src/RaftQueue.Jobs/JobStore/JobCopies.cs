@@ -1,0 +1,39 @@
+using RaftQueue.Jobs.State;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>The rules that dead letters and moved jobs share: both are copies of a job in another queue.</summary>
+internal static class JobCopies
+{
+    /// <summary>A copy has a new id, so a job that is part of a flow stays where it is.</summary>
+    public static bool CanCopy(ShardState state, in JobRecord job) =>
+        state.Jobs.Rare(job).DependsOn.IsEmpty && !state.Dependencies.HasDependents(job.Sequence);
+
+    /// <summary>
+    /// Returns what the job's producer set, except for its due time and expiry. The spans are valid until the next call of
+    /// <see cref="JobTable.Rare"/>.
+    /// </summary>
+    public static JobSpec SpecOf(JobTable jobs, in JobRecord job)
+    {
+        byte[] payload = new byte[job.Payload.Length];
+        if (!job.Payload.IsNone) jobs.Blobs.Read(job.Payload, payload);
+        RareFields rare = jobs.Rare(job);
+        ProducerSettings own = job.ProducerSettings;
+        return new JobSpec
+        {
+            PayloadKind = job.PayloadKind,
+            Payload = payload,
+            ContentType = rare.ContentType,
+            Content = rare.Content,
+            Priority = job.Priority,
+            Group = rare.Group,
+            Limits = rare.Limits,
+            UniqueKey = rare.UniqueKey,
+            MaxAttempts = own.HasFlag(ProducerSettings.MaxAttempts) ? (int)job.MaxAttempts : null,
+            Retry = own.HasFlag(ProducerSettings.Retry) ? rare.Retry : null,
+            TimeoutMs = own.HasFlag(ProducerSettings.Timeout) ? rare.TimeoutMs : null,
+            KeepMs = own.HasFlag(ProducerSettings.Keep) ? rare.KeepMs : null,
+            KeepDeadMs = own.HasFlag(ProducerSettings.KeepDead) ? rare.KeepDeadMs : null,
+        };
+    }
+}

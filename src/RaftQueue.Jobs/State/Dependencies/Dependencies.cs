@@ -1,0 +1,218 @@
+using System.Runtime.InteropServices;
+using RaftQueue.Jobs.Structures;
+using RaftQueue.Pages;
+
+namespace RaftQueue.Jobs.State;
+
+/// <summary>
+/// The <see cref="DependencyRecord"/>s of a shard and the <see cref="DependencyLink"/>s to their dependents. A change of status
+/// sets a timer that notifies one link at a time, so that a large fan-out is spread over several log entries. Links stay until
+/// the status is final: a dependent that has ended still follows its other dependencies.
+/// </summary>
+internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs, Timers timers)
+{
+    /// <summary>Set in the value of the timer that ends a hold. No slot is that large.</summary>
+    private const long HoldBit = 1L << 47;
+
+    private readonly OrderedTree _index = new(pages, PageNumber.Root, header); // (sequence or number, indexing, slot)
+    private readonly OrderedTree _links = new(pages, PageNumber.Root, header + OrderedTree.HeaderSize);
+    private readonly RecordSlab _records =
+        new(pages, PageNumber.Root, header + (3 * OrderedTree.HeaderSize), Marshal.SizeOf<DependencyRecord>());
+
+    public UnmetDependencies Unmet { get; } = new(new OrderedTree(pages, PageNumber.Root, header + (2 * OrderedTree.HeaderSize)));
+
+    /// <summary>No job of the shard has dependencies or dependents.</summary>
+    public bool IsEmpty => _records.Count == 0;
+
+    public DependencyRecord this[long slot] => _records.Read<DependencyRecord>(slot);
+
+    /// <summary>Trees use the lower 48 bits of a sequence: two that are 2^48 apart are never in use at the same time.</summary>
+    public static long Key(ulong sequence) => (long)(sequence & TreeEntry.MaxTime);
+
+    /// <summary>Whether any job, of this shard or another, depends on this job or is about to.</summary>
+    public bool HasDependents(ulong sequence) => TryFirstIndexed(sequence, out _);
+
+    /// <summary>Finds the record that new dependents of a job of this shard share. The job itself may be gone.</summary>
+    public bool TryFindCurrent(ulong sequence, out long slot) => TryFind(sequence, DependencyIndexing.Current, out slot);
+
+    /// <summary>Adds a record without references; the caller adds the first one.</summary>
+    public long Add(DependencyRecord record, ReadOnlySpan<byte> result)
+    {
+        long slot = _records.Allocate();
+        if (!result.IsEmpty) record.Result = blobs.Write(result);
+        _records.Write(slot, record);
+        _index.Insert(IndexEntry(slot, record));
+        return slot;
+    }
+
+    /// <summary>A job of this shard has succeeded, died or been cancelled.</summary>
+    public void JobFinished(ulong sequence, JobState state, ReadOnlySpan<byte> result, long now)
+    {
+        if (!TryFindCurrent(sequence, out long slot)) return;
+        DependencyStatus status = state != JobState.Succeeded ? DependencyStatus.Failed
+            : this[slot].Status == DependencyStatus.Failed ? DependencyStatus.SucceededLate
+            : DependencyStatus.Succeeded;
+        Change(slot, status, state == JobState.Cancelled, result, now);
+    }
+
+    /// <summary>A finished job of this shard is unfinished again.</summary>
+    public void JobRetried(ulong sequence, long now)
+    {
+        if (!TryFindCurrent(sequence, out long slot)) return;
+        DependencyRecord record = this[slot];
+        if (!record.HasSucceeded)
+        {
+            Change(slot, DependencyStatus.Pending, record.WasCancelled, default, now);
+            return;
+        }
+
+        _index.Remove(IndexEntry(slot, record));
+        record.Indexing = DependencyIndexing.Superseded;
+        _index.Insert(IndexEntry(slot, record));
+        _records.Write(slot, record);
+    }
+
+    /// <summary>A job of this shard can never run again.</summary>
+    public void JobLost(ulong sequence, long now)
+    {
+        if (!TryFindCurrent(sequence, out long slot) || this[slot] is not { IsFinal: false } record) return;
+        Change(slot, DependencyStatus.Lost, record is { Status: DependencyStatus.Failed, WasCancelled: true }, default, now);
+    }
+
+    /// <summary>Applies a report of another shard, unless its record is gone or has a newer one.</summary>
+    public void Report(ulong number, ulong version, DependencyStatus status, bool wasCancelled, ReadOnlySpan<byte> result, long now)
+    {
+        if (!TryFind(number, DependencyIndexing.ByNumber, out long slot)) return;
+        DependencyRecord record = this[slot];
+        if (record.IsFinal || version <= record.Version) return;
+        record.Version = version;
+        _records.Write(slot, record);
+        Change(slot, status, wasCancelled, result, now);
+    }
+
+    /// <summary>Subscribes a job of this shard, which keeps the record until <see cref="RemoveDependent"/>.</summary>
+    public void AddDependent(long slot, in DependencyLink link)
+    {
+        Retain(slot);
+        if (!this[slot].IsFinal) _links.Insert(link.Entry);
+    }
+
+    public void RemoveDependent(long slot, in DependencyLink link)
+    {
+        _links.Remove(link.Entry);
+        Unmet.Set(link.Dependent, slot, this[slot].Number, UnmetDependency.None);
+        Release(slot);
+    }
+
+    /// <summary>Subscribes another shard until the status, which is not final yet, becomes final.</summary>
+    public void AddShard(long slot, in DependencyLink link)
+    {
+        if (_links.Insert(link.Entry)) Retain(slot);
+    }
+
+    /// <summary>Keeps the record until a time, for a dependent that has yet to subscribe.</summary>
+    public void Hold(long slot, long untilMs)
+    {
+        DependencyRecord record = this[slot];
+        if (record.HeldUntil >= untilMs) return;
+        if (record.HeldUntil == 0) record.References++;
+        else timers.Remove(TimerKind.Dependents, record.HeldUntil, record.Number, slot | HoldBit);
+        record.HeldUntil = untilMs;
+        timers.Insert(TimerKind.Dependents, untilMs, record.Number, slot | HoldBit);
+        _records.Write(slot, record);
+    }
+
+    /// <summary>Fires a timer. Returns the next link to notify, or false if the timer is done and has been removed.</summary>
+    public bool TryTakeNext(in TreeEntry timer, out long slot, out DependencyLink link)
+    {
+        slot = timer.Value & ~HoldBit;
+        DependencyRecord record = this[slot];
+        link = new DependencyLink(record.LastNotified);
+        if (slot == timer.Value && TryNextLink(slot, ref link))
+        {
+            record.LastNotified = link.Entry;
+            if (record.IsFinal && _links.Remove(link.Entry) && link.IsRemote) record.References--; // the timer still has its own
+            _records.Write(slot, record);
+            return true;
+        }
+
+        if (slot == timer.Value) record.IsNotifying = false;
+        else record.HeldUntil = 0L;
+        _records.Write(slot, record);
+        timers.Remove(timer);
+        Release(slot);
+        return false;
+    }
+
+    /// <summary>Moves to the record's next link; from the default, to its first. Jobs of this shard come first.</summary>
+    public bool TryNextLink(long slot, ref DependencyLink link)
+    {
+        bool isFound = _links.TryNext(link.Entry with { Time = slot }, out TreeEntry next) && next.Time == slot;
+        link = new DependencyLink(next);
+        return isFound;
+    }
+
+    public int ResultLength(in DependencyRecord record) => record.Result.IsNone ? 0 : blobs.Length(record.Result);
+
+    /// <summary>Returns the JSON text of the result; empty if there is none.</summary>
+    public byte[] ReadResult(in DependencyRecord record)
+    {
+        byte[] result = new byte[ResultLength(record)];
+        if (result.Length > 0) blobs.Read(record.Result, result);
+        return result;
+    }
+
+    private void Change(long slot, DependencyStatus status, bool wasCancelled, ReadOnlySpan<byte> result, long now)
+    {
+        DependencyRecord record = this[slot];
+        record.Status = status;
+        record.WasCancelled = wasCancelled;
+        if (record.HasSucceeded && !result.IsEmpty) record.Result = blobs.Write(result);
+        record.LastNotified = default;
+        if (!record.IsNotifying)
+        {
+            record.IsNotifying = true;
+            record.References++;
+            timers.Insert(TimerKind.Dependents, now, record.Number, slot);
+        }
+
+        _records.Write(slot, record);
+    }
+
+    private void Retain(long slot)
+    {
+        DependencyRecord record = this[slot];
+        record.References++;
+        _records.Write(slot, record);
+    }
+
+    private void Release(long slot)
+    {
+        DependencyRecord record = this[slot];
+        if (--record.References > 0)
+        {
+            _records.Write(slot, record);
+            return;
+        }
+
+        if (!record.Result.IsNone) blobs.Free(record.Result);
+        _index.Remove(IndexEntry(slot, record));
+        _records.Free(slot);
+    }
+
+    private bool TryFind(ulong sequence, DependencyIndexing indexing, out long slot)
+    {
+        bool isFound = TryFirstIndexed(sequence, out TreeEntry first) && first.Sequence == (long)indexing;
+        slot = first.Value;
+        return isFound;
+    }
+
+    private bool TryFirstIndexed(ulong sequence, out TreeEntry first)
+    {
+        first = default;
+        return _index.Count > 0 && _index.TryNext(new TreeEntry(Key(sequence), 0, 0), out first) && first.Time == Key(sequence);
+    }
+
+    private static TreeEntry IndexEntry(long slot, in DependencyRecord record) =>
+        new(Key(record.Indexing == DependencyIndexing.ByNumber ? record.Number : record.Job.Sequence), (long)record.Indexing, slot);
+}

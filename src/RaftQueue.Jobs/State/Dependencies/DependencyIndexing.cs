@@ -1,0 +1,14 @@
+namespace RaftQueue.Jobs.State;
+
+/// <summary>Under which key a <see cref="DependencyRecord"/> is found. The numbers are stored in pages.</summary>
+internal enum DependencyIndexing : byte
+{
+    /// <summary>By its own number: the job belongs to another shard, or did not exist when the record was created.</summary>
+    ByNumber = 0,
+
+    /// <summary>By the job's sequence. The record follows the job, and new dependents share it.</summary>
+    Current = 1,
+
+    /// <summary>By the job's sequence. The job was retried after it had succeeded, so new dependents get a new record.</summary>
+    Superseded = 2,
+}

@@ -1,0 +1,30 @@
+using RaftQueue.Jobs.Structures;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs.State;
+
+/// <summary>A subscription to the status of a dependency: by a job of this shard, or by a record in another shard.</summary>
+/// <param name="Entry">(slot of the record, dependent and flags, the dependent's slot or the other shard).</param>
+internal readonly record struct DependencyLink(TreeEntry Entry)
+{
+    /// <summary>Sorts the links of other shards after those of jobs.</summary>
+    private const long RemoteBit = 1L << 55;
+
+    public bool IsRemote => (Entry.Sequence & RemoteBit) != 0;
+
+    /// <summary>The dependent's sequence, or the number of the record in the other shard.</summary>
+    public ulong Dependent => (ulong)(Entry.Sequence & ~RemoteBit) >> 1;
+
+    /// <summary>The dependent has <c>onDependencyFailure: run</c>.</summary>
+    public bool RunsAfterFailure => (Entry.Sequence & 1) != 0;
+
+    public long DependentSlot => Entry.Value;
+
+    public ShardId Shard => new((ushort)Entry.Value);
+
+    public static DependencyLink OfJob(long record, ulong dependent, long dependentSlot, bool runsAfterFailure) =>
+        new(new TreeEntry(record, (long)(dependent << 1) | (runsAfterFailure ? 1L : 0L), dependentSlot));
+
+    public static DependencyLink OfShard(long record, ShardId shard, ulong number) =>
+        new(new TreeEntry(record, RemoteBit | (long)(number << 1), shard.Value));
+}

@@ -1,0 +1,67 @@
+using System.Runtime.InteropServices;
+using RaftQueue.Jobs.Structures;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs.State;
+
+/// <summary>
+/// What a shard knows about a job that others depend on, in its page layout (little endian). The record outlives the job, so
+/// that dependents keep its outcome and result.
+/// </summary>
+[StructLayout(LayoutKind.Sequential, Pack = 2)]
+internal struct DependencyRecord
+{
+    /// <summary>Unique within the shard; drawn from the sequence of job ids.</summary>
+    public ulong Number;
+    private ulong _jobSequence;
+    private UInt48 _jobSlot;
+    private ushort _jobShard;
+    public BlobRef Result;
+
+    /// <summary>For a job of another shard, the version of the newest report. Messages between shards can be reordered.</summary>
+    public ulong Version;
+
+    /// <summary>The last link that was notified of the current status.</summary>
+    private long _notifiedSequence;
+    private UInt48 _notifiedValue;
+
+    /// <summary>When the hold on this record ends, in Unix milliseconds; 0 if there is none.</summary>
+    public UInt48 HeldUntil;
+
+    /// <summary>One for each dependent in this shard, each link of another shard, and each timer. The record is freed at 0.</summary>
+    public uint References;
+    public DependencyStatus Status;
+    private byte _wasCancelled;
+    private byte _isNotifying;
+    public DependencyIndexing Indexing;
+
+    public JobId Job
+    {
+        readonly get => new(_jobSequence, new ShardId(_jobShard), _jobSlot);
+        set => (_jobSequence, _jobShard, _jobSlot) = (value.Sequence, value.Shard.Value, value.Slot);
+    }
+
+    public TreeEntry LastNotified
+    {
+        readonly get => new(0, _notifiedSequence, _notifiedValue);
+        set => (_notifiedSequence, _notifiedValue) = (value.Sequence, value.Value);
+    }
+
+    /// <summary>The job's last failure was a cancellation, not a death.</summary>
+    public bool WasCancelled
+    {
+        readonly get => _wasCancelled != 0;
+        set => _wasCancelled = value ? (byte)1 : (byte)0;
+    }
+
+    /// <summary>A timer is notifying the dependents of <see cref="Status"/>.</summary>
+    public bool IsNotifying
+    {
+        readonly get => _isNotifying != 0;
+        set => _isNotifying = value ? (byte)1 : (byte)0;
+    }
+
+    public readonly bool HasSucceeded => Status is DependencyStatus.Succeeded or DependencyStatus.SucceededLate;
+
+    public readonly bool IsFinal => HasSucceeded || Status == DependencyStatus.Lost;
+}

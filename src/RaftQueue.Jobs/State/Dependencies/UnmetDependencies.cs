@@ -1,0 +1,36 @@
+using RaftQueue.Jobs.Structures;
+
+namespace RaftQueue.Jobs.State;
+
+/// <summary>
+/// For each job, the dependencies that keep it from running. The entries are maintained in every state of the job, also while it is
+/// dead, so that a retry needs one lookup however many dependencies the job has.
+/// </summary>
+/// <param name="tree">(dependent, reason and the record's number, slot of the record).</param>
+internal sealed class UnmetDependencies(OrderedTree tree)
+{
+    private const int ReasonShift = 52;
+
+    /// <summary>Returns the most severe reason why the job cannot run, and the oldest record with that reason.</summary>
+    public UnmetDependency Worst(ulong dependent, out long record)
+    {
+        long key = Dependencies.Key(dependent);
+        record = 0;
+        if (tree.Count == 0 || !tree.TryNext(new TreeEntry(key, 0, 0), out TreeEntry first) || first.Time != key)
+            return UnmetDependency.None;
+        record = first.Value;
+        return (UnmetDependency)(first.Sequence >> ReasonShift);
+    }
+
+    /// <summary>Records the reason for one dependency of a job, and returns the previous reason.</summary>
+    public UnmetDependency Set(ulong dependent, long record, ulong recordNumber, UnmetDependency reason)
+    {
+        UnmetDependency previous = UnmetDependency.Pending;
+        while (previous != UnmetDependency.None && !tree.Remove(Entry(dependent, record, recordNumber, previous))) previous--;
+        if (reason != UnmetDependency.None) tree.Insert(Entry(dependent, record, recordNumber, reason));
+        return previous;
+    }
+
+    private static TreeEntry Entry(ulong dependent, long record, ulong recordNumber, UnmetDependency reason) =>
+        new(Dependencies.Key(dependent), ((long)reason << ReasonShift) | (long)recordNumber, record);
+}

@@ -20,13 +20,14 @@ public static class BulkChecker
             .ToLookup(job => job.Origin!, StringComparer.Ordinal);
         foreach (TruthShard shard in shards)
         {
-            int queueCount = shard.Jobs.Select(job => job.Queue).Concat(shard.Queues).Distinct().Count();
-            CheckOrderAndPace(shard.Operations, shard.LastIndex.Value, queueCount);
             foreach (ModelOperation operation in shard.Operations)
             {
                 if (operation.Action == BulkAction.Cancel) CheckNoNewLease(record, shard.Shard, operation);
                 if (operation.Action == BulkAction.Move) CheckArrivals(operation, copies);
             }
+
+            int queueCount = shard.Jobs.Select(job => job.Queue).Concat(shard.Queues).Distinct().Count();
+            CheckOrderAndPace(shard.Operations, shard.LastIndex.Value, queueCount);
         }
     }
 
@@ -51,13 +52,12 @@ public static class BulkChecker
         }
     }
 
-    /// <summary>A repeated delivery after the idempotency window is P13's concern; the first copy counts here.</summary>
     public static void CheckArrivals(ModelOperation move, ILookup<string, ModelJob> copiesByOrigin)
     {
         ArgumentNullException.ThrowIfNull(move);
         ArgumentNullException.ThrowIfNull(copiesByOrigin);
         List<ulong> arrivals = [.. move.ChangedJobs.OrderBy(job => job.Sequence)
-            .SelectMany(job => copiesByOrigin[Shots.Place(job.Sequence, job.Queue.Name)!].Select(copy => copy.Sequence).Order().Take(1))];
+            .SelectMany(job => copiesByOrigin[Shots.Place(job.Sequence, job.Queue.Name)!].Select(copy => copy.Sequence))];
         Require.That(arrivals.SequenceEqual(arrivals.Order()), $"P16: the jobs of {NameOf(move)} arrived as {string.Join(' ', arrivals)}");
     }
 

@@ -4,7 +4,7 @@ namespace RaftQueue.Checkers;
 
 /// <summary>
 /// P13: a job that died in a queue with a dead letter queue goes on there once, whatever happens to the shards of the two, or it stays dead; and so does one
-/// that was moved. Each shard's log tells one half. A cluster that stands still for longer than idempotency keys are remembered may do it twice. O(n).
+/// that was moved. Each shard's log tells one half. O(n).
 /// </summary>
 public static class DeadLetterChecker
 {
@@ -21,8 +21,7 @@ public static class DeadLetterChecker
                 job.MovedTo is null || there.Exists(letter => NameOf(letter) == job.MovedTo), $"P13: job {NameOf(job)} is to go on as {job.MovedTo}, which nobody made");
             if (there.Count == 0) continue;
             string names = string.Join(" and ", there.Select(NameOf));
-            bool isOnce = there.Count == 1 || there.Max(letter => letter.CreatedAt) - there.Min(letter => letter.CreatedAt) >= record.IdempotencyWindowMs;
-            Require.That(isOnce, $"P13: job {NameOf(job)} died or was moved once and goes on as {names}");
+            Require.That(there.Count == 1, $"P13: job {NameOf(job)} died or was moved once and goes on as {names}");
             Require.That(job.MovedTo is not null || job.HasMoved || job.IsUnderWay || job.Forgotten, $"P13: job {NameOf(job)} goes on as {names}, and is {job.State}");
         }
 

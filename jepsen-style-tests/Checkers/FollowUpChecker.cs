@@ -4,7 +4,7 @@ namespace RaftQueue.Checkers;
 
 /// <summary>
 /// P13 for jobs that follow one of another shard, and for word of jobs that others there depend on: each message is taken there once, and before it is
-/// forgotten here. A cluster that stands still for longer than idempotency keys are remembered may take it twice. O(n).
+/// forgotten here. O(n).
 /// </summary>
 public static class FollowUpChecker
 {
@@ -18,7 +18,7 @@ public static class FollowUpChecker
             long[] taken = [.. shards[message.To.Value].Received.Where(received => received.Key == message.Key).Select(received => received.At)];
             string name = $"message {message.Number} of shard {message.From.Value} to {message.To.Value}";
             Require.That(taken.Length > 0 || !message.IsDelivered, $"P13: {name} was forgotten, and not taken there");
-            Require.That(taken.Length < 2 || taken[^1] - taken[0] >= record.IdempotencyWindowMs, $"P13: {name} was taken {taken.Length} times");
+            Require.That(taken.Length < 2, $"P13: {name} was taken {taken.Length} times");
         }
 
         return shards.Sum(shard => shard.Received.Count);

@@ -82,6 +82,12 @@ public static class JobLimits
     /// <summary>Purges, redrives and bulk changes that run at once in a shard. Every change of a job is checked against each.</summary>
     public const int MaxRunningOperations = 64;
 
+    /// <summary>Messages to other shards that a leader sends before it waits for their confirmations.</summary>
+    public const int MaxMessagesInFlight = 512;
+
+    /// <summary>Messages of each other shard that are recognized at any later time: a batch of dead letters and one of others.</summary>
+    public const int ReceiptsPerShard = 2 * MaxMessagesInFlight;
+
     /// <summary>Timers that one entry fires at most.</summary>
     public const int TimersPerEntry = 1_000;
 }

@@ -16,6 +16,16 @@ internal static class CommandText
         var type = (CommandType)frame.Type;
         if (model.IsDeliveryPaused && (type.IsShardMessage() || type == CommandType.Delivered))
             return ResultText.Head(ResultCode.DeliveryPaused, false, model.Index);
+        var envelope = new MessagePackReader(frame.Body);
+        if (!type.IsShardMessage() || !envelope.TryReadArrayHeader(out _) || !envelope.TryReadArrayHeader(out _)) return Execute(model, frame);
+        Require.Readable(envelope.TryReadBinary(out ReadOnlySpan<byte> key));
+        Int128 message = BitConverter.ToInt128(key);
+        return model.ReplayMessage(message) ?? model.KeepReceipt(message, Execute(model, frame));
+    }
+
+    private static string Execute(JobModel model, in CommandFrame frame)
+    {
+        var type = (CommandType)frame.Type;
         switch (type)
         {
             case CommandType.PauseDelivery:

@@ -10,7 +10,7 @@ public sealed partial class JobModel
     {
         Last = new ModelEffect();
         if (Known(key, out string known, finishes: true)) return known;
-        if (predecessor is { } before && !_keys.ContainsKey(before)) return Head(ResultCode.WrongState);
+        if (predecessor is { } before && !_receipts.ContainsKey(before)) return Head(ResultCode.WrongState);
         string place = TakeIn(move);
         if (key is { } given) Received.Add((given.Key, Now));
         Steered.Add("moved jobs of another shard");

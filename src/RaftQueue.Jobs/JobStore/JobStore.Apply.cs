@@ -142,6 +142,7 @@ public sealed partial class JobStore
     private ResultCode ExecuteRequest(CommandType type, ReadOnlySpan<byte> body)
     {
         if (!CommandEnvelope.TryRead(body, out CommandEnvelope envelope)) return ResultCode.InvalidCommand;
+        if (type.IsShardMessage() && TryReplayMessage(envelope)) return ResultCode.Ok;
         if (IsDecidedByKey(type, envelope, out ResultCode code)) return code;
         _leases.Key = type == CommandType.Lease && envelope.HasKey ? _idempotency.Reserve() : 0;
         code = type switch
@@ -169,8 +170,19 @@ public sealed partial class JobStore
             _ => ResultCode.InvalidCommand,
         };
         if (code == ResultCode.Ok && envelope.HasKey) Remember(envelope, type);
+        if (code == ResultCode.Ok && type.IsShardMessage()) _state.Receipts.Add(envelope, _entry.Index, _entry.Reply.WrittenSpan);
         _idempotency.GiveBackReserved();
         return code;
+    }
+
+    /// <summary>Repeats the result of a message that has a receipt. The message's idempotency key may have expired.</summary>
+    private bool TryReplayMessage(in CommandEnvelope envelope)
+    {
+        if (!_state.Receipts.TryFind(envelope, out LogIndex index, out byte[] result)) return false;
+        _keyed = true;
+        _replayOf = index;
+        _entry.Reply.Write(result);
+        return true;
     }
 
     private ResultCode NameCheckpoint()

@@ -45,8 +45,8 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
     public ResultCode Apply(ReadOnlySpan<byte> body)
     {
         if (!MovedJobCommand.TryRead(body, out MovedJobCommand moved)) return ResultCode.InvalidCommand;
-        var predecessor = new CommandEnvelope { ScopedKey = moved.PredecessorKey };
-        if (predecessor.HasKey && !_idempotency.TryFind(predecessor, out _, out _)) return ResultCode.WrongState;
+        var predecessor = new CommandEnvelope { ScopedKey = moved.PredecessorKey, BodyHash = moved.PredecessorKey };
+        if (predecessor.HasKey && !_state.Receipts.TryFind(predecessor, out _, out _)) return ResultCode.WrongState;
         JobId id = TakeIn(moved);
         if (_entry.IsShown) new JobReference { Id = id, Queue = moved.Queue }.Write(new MessagePackWriter(_entry.Reply));
         return ResultCode.Ok;

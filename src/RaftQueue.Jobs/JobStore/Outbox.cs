@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Structures;
@@ -85,12 +84,5 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
         return new ShardMessage(new JobId(number, _state.Shard, slot), to, type, body.WrittenSpan.ToArray());
     }
 
-    private CommandEnvelope KeyOf(ulong number, uint version)
-    {
-        byte[] key = new byte[CommandEnvelope.HashBytes];
-        BinaryPrimitives.WriteUInt64LittleEndian(key, number);
-        BinaryPrimitives.WriteUInt32LittleEndian(key.AsSpan(sizeof(ulong)), version);
-        BinaryPrimitives.WriteUInt16LittleEndian(key.AsSpan(sizeof(ulong) + sizeof(uint)), _state.Shard.Value);
-        return new CommandEnvelope { ScopedKey = key, BodyHash = key };
-    }
+    private CommandEnvelope KeyOf(ulong number, uint version) => Receipts.KeyOf(number, version, _state.Shard);
 }

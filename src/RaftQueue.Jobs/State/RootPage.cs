@@ -26,6 +26,7 @@ internal struct RootPage
     public const int DependenciesHeader = 1344;
     public const int LimitsHeader = 1472;
     public const int LimitUsesHeader = 1536;
+    public const int ReceiptsHeader = 2048;
 
     private const ulong Magic = 0x38_73_62_6f_4a_51_52; // "RQJobs8"
     private const int SettingsField = 128;

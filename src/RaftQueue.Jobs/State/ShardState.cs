@@ -29,6 +29,7 @@ internal sealed class ShardState
         Operations = new Operations(this, RootPage.OperationsHeader);
         Schedules = new Schedules(pages, RootPage.SchedulesHeader, blobs, Timers);
         Messages = new Messages(pages, RootPage.MessagesHeader, blobs, Timers);
+        Receipts = new Receipts(pages, RootPage.ReceiptsHeader, blobs);
         Dependencies = new Dependencies(pages, RootPage.DependenciesHeader, blobs, Timers);
         Limits = new LimitSettings(pages, RootPage.LimitsHeader, blobs);
         LimitUses = new LimitUses(this, RootPage.LimitUsesHeader, blobs);
@@ -59,6 +60,8 @@ internal sealed class ShardState
     public Schedules Schedules { get; }
 
     public Messages Messages { get; }
+
+    public Receipts Receipts { get; }
 
     public Dependencies Dependencies { get; }
 

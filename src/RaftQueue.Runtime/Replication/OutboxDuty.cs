@@ -13,7 +13,7 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class OutboxDuty(ShardReplica replica)
 {
-    private const int MostAtOnce = 512;
+    private const int MostAtOnce = JobLimits.MaxMessagesInFlight;
     private const int MostBytesAtOnce = 1 << 20; // one more job may be longer
     private const long RetryMicroseconds = 1_000_000;
 

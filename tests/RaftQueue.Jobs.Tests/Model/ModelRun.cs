@@ -252,7 +252,7 @@ public sealed partial class ModelRun : IDisposable
             Int128 key = (Int128)move.From.Sequence - 1; // some other call may have the same one
             ShardMessage[] earlier = [.. moves.TakeWhile(other => other.From != move.From).Where(other => other.Type == move.Type)];
             Int128? predecessor = earlier.Length == 0 ? null : (Int128)earlier[^1].From.Sequence - 1;
-            Add(CommandType.MovedJob, move.Body, () => _model.TakeMoved(moved, (key, key), predecessor));
+            AddMessage(move, key, () => _model.TakeMoved(moved, (key, key), predecessor));
             return;
         }
 
@@ -266,8 +266,12 @@ public sealed partial class ModelRun : IDisposable
 
         if (_model.Find(move.From.Sequence) is not { } dead) return; // its queue is deleted
         var letter = ModelLetter.Of(dead);
-        Add(CommandType.DeadLetter, move.Body, () => _model.DeadLetter(letter, (1_000 + (Int128)move.From.Sequence, 0)));
+        Int128 letterKey = move.From.Sequence + ((Int128)dead.Version << 64);
+        AddMessage(move, letterKey, () => _model.DeadLetter(letter, (letterKey, letterKey)));
     }
+
+    private void AddMessage(ShardMessage message, Int128 key, Func<string> apply) =>
+        Add(message.Type, message.Body, () => _model.ReplayMessage(key) ?? _model.KeepReceipt(key, apply()));
 
     private static readonly Comparer<JobId> ById = Comparer<JobId>.Create((one, other) => one.Sequence.CompareTo(other.Sequence));
 
@@ -514,7 +518,8 @@ public sealed partial class ModelRun : IDisposable
         if (commands.Count == 0) commands.Add(new Command(CommandType.PutQueue, Replica.Local, 1, [0xc0]));
         fresh.Apply(Entries.Build(1, 1, commands));
         long marked = _number > 1 && _model.Queues.Any() ? 0 : 2;
-        Assert.True(_local.Pages.AllocatedPages <= fresh.Pages.AllocatedPages + marked, "pages were not given back");
+        long receipts = _model.HasReceipts ? 6 : 0; // two pages each for their trees, their records and their results
+        Assert.True(_local.Pages.AllocatedPages <= fresh.Pages.AllocatedPages + marked + receipts, "pages were not given back");
     }
 
     public static void SamePages(Replica one, Replica other)

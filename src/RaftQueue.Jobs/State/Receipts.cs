@@ -1,0 +1,90 @@
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.Structures;
+using RaftQueue.Pages;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs.State;
+
+/// <summary>
+/// The results of the last <see cref="JobLimits.ReceiptsPerShard"/> messages from each other shard. Unlike idempotency keys,
+/// receipts do not expire with time. A sender has fewer unconfirmed messages in flight than that, so a message that it repeats
+/// after an outage of any length is still recognized.
+/// </summary>
+internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
+{
+    private const int ByKeyField = RecordSlab.HeaderSize;
+    private const int ByAgeField = ByKeyField + OrderedTree.HeaderSize;
+    private const int CounterField = ByAgeField + OrderedTree.HeaderSize;
+
+    private readonly PageHeader _header = new(pages, PageNumber.Root, header, CounterField + sizeof(long));
+    private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, Marshal.SizeOf<Record>());
+    private readonly OrderedTree _byKey = new(pages, PageNumber.Root, header + ByKeyField); // (sender and version, number, slot)
+    private readonly OrderedTree _byAge = new(pages, PageNumber.Root, header + ByAgeField); // (sender, arrival, slot)
+
+    /// <summary>The key of a message: its number (8 bytes), its version (4) and the sender (2). It is also the body hash.</summary>
+    public static CommandEnvelope KeyOf(ulong number, uint version, ShardId sender)
+    {
+        byte[] key = new byte[CommandEnvelope.HashBytes];
+        BinaryPrimitives.WriteUInt64LittleEndian(key, number);
+        BinaryPrimitives.WriteUInt32LittleEndian(key.AsSpan(sizeof(ulong)), version);
+        BinaryPrimitives.WriteUInt16LittleEndian(key.AsSpan(sizeof(ulong) + sizeof(uint)), sender.Value);
+        return new CommandEnvelope { ScopedKey = key, BodyHash = key };
+    }
+
+    /// <summary>Finds the entry at which the message took effect, and its encoded result.</summary>
+    public bool TryFind(in CommandEnvelope envelope, out LogIndex index, out byte[] result)
+    {
+        (index, result) = (default, []);
+        if (!TryParse(envelope, out TreeEntry key) || !_byKey.TryNext(key, out TreeEntry found) || found with { Value = 0 } != key) return false;
+        var record = _slab.Read<Record>(found.Value);
+        index = new LogIndex(record.Index);
+        if (record.Result.IsNone) return true;
+        result = new byte[blobs.Length(record.Result)];
+        blobs.Read(record.Result, result);
+        return true;
+    }
+
+    /// <summary>Records a message that has no receipt yet, and evicts the sender's oldest receipt if there are too many.</summary>
+    public void Add(in CommandEnvelope envelope, LogIndex index, ReadOnlySpan<byte> result)
+    {
+        if (!TryParse(envelope, out TreeEntry key)) return;
+        long slot = _slab.Allocate();
+        BlobRef blob = result.IsEmpty ? BlobRef.None : blobs.Write(result);
+        _slab.Write(slot, new Record { Time = key.Time, Sequence = key.Sequence, Index = index.Value, Result = blob });
+        Invariant.That(_byKey.Insert(key with { Value = slot }), "a message has one receipt");
+        var start = new TreeEntry(key.Time >> 32, 0, 0);
+        _byAge.Insert(start with { Sequence = _header.AddToInt64(CounterField, 1), Value = slot });
+        if (_byAge.CountBetween(start, start with { Time = start.Time + 1 }, int.MaxValue) <= JobLimits.ReceiptsPerShard) return;
+
+        _byAge.TryNext(start, out TreeEntry oldest);
+        var evicted = _slab.Read<Record>(oldest.Value);
+        _byAge.Remove(oldest);
+        _byKey.Remove(new TreeEntry(evicted.Time, evicted.Sequence, oldest.Value));
+        if (!evicted.Result.IsNone) blobs.Free(evicted.Result);
+        _slab.Free(oldest.Value);
+    }
+
+    /// <summary>False for an envelope that <see cref="KeyOf"/> did not make.</summary>
+    private static bool TryParse(in CommandEnvelope envelope, out TreeEntry key)
+    {
+        key = default;
+        if (!envelope.HasKey || !envelope.ScopedKey.SequenceEqual(envelope.BodyHash)) return false;
+        ulong number = BinaryPrimitives.ReadUInt64LittleEndian(envelope.ScopedKey);
+        ulong senderAndVersion = BinaryPrimitives.ReadUInt64LittleEndian(envelope.ScopedKey[sizeof(ulong)..]);
+        if (number > TreeEntry.MaxSequence || senderAndVersion > TreeEntry.MaxTime) return false;
+        key = new TreeEntry((long)senderAndVersion, (long)number, 0);
+        return true;
+    }
+
+    /// <summary>As it is stored in its page, little endian.</summary>
+    [StructLayout(LayoutKind.Sequential, Pack = 2)]
+    private struct Record
+    {
+        public long Time;
+        public long Sequence;
+        public long Index;
+        public BlobRef Result;
+    }
+}

@@ -13,7 +13,8 @@ public sealed class BulkCheckerTests
     [InlineData(2, 1, false)]
     public void JobsAreProcessedInEnqueueOrder(ulong first, ulong second, bool holds)
     {
-        var operation = new ModelOperation { Type = CommandType.Purge, Queue = Queue, JobsInScope = 2, MaxConcurrent = 1, DoneAt = 1 };
+        var operation =
+            new ModelOperation { Type = CommandType.Purge, Queue = Queue, JobsInScope = 2, MaxConcurrent = 1, DoneAt = 1 };
         operation.Processed.AddRange([(first, 1), (second, 1)]);
         Expect(holds, "in the order", () => BulkChecker.CheckOrderAndPace([operation], lastIndex: 1, queueCount: 1));
     }

@@ -28,8 +28,16 @@ public sealed class ScheduleCheckerTests
     public void AManualRunMakesOneJobAndShiftsNoTime(int[] firedAt, bool holds) =>
         Expect(holds, [Put, Call(OperationKind.RunSchedule, 15)], firedAt);
 
-    private static Operation Call(OperationKind kind, int index, long? everyMs = null) =>
-        new() { Id = index, Kind = kind, Shard = default, InvokedNs = index, Schedule = "s", EveryMs = everyMs, Index = new LogIndex(index) };
+    private static Operation Call(OperationKind kind, int index, long? everyMs = null) => new()
+    {
+        Id = index,
+        Kind = kind,
+        Shard = default,
+        InvokedNs = index,
+        Schedule = "s",
+        EveryMs = everyMs,
+        Index = new LogIndex(index),
+    };
 
     private static void Expect(bool holds, Operation[] calls, int[] firedAt, long refusedMs = 0)
     {

@@ -40,7 +40,8 @@ public sealed class WatchTests
     [InlineData(UniqueUntil.Window, JobState.Scheduled, NowMs, false)]
     public void AJobThatWasLeasedOnceHoldsItsKeyAsItsUntilSays(UniqueUntil until, JobState state, long? windowEndMs, bool holds)
     {
-        var job = new ModelJob { Key = "k", Spec = new PlainJob { Key = "k", Until = until }, State = state, WindowEnd = windowEndMs, Fence = 1 };
+        var spec = new PlainJob { Key = "k", Until = until };
+        var job = new ModelJob { Key = "k", Spec = spec, State = state, WindowEnd = windowEndMs, Fence = 1 };
         Assert.Equal(holds, UniqueWatch.Holds(job, NowMs));
     }
 }

@@ -5,7 +5,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P16: an operation processes jobs in enqueue order, and moved jobs arrive in that order in any shard. How long an operation takes
+/// P16: an operation processes jobs in enqueue order, and moved jobs arrive in that order in any shard. How long an operation
+/// takes
 /// does not depend on the size of other operations. After a bulk cancel is accepted, no client gets a new lease of a job that
 /// matched, unless the job was retried since. Needs the log, which shows when an operation was accepted and what matched then.
 /// </summary>
@@ -40,15 +41,17 @@ public static class BulkChecker
         foreach (ModelOperation operation in operations)
         {
             // No client can see the jobs of a deleted queue.
-            List<ulong> order = operation.Type == CommandType.DeleteQueue ? [] : operation.Processed.ConvertAll(step => step.Sequence);
-            Require.That(order.SequenceEqual(order.Order()), $"P16: {NameOf(operation)} processed jobs in the order {string.Join(' ', order)}");
+            List<ulong> order =
+                operation.Type == CommandType.DeleteQueue ? [] : operation.Processed.ConvertAll(step => step.Sequence);
+            Require.That(order.SequenceEqual(order.Order()),
+                $"P16: {NameOf(operation)} processed jobs in the order {string.Join(' ', order)}");
 
             // Every entry gives a turn to at least one operation, and a turn finds or processes at least one job or ends a queue.
             long turns = (2L * operation.JobsInScope) + (operation.Queue is null ? queueCount : 1) + 2;
             long entries = (operation.DoneAt ?? lastIndex) - operation.AcceptedAt;
             Require.That(
                 entries <= turns * operation.MaxConcurrent,
-                $"P16: {NameOf(operation)} took {entries} entries for {operation.JobsInScope} jobs; {operation.MaxConcurrent} ran at once");
+                $"P16: {NameOf(operation)} took {entries} entries for {operation.JobsInScope} jobs");
         }
     }
 
@@ -58,7 +61,8 @@ public static class BulkChecker
         ArgumentNullException.ThrowIfNull(copiesByOrigin);
         List<ulong> arrivals = [.. move.ChangedJobs.OrderBy(job => job.Sequence)
             .SelectMany(job => copiesByOrigin[Shots.Place(job.Sequence, job.Queue.Name)!].Select(copy => copy.Sequence))];
-        Require.That(arrivals.SequenceEqual(arrivals.Order()), $"P16: the jobs of {NameOf(move)} arrived as {string.Join(' ', arrivals)}");
+        Require.That(
+            arrivals.SequenceEqual(arrivals.Order()), $"P16: the jobs of {NameOf(move)} arrived as {string.Join(' ', arrivals)}");
     }
 
     public static void CheckNoNewLease(RunRecord record, ShardId shard, ModelOperation cancel)
@@ -67,8 +71,9 @@ public static class BulkChecker
         ArgumentNullException.ThrowIfNull(cancel);
         foreach (JobId job in cancel.Selected.Select(selected => new JobId(selected.Sequence, shard, 0)))
         {
-            foreach ((Operation lease, Grant grant) in record.GrantsByJob[job].Where(pair => pair.Grant.Fence > cancel.FenceBefore))
+            foreach ((Operation lease, Grant grant) in record.GrantsByJob[job])
             {
+                if (grant.Fence <= cancel.FenceBefore) continue;
                 bool isRetried = record.MayBeginAnew(job, JobState.Dead, new LogIndex(cancel.AcceptedAt), lease.Index);
                 Require.That(isRetried, $"P16: {grant} in {lease}, although {NameOf(cancel)} matched the job");
             }

@@ -5,9 +5,11 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P5: no first grant before the job may run, and none before a call allows it: an enqueue, replacement, change, release or reschedule with a delay or a
+/// P5: no first grant before the job may run, and none before a call allows it: an enqueue, replacement, change, release or
+/// reschedule with a delay or a
 /// time, a nack with a delay, or one without after the shortest back-off that the job's policy allows; by the stamps of the log where it is
-/// known (exactly), and by the harness's clock, minus what its clock was behind. A grant with pullAheadMs may be that much earlier, but not for a job
+/// known (exactly), and by the harness's clock, minus what its clock was behind. A grant with pullAheadMs may be that much
+/// earlier, but not for a job
 /// that was nacked. The delays are the calls' and the policy's words, not what the program made of them. O(n log n).
 /// </summary>
 public static class EarlyChecker
@@ -70,11 +72,14 @@ public static class EarlyChecker
         }
     }
 
-    /// <summary>The enqueues, replacements and changes that set the job's due time. Within one batch the last job counts.</summary>
+    /// <summary>
+    /// The enqueues, replacements and changes that set the job's due time. Within one batch the last job counts.
+    /// </summary>
     private static IEnumerable<(Operation Call, long? DelayMs, long? RunAtMs)> Schedules(RunRecord record, JobId job) =>
         record.EnqueuesByJob[job].Where(pair => !pair.Call.Replayed && (pair.Asked.Created || pair.Asked.Replaced == true))
             .GroupBy(pair => pair.Call, (call, pairs) => (call, pairs.Last().Asked.DelayMs, pairs.Last().Asked.RunAtMs))
-            .Concat(record.CallsByJob[job].Where(call => call is { Kind: OperationKind.Change, IsTimed: true, IsOk: true, Replayed: false })
+            .Concat(record.CallsByJob[job].Where(call =>
+                call is { Kind: OperationKind.Change, IsTimed: true, IsOk: true, Replayed: false })
                 .Select(call => (call, call.DelayMs, call.RunAtMs)));
 
     /// <summary>The calls that certainly ended a lease of the job.</summary>
@@ -115,7 +120,8 @@ public static class EarlyChecker
     {
         if (Next(record, job, grants, call) is not { } next) return;
         if (record.StampOf(job, next.Call.Index) is { } at)
-            Require.That(at + AllowedAheadMs(call, next.Call) >= runAtMs, $"P5: {next.Grant} at {at}, {runAtMs - at} ms before the time that {call} gave it");
+            Require.That(at + AllowedAheadMs(call, next.Call) >= runAtMs,
+                $"P5: {next.Grant} at {at}, {runAtMs - at} ms before the time that {call} gave it");
     }
 
     /// <summary>The first grant after a call that has to heed it; null for none.</summary>
@@ -128,18 +134,21 @@ public static class EarlyChecker
         (Operation lease, Grant grant) = grants[next];
         // A job that died, or was cancelled while it waited, is retried at once, whatever its last call had said.
         bool retried = record.MayBeginAnew(job, JobState.Dead, call.Index, lease.Index);
-        if (record.MayWaitAnew(job, call.Index, lease.Index, except: call) || retried || WasGivenBetween(record, job, call, grant)) return null;
+        if (record.MayWaitAnew(job, call.Index, lease.Index, except: call) || retried
+            || WasGivenBetween(record, job, call, grant)) return null;
         // A change of the time leaves the token of an expired lease valid, and a late call sets a time of its own.
         bool isLate = call.Kind == OperationKind.Change && record.CallsByJob[job].Any(late =>
             late.IsOnLease && late.Fence < grant.Fence && (late.IsOpen || (late.TookToken && late.Index >= call.Index)));
         return isLate ? null : (lease, grant);
     }
 
-    private static long AllowedAheadMs(Operation call, Operation lease) => call.Kind == OperationKind.Nack ? 0 : lease.PullAheadMs;
+    private static long AllowedAheadMs(Operation call, Operation lease) =>
+        call.Kind == OperationKind.Nack ? 0 : lease.PullAheadMs;
 
     /// <summary>Somebody who may have it ahead of its time got the job, and no answer: how that lease ended decides about the next.</summary>
     private static bool WasGivenBetween(RunRecord record, JobId job, Operation call, Grant grant) => record.Truth?.GrantsByJob[job.Key()].Any(
-        other => other.Index >= call.Index && other.Fence > call.Fence && other.Fence < grant.Fence && other.Call is null or { PullAheadMs: > 0 }) == true;
+        other => other.Index >= call.Index && other.Fence > call.Fence && other.Fence < grant.Fence
+            && other.Call is null or { PullAheadMs: > 0 }) == true;
 
     private static int FirstAfter(List<(Operation Call, Grant Grant)> grants, LogIndex index)
     {

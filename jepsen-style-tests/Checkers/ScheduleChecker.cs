@@ -5,7 +5,8 @@ namespace RaftQueue.Checkers;
 /// <summary>
 /// P12: each time of a recurring schedule enqueues exactly one job, across failovers, restarts and clock jumps. The times are the calls' words: a period after the
 /// schedule was put, and so on until it was put with another one or deleted. A time has no job only if the schedule was paused or
-/// the queue refused that fire. A paused schedule does not fire, and each manual run makes one job. O(n²) in the calls of a schedule.
+/// the queue refused that fire. A paused schedule does not fire, and each manual run makes one job. O(n²) in the calls of a
+/// schedule.
 /// </summary>
 public static class ScheduleChecker
 {
@@ -17,11 +18,14 @@ public static class ScheduleChecker
         foreach (TruthShard shard in record.Truth?.Shards ?? [])
         {
             IEnumerable<Operation> accepted = record.History.Operations
-                .Where(call => call is { Schedule: not null, IsOk: true, Replayed: false } && call.Shard == shard.Shard);
-            foreach (IGrouping<string?, Operation> calls in accepted.OrderBy(call => call.Index.Value).GroupBy(call => call.Schedule))
+                .Where(call => call is { Schedule: not null, IsOk: true, Replayed: false } && call.Shard == shard.Shard)
+                .OrderBy(call => call.Index.Value);
+            foreach (IGrouping<string?, Operation> calls in accepted.GroupBy(call => call.Schedule))
             {
-                HashSet<long> refused = [.. shard.RefusedFires.Where(fire => fire.Schedule == calls.Key).Select(fire => fire.ScheduledForMs)];
-                looked += CheckSchedule([.. calls], [.. shard.Fired.Where(job => job.Schedule == calls.Key)], refused, shard.StampOf);
+                HashSet<long> refused =
+                    [.. shard.RefusedFires.Where(fire => fire.Schedule == calls.Key).Select(fire => fire.ScheduledForMs)];
+                looked += CheckSchedule([.. calls], [.. shard.Fired.Where(job => job.Schedule == calls.Key)], refused,
+                    shard.StampOf);
             }
         }
 
@@ -55,11 +59,13 @@ public static class ScheduleChecker
             long time = stampOf(puts[i].Index) + every;
             foreach (FiredJob job in fired.Where(job => job.Index > puts[i].Index && job.Index <= end))
             {
-                while (time < job.ScheduledForMs && (refused.Contains(time) || WasPaused(calls, time, job.Index, stampOf))) time += every;
+                while (time < job.ScheduledForMs && (refused.Contains(time) || WasPaused(calls, time, job.Index, stampOf)))
+                    time += every;
                 Require.That(
                     job.ScheduledForMs == time,
                     $"P12: schedule {job.Schedule} has a job for {job.ScheduledForMs} at {job.Index}; its next time was {time}");
-                Require.That(!IsPausedAt(calls, job.Index), $"P12: schedule {job.Schedule} fired at {job.Index} while it was paused");
+                Require.That(
+                    !IsPausedAt(calls, job.Index), $"P12: schedule {job.Schedule} fired at {job.Index} while it was paused");
                 time += every;
                 looked++;
             }

@@ -17,7 +17,8 @@ public static class GroupWatch
         model.Changed += job =>
         {
             if (job.Group is null) return;
-            if (!unfinished.TryGetValue((job.Queue, job.Group), out HashSet<ModelJob>? group)) unfinished[(job.Queue, job.Group)] = group = [];
+            if (!unfinished.TryGetValue((job.Queue, job.Group), out HashSet<ModelJob>? group))
+                unfinished[(job.Queue, job.Group)] = group = [];
             if (job.State.IsFinished()) group.Remove(job);
             else group.Add(job);
         };
@@ -28,7 +29,9 @@ public static class GroupWatch
         };
     }
 
-    /// <summary>Returns why the job must not be leased now, or null if it may. <paramref name="group"/> holds the unfinished jobs.</summary>
+    /// <summary>
+    /// Returns why the job must not be leased now, or null if it may. <paramref name="group"/> holds the unfinished jobs.
+    /// </summary>
     public static string? FindViolation(ModelJob job, IEnumerable<ModelJob> group, long nowMs)
     {
         ArgumentNullException.ThrowIfNull(job);

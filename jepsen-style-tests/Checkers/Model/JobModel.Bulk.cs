@@ -3,7 +3,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// What operations do to jobs. The model selects an operation's jobs at once when it is accepted. The store reports which job each
+/// What operations do to jobs. The model selects an operation's jobs at once when it is accepted. The store reports which job
+/// each
 /// entry processed (<see cref="End"/>); <see cref="BulkChecker"/> checks the order and the pace.
 /// </summary>
 public sealed partial class JobModel
@@ -48,11 +49,14 @@ public sealed partial class JobModel
     /// <summary>The oldest purge or cancel that has yet to process the job.</summary>
     private ModelOperation? ClaimOn(ModelJob job) => job.Forgotten
         ? null
-        : _running.Find(operation => (operation.IsPurge || operation.Action == BulkAction.Cancel) && operation.Pending.Contains(job.Sequence));
+        : _running.Find(operation => (operation.IsPurge || operation.Action == BulkAction.Cancel)
+            && operation.Pending.Contains(job.Sequence));
 
     private bool IsClaimed(ModelJob job) => job.Queue.IsDeleted || ClaimOn(job) is not null;
 
-    /// <summary>Purges and cancels take effect before anything else happens to their jobs. False if the job no longer exists.</summary>
+    /// <summary>
+    /// Purges and cancels take effect before anything else happens to their jobs. False if the job no longer exists.
+    /// </summary>
     private bool SettleClaims(ModelJob job)
     {
         if (job.Queue.IsDeleted && !job.Forgotten) Delete(job);

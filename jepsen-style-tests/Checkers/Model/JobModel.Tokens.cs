@@ -126,7 +126,8 @@ public sealed partial class JobModel
         else if (delayMs > 0 || job.RunAt > Now)
         {
             // One that was pulled ahead of its time waits for that again.
-            if (delayMs == 0) Steered.Add($"{by} ahead of its time{(job.HasPlace && !job.BorrowsPlace ? ", head of its group" : "")}");
+            if (delayMs == 0)
+                Steered.Add($"{by} ahead of its time{(job.HasPlace && !job.BorrowsPlace ? ", head of its group" : "")}");
             if (delayMs == 0 && job.BorrowsPlace) LeaveGroup(job);
             WaitUntil(job, delayMs > 0 ? Now + delayMs : job.RunAt, retry: false);
             job.IsReleasedHead = delayMs > 0 || !job.BorrowsPlace;

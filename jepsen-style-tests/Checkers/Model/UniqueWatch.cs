@@ -17,7 +17,8 @@ public static class UniqueWatch
         {
             if (!Holds(job, model.Now)) return;
             if (holders.TryGetValue((job.Queue, job.Key!), out ModelJob? other) && other != job && Holds(other, model.Now))
-                report($"at {model.Index} jobs {other.Sequence} and {job.Sequence} of {job.Queue.Name} both hold the key {job.Key}");
+                report(
+                    $"at {model.Index} jobs {other.Sequence} and {job.Sequence} of {job.Queue.Name} both hold the key {job.Key}");
             holders[(job.Queue, job.Key!)] = job;
         };
     }

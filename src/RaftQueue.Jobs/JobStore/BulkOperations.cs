@@ -14,7 +14,9 @@ internal sealed class BulkOperations(
     ShardState state, JobLifecycle lifecycle, CurrentJobs current, JobCommands commands, MovedJobs moved, ReadAhead readAhead)
     : JobStorePart(state)
 {
-    /// <summary>Points for processing one job. An entry has <see cref="ReplicatedSettings.OperationJobsPerEntry"/> times as many.</summary>
+    /// <summary>
+    /// Points for processing one job. An entry has <see cref="ReplicatedSettings.OperationJobsPerEntry"/> times as many.
+    /// </summary>
     private const int JobPoints = 16;
 
     private readonly OperationScan _scan = new(state, readAhead);
@@ -36,7 +38,8 @@ internal sealed class BulkOperations(
     {
         if (!BulkCommand.TryRead(body, out BulkCommand command)) return ResultCode.InvalidCommand;
         QueueState? queue = null;
-        if (!command.Filter.Queue.IsEmpty && (queue = _queues.Find(command.Filter.Queue)) is null) return ResultCode.QueueNotFound;
+        if (!command.Filter.Queue.IsEmpty && (queue = _queues.Find(command.Filter.Queue)) is null)
+            return ResultCode.QueueNotFound;
         if (_operations.IsFull) return ResultCode.OperationsFull;
         int states = 0;
         foreach (JobState each in Enum.GetValues<JobState>())
@@ -108,7 +111,8 @@ internal sealed class BulkOperations(
         {
             // No client can observe the order in a deleted queue, so its jobs go as they are found and the selection stays small.
             bool mayProcess = record.Phase == OperationPhase.Processing || record.Type == CommandType.DeleteQueue;
-            if (mayProcess && operation.Selection.TryNext(0, out JobSelection.Entry next)) spent += Process(operation, next, share - spent);
+            if (mayProcess && operation.Selection.TryNext(0, out JobSelection.Entry next))
+                spent += Process(operation, next, share - spent);
             else if (record.Phase == OperationPhase.Scanning) spent += _scan.Step(operation, filter, share - spent);
             else spent += End(operation);
         }

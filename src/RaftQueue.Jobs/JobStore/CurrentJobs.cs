@@ -55,7 +55,8 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
         queue.IsDeleted || (_operations.AnyRuns && _operations.ClaimOn(slot, job) is not null);
 
     /// <summary>
-    /// Applies the accepted purges and bulk cancels to a job ahead of its turn, and reloads the job. They take effect when they are
+    /// Applies the accepted purges and bulk cancels to a job ahead of its turn, and reloads the job. They take effect when they
+    /// are
     /// accepted: the job must not be leased, dead-lettered or reported as the holder of a unique key in the meantime.
     /// </summary>
     /// <returns>False if the job no longer exists for readers; <paramref name="job"/> is then the default.</returns>

@@ -9,10 +9,14 @@ namespace RaftQueue.Jobs;
 /// </summary>
 internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : JobStorePart(state)
 {
-    /// <summary>Points for a job whose rare fields are read, or that is added to the selection. Any other job costs one.</summary>
+    /// <summary>
+    /// Points for a job whose rare fields are read, or that is added to the selection. Any other job costs one.
+    /// </summary>
     private const int InspectionPoints = 4;
 
-    /// <summary>Advances the scan by one job or queue and returns the cost in points. Ends the phase after the last queue.</summary>
+    /// <summary>
+    /// Advances the scan by one job or queue and returns the cost in points. Ends the phase after the last queue.
+    /// </summary>
     /// <param name="operation">An operation that is scanning.</param>
     /// <param name="filter">The operation's filter.</param>
     /// <param name="pointsLeft">What is left of the turn; bounds the read-ahead.</param>
@@ -45,7 +49,8 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
     }
 
     /// <summary>Moves the cursor to the next job of the stage. False at the end of the stage.</summary>
-    private bool TryAdvance(QueueState queue, ref OperationRecord record, scoped in JobFilter filter, int pointsLeft, out long slot)
+    private bool TryAdvance(
+        QueueState queue, ref OperationRecord record, scoped in JobFilter filter, int pointsLeft, out long slot)
     {
         if (!record.HasBegun)
         {

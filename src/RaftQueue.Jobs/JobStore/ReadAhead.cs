@@ -174,7 +174,9 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         FetchTogether();
     }
 
-    /// <summary>The records of up to <paramref name="maxJobs"/> jobs that a scan reaches next, and the blobs that it needs.</summary>
+    /// <summary>
+    /// The records of up to <paramref name="maxJobs"/> jobs that a scan reaches next, and the blobs that it needs.
+    /// </summary>
     public void Scan(QueueState queue, in OperationRecord operation, in JobFilter filter, int maxJobs)
     {
         if (_scanAhead-- > 0) return;
@@ -200,14 +202,16 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         FetchTogether();
     }
 
-    /// <summary>Up to <paramref name="maxJobs"/> jobs that an operation processes next, with all that changing them reads.</summary>
+    /// <summary>
+    /// Up to <paramref name="maxJobs"/> jobs that an operation processes next, with all that changing them reads.
+    /// </summary>
     public void Selected(RunningOperation operation, int maxJobs)
     {
         if (_selectedAhead-- > 0) return;
         int depth = Math.Min(_pages.PrefetchDepth, maxJobs);
         if (depth < 2) return;
         int count = 0;
-        for (ulong after = 0; count < depth && operation.Selection.TryNext(after, out JobSelection.Entry next); after = next.Sequence)
+        for (ulong after = 0; count < depth && operation.Selection.TryNext(after, out var next); after = next.Sequence)
             _soon[count++] = new TreeEntry(0, (long)next.Sequence, next.Slot);
 
         FetchRecords(count);

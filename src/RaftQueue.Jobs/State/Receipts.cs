@@ -23,7 +23,9 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
     private readonly OrderedTree _byKey = new(pages, PageNumber.Root, header + ByKeyField); // (sender and version, number, slot)
     private readonly OrderedTree _byAge = new(pages, PageNumber.Root, header + ByAgeField); // (sender, arrival, slot)
 
-    /// <summary>The key of a message: its number (8 bytes), its version (4) and the sender (2). It is also the body hash.</summary>
+    /// <summary>
+    /// The key of a message: its number (8 bytes), its version (4) and the sender (2). It is also the body hash.
+    /// </summary>
     public static CommandEnvelope KeyOf(ulong number, uint version, ShardId sender)
     {
         byte[] key = new byte[CommandEnvelope.HashBytes];
@@ -37,7 +39,8 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
     public bool TryFind(in CommandEnvelope envelope, out LogIndex index, out byte[] result)
     {
         (index, result) = (default, []);
-        if (!TryParse(envelope, out TreeEntry key) || !_byKey.TryNext(key, out TreeEntry found) || found with { Value = 0 } != key) return false;
+        if (!TryParse(envelope, out TreeEntry key) || !_byKey.TryNext(key, out TreeEntry found)
+            || found with { Value = 0 } != key) return false;
         var record = _slab.Read<Record>(found.Value);
         index = new LogIndex(record.Index);
         if (record.Result.IsNone) return true;
@@ -46,7 +49,9 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
         return true;
     }
 
-    /// <summary>Records a message that has no receipt yet, and evicts the sender's oldest receipt if there are too many.</summary>
+    /// <summary>
+    /// Records a message that has no receipt yet, and evicts the sender's oldest receipt if there are too many.
+    /// </summary>
     public void Add(in CommandEnvelope envelope, LogIndex index, ReadOnlySpan<byte> result)
     {
         if (!TryParse(envelope, out TreeEntry key)) return;

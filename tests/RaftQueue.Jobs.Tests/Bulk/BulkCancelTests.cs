@@ -64,7 +64,8 @@ public sealed class BulkCancelTests : IDisposable
     public void ALeasedJobNeitherRunsAgainNorBecomesADeadLetter(CommandType end)
     {
         string letters = BulkShard.QueueOf(0, "letters");
-        _shard.Run(CommandType.PutQueue, Bodies.PutQueue(Queue, true, new SettingsPatch { Limits = [("deadLetterQueue", letters)] }.Write));
+        _shard.Run(CommandType.PutQueue,
+            Bodies.PutQueue(Queue, true, new SettingsPatch { Limits = [("deadLetterQueue", letters)] }.Write));
         JobId job = _shard.Enqueue(Queue, Old with { MaxAttempts = 1 })[0];
         List<LeaseToken> lease = _shard.Lease(Queue);
         OperationId cancel = _shard.Begin(BulkAction.Cancel, Tagged);
@@ -80,7 +81,8 @@ public sealed class BulkCancelTests : IDisposable
     public void AJobThatExpiresDoesNotBecomeADeadLetter()
     {
         string letters = BulkShard.QueueOf(0, "letters");
-        _shard.Run(CommandType.PutQueue, Bodies.PutQueue(Queue, true, new SettingsPatch { Limits = [("deadLetterQueue", letters)] }.Write));
+        _shard.Run(CommandType.PutQueue,
+            Bodies.PutQueue(Queue, true, new SettingsPatch { Limits = [("deadLetterQueue", letters)] }.Write));
         _shard.Enqueue(Queue, Old with { ExpireAfterMs = 10 });
         OperationId cancel = _shard.Begin(BulkAction.Cancel, Tagged);
         _shard.Advance(10);

@@ -10,7 +10,8 @@ public sealed class BulkOrderTests : IDisposable
     private const int Jobs = 20;
 
     private static readonly string Source = BulkShard.QueueOf(0, "source");
-    private static readonly PlainJob[] Numbered = [.. Enumerable.Range(0, Jobs).Select(i => new PlainJob { Payload = $"\"n{i}\"" })];
+    private static readonly PlainJob[] Numbered =
+        [.. Enumerable.Range(0, Jobs).Select(i => new PlainJob { Payload = $"\"n{i}\"" })];
 
     private readonly Shard _shard = BulkShard.Create(jobsPerEntry: 1);
 

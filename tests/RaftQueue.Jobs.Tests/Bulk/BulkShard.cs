@@ -7,11 +7,14 @@ namespace RaftQueue.Jobs.Tests.Bulk;
 /// <summary>Helpers for tests of bulk operations.</summary>
 internal static class BulkShard
 {
-    /// <summary>Shard 0 of two. An entry changes <paramref name="jobsPerEntry"/> jobs, so that operations span many entries.</summary>
+    /// <summary>
+    /// Shard 0 of two. An entry changes <paramref name="jobsPerEntry"/> jobs, so that operations span many entries.
+    /// </summary>
     public static Shard Create(int jobsPerEntry)
     {
         var shard = new Shard();
-        shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { Shards = 2, OperationJobsPerEntry = jobsPerEntry }));
+        shard.Run(
+            CommandType.Settings, Bodies.Settings(new ReplicatedSettings { Shards = 2, OperationJobsPerEntry = jobsPerEntry }));
         return shard;
     }
 
@@ -19,7 +22,9 @@ internal static class BulkShard
     public static string QueueOf(int shard, string prefix) => Enumerable.Range(0, 100).Select(i => $"{prefix}{i}")
         .First(name => QueueName.ShardOf(Encoding.UTF8.GetBytes(name), 2).Value == shard);
 
-    /// <summary>Enqueues jobs one at a time, each into a lower storage slot than its predecessor, as happens on a used cluster.</summary>
+    /// <summary>
+    /// Enqueues jobs one at a time, each into a lower storage slot than its predecessor, as happens on a used cluster.
+    /// </summary>
     public static List<JobId> EnqueueIntoReusedSlots(this Shard shard, string queue, IReadOnlyList<PlainJob> jobs)
     {
         List<JobId> fillers = shard.Enqueue("fillers", [.. jobs.Select(_ => new PlainJob { KeepMs = 0 })]);
@@ -41,7 +46,8 @@ internal static class BulkShard
     public static OperationId Begin(this Shard shard, BulkAction action, ModelFilter filter, string? to = null) =>
         shard.Accept(CommandType.Bulk, Bodies.Bulk(action, filter, to: to));
 
-    public static OperationId Begin(this Shard shard, CommandType type, string queue) => shard.Accept(type, Bodies.Operation(queue));
+    public static OperationId Begin(this Shard shard, CommandType type, string queue) =>
+        shard.Accept(type, Bodies.Operation(queue));
 
     public static bool IsDone(this Shard shard, OperationId operation) =>
         shard.Replica.Operation(operation)!.StartsWith("done", StringComparison.Ordinal);
@@ -57,7 +63,8 @@ internal static class BulkShard
     }
 
     /// <summary>The state's name, or "none" if the job does not exist.</summary>
-    public static string StateOf(this Shard shard, JobId job) => shard.Replica.Job(job)?.Split("State = ")[1].Split(',')[0] ?? "none";
+    public static string StateOf(this Shard shard, JobId job) =>
+        shard.Replica.Job(job)?.Split("State = ")[1].Split(',')[0] ?? "none";
 
     private static OperationId Accept(this Shard shard, CommandType type, byte[] body)
     {

@@ -3,7 +3,9 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests.Bulk;
 
-/// <summary>"Concurrent operations share progress, so a small one never waits for a large one. Running operations are bounded."</summary>
+/// <summary>
+/// "Concurrent operations share progress, so a small one never waits for a large one. Running operations are bounded."
+/// </summary>
 public sealed class BulkSharingTests : IDisposable
 {
     private const int MaxRunning = 64;
@@ -33,7 +35,8 @@ public sealed class BulkSharingTests : IDisposable
         _shard.EnqueueMany("large", 100, new PlainJob { IsDead = true });
         _shard.EnqueueMany("small", 100);
         Assert.Equal("done 100/100/0", _shard.Replica.Operation(_shard.Begin(BulkAction.Delete, new ModelFilter())));
-        Assert.Equal("done 100/100/0", _shard.Replica.Operation(_shard.Begin(BulkAction.Cancel, new ModelFilter { Queue = "small" })));
+        Assert.Equal(
+            "done 100/100/0", _shard.Replica.Operation(_shard.Begin(BulkAction.Cancel, new ModelFilter { Queue = "small" })));
     }
 
     [Fact]
@@ -65,7 +68,8 @@ public sealed class BulkSharingTests : IDisposable
         shard.EnqueueMany("q", 500);
         var nothing = new ModelFilter { Queue = "q", Type = "absent" };
         for (int i = 0; i < MaxRunning; i++) shard.Begin(BulkAction.Cancel, nothing);
-        Assert.StartsWith("OperationsFull", shard.Run(CommandType.Bulk, Bodies.Bulk(BulkAction.Cancel, nothing)), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "OperationsFull", shard.Run(CommandType.Bulk, Bodies.Bulk(BulkAction.Cancel, nothing)), StringComparison.Ordinal);
         Assert.StartsWith("OperationsFull", shard.Run(CommandType.Purge, Bodies.Operation("q")), StringComparison.Ordinal);
         shard.FinishOperations();
         Assert.Equal(500, shard.Store.LeasableCount("q"u8));

@@ -27,11 +27,13 @@ public sealed class ReceiptTests : IDisposable
     [InlineData(CommandType.DeadLetter)]
     public void AMessageThatIsRepeatedAfterALongOutageHasNoSecondEffect(CommandType type)
     {
-        _sender.Run(CommandType.PutQueue, Bodies.PutQueue(Source, true, new SettingsPatch { Limits = [("deadLetterQueue", Target)] }.Write));
+        _sender.Run(CommandType.PutQueue,
+            Bodies.PutQueue(Source, true, new SettingsPatch { Limits = [("deadLetterQueue", Target)] }.Write));
         _sender.Enqueue(Source, new PlainJob());
         if (type == CommandType.MovedJob) _sender.Begin(BulkAction.Move, new ModelFilter { Queue = Source }, Target);
         else if (type == CommandType.DeadLetter) _sender.Run(CommandType.Nack, Bodies.Nack(_sender.Lease(Source), dead: true));
-        else _sender.Run(CommandType.Ack, Bodies.Ack(_sender.Lease(Source), followUps: [new ModelFollowUp(Target, new PlainJob())]));
+        else _sender.Run(CommandType.Ack,
+            Bodies.Ack(_sender.Lease(Source), followUps: [new ModelFollowUp(Target, new PlainJob())]));
 
         ShardMessage message = Assert.Single(_sender.Store.Messages());
         string first = _receiver.Run(type, message.Body);

@@ -3,7 +3,10 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>A job that was moved goes on in another queue: <c>[ envelope, [ queue, origin, job ], predecessor? ]</c>, see <see cref="JobReference"/> and <see cref="JobSpec"/>.</summary>
+/// <summary>
+/// A job that was moved goes on in another queue: <c>[ envelope, [ queue, origin, job ], predecessor? ]</c>, see <see
+/// cref="JobReference"/> and <see cref="JobSpec"/>.
+/// </summary>
 public ref struct MovedJobCommand
 {
     internal const int FieldCount = 3;
@@ -31,8 +34,10 @@ public ref struct MovedJobCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out MovedJobCommand command)
     {
         MovedJobCommand read = default;
-        bool isRead = CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out read.Envelope) && TryReadContent(ref reader, ref read)
-            && (reader.TryReadNil() || (reader.TryReadBinary(out read.PredecessorKey) && read.PredecessorKey.Length == CommandEnvelope.HashBytes));
+        bool isRead = CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out read.Envelope)
+            && TryReadContent(ref reader, ref read)
+            && (reader.TryReadNil() || (reader.TryReadBinary(out read.PredecessorKey)
+                && read.PredecessorKey.Length == CommandEnvelope.HashBytes));
         command = read;
         return isRead;
     }

@@ -61,7 +61,9 @@ internal sealed class JobTable : IDisposable
     /// <summary>A slot with an empty record in this district (see <see cref="DueTimeClustering"/>).</summary>
     public long Allocate(int district) => _places.Allocate(Blobs.Write(NewRecord, district));
 
-    /// <summary>Whether what the record does not tell fits. Leaves <see cref="Rare"/> and <see cref="Run"/> as they are.</summary>
+    /// <summary>
+    /// Whether what the record does not tell fits. Leaves <see cref="Rare"/> and <see cref="Run"/> as they are.
+    /// </summary>
     public bool FitsInside(scoped in JobFilter filter, in JobRecord job)
     {
         if (!filter.Fits(ReadRare(job, _filteredRare))) return false;

@@ -26,7 +26,8 @@ internal sealed class JobSelection(PageStore pages, PageNumber headerPage)
 
     public void Remove(in Entry entry) => Invariant.That(_tree.Remove(KeyOf(entry)), "only an existing entry is removed");
 
-    private static TreeEntry KeyOf(in Entry entry) => new(0, ((long)entry.Sequence << 1) | (entry.IsSelected ? 1L : 0L), entry.Slot);
+    private static TreeEntry KeyOf(in Entry entry) =>
+        new(0, ((long)entry.Sequence << 1) | (entry.IsSelected ? 1L : 0L), entry.Slot);
 
     private bool TryNext(in TreeEntry after, out Entry entry)
     {

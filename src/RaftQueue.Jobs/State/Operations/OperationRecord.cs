@@ -59,7 +59,9 @@ internal struct OperationRecord
     /// <summary>In a tree: behind the last job that was looked at.</summary>
     public readonly TreeEntry Place => new(AfterTime, (long)AfterSequence, TreeEntry.MaxValue);
 
-    /// <summary>Whether the operation ends unfinished jobs, so that none of its jobs may be leased or changed before it acts.</summary>
+    /// <summary>
+    /// Whether the operation ends unfinished jobs, so that none of its jobs may be leased or changed before it acts.
+    /// </summary>
     public readonly bool ClaimsJobs => Action == BulkAction.Cancel || Type is CommandType.Purge or CommandType.DeleteQueue;
 
     public readonly bool IncludesQueue(uint queue) => Queue == 0 || Queue == queue;

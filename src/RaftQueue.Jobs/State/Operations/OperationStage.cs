@@ -1,6 +1,8 @@
 namespace RaftQueue.Jobs.State;
 
-/// <summary>The trees and lists of a queue, in the order in which an operation scans them. The numbers are stored in pages.</summary>
+/// <summary>
+/// The trees and lists of a queue, in the order in which an operation scans them. The numbers are stored in pages.
+/// </summary>
 internal enum OperationStage : byte
 {
     /// <summary>Jobs that wait for others.</summary>

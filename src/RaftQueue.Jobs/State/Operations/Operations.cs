@@ -11,7 +11,8 @@ namespace RaftQueue.Jobs.State;
 /// </summary>
 /// <remarks>
 /// An operation applies to the jobs that matched when it was accepted. Its scan spans many entries, during which jobs change and
-/// move past the cursor, so every job is evaluated before its first change (<see cref="BeforeChange"/>). A job without an entry in
+/// move past the cursor, so every job is evaluated before its first change (<see cref="BeforeChange"/>). A job without an entry
+/// in
 /// the selection is therefore unchanged since the operation was accepted.
 /// </remarks>
 internal sealed class Operations
@@ -121,7 +122,8 @@ internal sealed class Operations
     {
         foreach (RunningOperation operation in _running)
         {
-            if (operation.Record.Phase == OperationPhase.Scanning && operation.Record.IncludesQueue(queue)) operation.Record.Arrivals++;
+            if (operation.Record.Phase == OperationPhase.Scanning && operation.Record.IncludesQueue(queue))
+                operation.Record.Arrivals++;
         }
     }
 
@@ -148,7 +150,8 @@ internal sealed class Operations
         RunningOperation? oldest = null;
         foreach (RunningOperation operation in _running)
         {
-            if (!operation.Record.ClaimsJobs || !operation.Record.Covers(job) || oldest?.Record.Number < operation.Record.Number) continue;
+            if (!operation.Record.ClaimsJobs || !operation.Record.Covers(job) || oldest?.Record.Number < operation.Record.Number)
+                continue;
             if (operation.Selection.TryFind(job.Sequence, out JobSelection.Entry entry) && entry.IsSelected) oldest = operation;
         }
 
@@ -160,10 +163,13 @@ internal sealed class Operations
     {
         var entry = new JobSelection.Entry(sequence, slot, IsSelected: true);
         operation.Selection.Remove(entry);
-        if (operation.Record.Phase == OperationPhase.Scanning) operation.Selection.Add(entry with { IsSelected = false }, _state.IsLarge);
+        if (operation.Record.Phase == OperationPhase.Scanning)
+            operation.Selection.Add(entry with { IsSelected = false }, _state.IsLarge);
     }
 
-    /// <summary>Whether a cancel that was accepted after this retry or redrive would match the job once it is ready again.</summary>
+    /// <summary>
+    /// Whether a cancel that was accepted after this retry or redrive would match the job once it is ready again.
+    /// </summary>
     public bool IsOverruled(RunningOperation retry, JobRecord job)
     {
         job.State = JobState.Ready;

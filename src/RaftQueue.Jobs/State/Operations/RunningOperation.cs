@@ -15,7 +15,8 @@ internal sealed class RunningOperation
     public RunningOperation(PageStore pages, long slot, in OperationRecord record, ReadOnlySpan<byte> arguments)
     {
         var reader = new MessagePackReader(arguments);
-        Invariant.That(reader.TryReadStringOrNil(out ReadOnlySpan<byte> target), "the target of an accepted operation can be read");
+        Invariant.That(
+            reader.TryReadStringOrNil(out ReadOnlySpan<byte> target), "the target of an accepted operation can be read");
         _filter = arguments[reader.Position..].ToArray();
         Slot = slot;
         Record = record;

@@ -35,11 +35,11 @@ public sealed class DependencyService(Node node)
         (job, first, maxRows),
         static (store, page, into) => store.TryWriteDependencies(page.job, page.first, page.maxRows, new MessagePackWriter(into)));
 
-    private Task<CommandOutcome> HoldAsync(JobId[] jobs)
+    private async Task<CommandOutcome> HoldAsync(JobId[] jobs)
     {
         using var body = new PooledBuffer();
         HoldDependenciesCommand.Write(new MessagePackWriter(body), jobs);
-        return node.SubmitAsync(jobs[0].Shard, CommandType.HoldDependencies, body.WrittenSpan.ToArray()).AsTask();
+        return await node.SubmitAsync(jobs[0].Shard, CommandType.HoldDependencies, body.WrittenSpan.ToArray()).ConfigureAwait(false);
     }
 
     private static int[] Positions(CommandOutcome outcome)

@@ -65,6 +65,6 @@ public ref struct ScheduleSpec
         && reader.TryReadBinary(out Job)
         && reader.TryReadBinary(out Enqueue)
         && EnqueueCommand.TryRead(Enqueue, out EnqueueCommand enqueue)
-        && enqueue.Single
+        && enqueue is { Single: true, HasDependencies: false }
         && !enqueue.Envelope.HasKey;
 }

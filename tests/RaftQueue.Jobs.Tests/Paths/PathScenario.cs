@@ -1,0 +1,186 @@
+using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.Tests.Bulk;
+using RaftQueue.Jobs.Tests.Support;
+
+namespace RaftQueue.Jobs.Tests.Paths;
+
+/// <summary>One cell of the table: sends a job with one property along one path, then observes whether the property is in force.</summary>
+/// <param name="property">A column of the table.</param>
+/// <param name="otherShard">The shard of the dependency, and of the queue that a follow-up or a copy comes from.</param>
+internal sealed class PathScenario(string property, int otherShard) : IDisposable
+{
+    private const long HourMs = 3_600_000;
+    private const long TimeoutMs = 5_000;
+
+    private readonly TwoShards _cluster = new();
+    private readonly string _queue = BulkShard.QueueOf(0, "jobs");
+    private readonly string _source = BulkShard.QueueOf(otherShard, "source");
+    private readonly string _dependencies = BulkShard.QueueOf(otherShard, "dependencies");
+    private JobId _dependency;
+
+    /// <summary>Returns the word with which the cell begins.</summary>
+    public string Observe(string path)
+    {
+        if (Take(path, JobWithProperty()) is not { } job) return "rejected";
+        string queue = _cluster.Read(job).Queue;
+        return !IsInForce(job, queue) ? "no" : queue == _queue ? "yes" : "stays";
+    }
+
+    public void Dispose() => _cluster.Dispose();
+
+    private PlainJob JobWithProperty() => property switch
+    {
+        "dependency" => new PlainJob { DependsOn = [NewDependency()] },
+        "group" => new PlainJob { Group = "g" },
+        "unique key" => new PlainJob { Key = "k" },
+        "limit" => new PlainJob { Limits = ["stripe"] },
+        "expiry" => new PlainJob { ExpireAfterMs = HourMs },
+        "due time" => new PlainJob { DelayMs = HourMs },
+        "timeout" => new PlainJob { TimeoutMs = TimeoutMs },
+        _ => throw new ArgumentException($"The table has an unknown column: {property}"),
+    };
+
+    private Dependency NewDependency()
+    {
+        _dependency = _cluster.Enqueue(_dependencies, new PlainJob { MaxAttempts = 1 });
+        return new Dependency { Sequence = _dependency.Sequence, Slot = _dependency.Slot, Shard = _dependency.Shard.Value };
+    }
+
+    /// <summary>Returns the job that is left to run at the end of the path; null if the path rejects the job.</summary>
+    private JobId? Take(string path, PlainJob job) => path switch
+    {
+        "enqueue, outbox, import" => _cluster.Enqueue(_queue, job),
+        "`then`" => FollowUp(job),
+        "schedule fire" => Fire(job),
+        "`replace`: the holder's" => Replace(job, new PlainJob()),
+        "`replace`: the newcomer's" => Replace(new PlainJob(), job),
+        "PATCH of payload or priority" => Then(_cluster.Enqueue(_queue, job), CommandType.Change, id =>
+            Bodies.Change(id, ChangedFields.Payload | ChangedFields.Priority, new PlainJob { Payload = "2", Priority = 5 })),
+        "retry" => Then(Dead(_queue, job), CommandType.Retry, id => Bodies.Steer(id)),
+        "bulk retry" => Then(Dead(_queue, job), CommandType.Bulk, _ => Bodies.Bulk(BulkAction.Retry, new ModelFilter { Queue = _queue })),
+        "redrive" => Then(Dead(_queue, job), CommandType.Redrive, _ => Bodies.Operation(_queue)),
+        "move" => Move(job),
+        "dead-lettering" => DeadLetter(job),
+        "late token" => LateToken(job),
+        "restore" => Restore(job),
+        _ => throw new ArgumentException($"The table has an unknown row: {path}"),
+    };
+
+    private JobId Then(JobId job, CommandType type, Func<JobId, byte[]> body)
+    {
+        Assert.StartsWith("Ok", _cluster.Run(_queue, type, body(job)), StringComparison.Ordinal);
+        Assert.False(_cluster.Read(job).State.IsFinished());
+        return job;
+    }
+
+    private JobId FollowUp(PlainJob job)
+    {
+        _cluster.Enqueue(_source, new PlainJob());
+        _cluster.Run(_source, CommandType.Ack, Bodies.Ack(_cluster.Lease(_source), followUps: [new ModelFollowUp(_queue, job)]));
+        return _cluster.LastCreated;
+    }
+
+    private JobId? Fire(PlainJob job)
+    {
+        var schedule = new PlainSchedule { EveryMs = 100 * HourMs, Queue = _queue, Job = job };
+        if (!_cluster.Run(_queue, CommandType.PutSchedule, Bodies.PutSchedule("s", schedule)).StartsWith("Ok", StringComparison.Ordinal)) return null;
+        _cluster.Run(_queue, CommandType.RunSchedule, Bodies.Schedule("s"));
+        return _cluster.LastCreated;
+    }
+
+    private JobId Replace(PlainJob holder, PlainJob newcomer)
+    {
+        JobId id = _cluster.Enqueue(_queue, holder with { Key = "k" });
+        _cluster.Enqueue(_queue, newcomer with { Key = "k", OnConflict = ConflictChoice.Replace, Payload = "2" });
+        Assert.Equal("2", _cluster.Read(id).Payload);
+        return id;
+    }
+
+    /// <summary>A job with a dependency dies with it. Any other job is leased, ahead of its time if necessary, and nacked.</summary>
+    private JobId Dead(string queue, PlainJob job)
+    {
+        JobId id = _cluster.Enqueue(queue, job);
+        string failing = job.DependsOn.Count > 0 ? _dependencies : queue;
+        _cluster.Run(failing, CommandType.Nack, Bodies.Nack(_cluster.Lease(failing, pullAheadMs: HourMs), dead: true));
+        Assert.True(_cluster.Read(id).State.IsFinished());
+        return id;
+    }
+
+    private JobId Move(PlainJob job)
+    {
+        _cluster.Enqueue(_source, job);
+        _cluster.Run(_source, CommandType.Bulk, Bodies.Bulk(BulkAction.Move, new ModelFilter { Queue = _source }, to: _queue));
+        return _cluster.LastCreated;
+    }
+
+    private JobId DeadLetter(PlainJob job)
+    {
+        var settings = new SettingsPatch { Limits = [("deadLetterQueue", _queue)] };
+        _cluster.Run(_source, CommandType.PutQueue, Bodies.PutQueue(_source, replaceAll: false, settings.Write));
+        Dead(_source, job);
+        return _cluster.LastCreated;
+    }
+
+    /// <summary>The job's lease runs out and is then released. A dependent cannot be leased, so its dependency is acked late.</summary>
+    private JobId LateToken(PlainJob job)
+    {
+        JobId id = _cluster.Enqueue(_queue, job);
+        string queue = job.DependsOn.Count > 0 ? _dependencies : _queue;
+        List<LeaseToken> tokens = _cluster.Lease(queue, leaseMs: 100, pullAheadMs: HourMs);
+        _cluster.Advance(100);
+        string result = job.DependsOn.Count > 0
+            ? _cluster.Run(queue, CommandType.Ack, Bodies.Ack(tokens))
+            : _cluster.Run(queue, CommandType.Release, Bodies.Release(tokens));
+        Assert.EndsWith("\n  Ok", result, StringComparison.Ordinal);
+        return id;
+    }
+
+    private JobId Restore(PlainJob job)
+    {
+        JobId id = _cluster.Enqueue(_queue, job);
+        _cluster.Restore();
+        return id;
+    }
+
+    private bool IsInForce(JobId job, string queue)
+    {
+        switch (property)
+        {
+            case "dependency":
+                return RunsOnlyAfter(job, queue, () =>
+                {
+                    _cluster.Run(queue, CommandType.Retry, Bodies.Steer(job));
+                    if (_cluster.Read(_dependency).State == JobState.Succeeded) return;
+                    Assert.Empty(_cluster.Lease(queue));
+                    _cluster.Run(_dependencies, CommandType.Retry, Bodies.Steer(_dependency));
+                    _cluster.Run(_dependencies, CommandType.Ack, Bodies.Ack(_cluster.Lease(_dependencies)));
+                });
+            case "group":
+                _cluster.Enqueue(queue, new PlainJob { Group = "g" });
+                return _cluster.Lease(queue) is [var only] && only.Job.Sequence == job.Sequence;
+            case "unique key":
+                return _cluster.Enqueue(queue, new PlainJob { Key = "k" }) == job;
+            case "limit":
+                _cluster.Run(queue, CommandType.PutLimit, Bodies.PutLimit("stripe", new Limit(Concurrency: 0, Rate: null)));
+                return RunsOnlyAfter(job, queue, () => _cluster.Run(queue, CommandType.PutLimit, Bodies.PutLimit("stripe", null)));
+            case "expiry":
+                _cluster.Advance(HourMs);
+                return _cluster.Read(job).Reason == JobReason.Expired;
+            case "due time":
+                return RunsOnlyAfter(job, queue, () => _cluster.Advance(HourMs));
+            default:
+                Assert.Single(_cluster.Lease(queue));
+                return _cluster.Read(job).Lease!.EndsWith($"/{_cluster.Now + TimeoutMs}", StringComparison.Ordinal);
+        }
+    }
+
+    /// <summary>Whether the job is held back until <paramref name="release"/>. In either case the job must run exactly once.</summary>
+    private bool RunsOnlyAfter(JobId job, string queue, Action release)
+    {
+        List<LeaseToken> early = _cluster.Lease(queue);
+        if (early.Count == 0) release();
+        Assert.Equal(job.Sequence, Assert.Single(early.Concat(_cluster.Lease(queue))).Job.Sequence);
+        return early.Count == 0;
+    }
+}

@@ -1,0 +1,35 @@
+namespace RaftQueue.Jobs.Tests.Paths;
+
+/// <summary>Checks every cell of the table "Job properties on each path" in docs/consistency.md, which is read from that file.</summary>
+public sealed class PathTableTests
+{
+    /// <summary>Path, property, and the first word of the cell.</summary>
+    public static TheoryData<string, string, string> Cells()
+    {
+        string[][] rows =
+        [
+            .. File.ReadLines(Path.Combine(AppContext.BaseDirectory, "consistency.md"))
+                .SkipWhile(line => !line.StartsWith("| path |", StringComparison.Ordinal))
+                .TakeWhile(line => line.StartsWith('|'))
+                .Select(line => line.Split('|', StringSplitOptions.TrimEntries)[1..^1]),
+        ];
+        var cells = new TheoryData<string, string, string>();
+        foreach (string[] row in rows[2..])
+        {
+            for (int column = 1; column < rows[0].Length; column++) cells.Add(row[0], rows[0][column], row[column].Split(':')[0]);
+        }
+
+        return cells;
+    }
+
+    [Theory]
+    [MemberData(nameof(Cells))]
+    public void EachPropertyBehavesAsDocumentedOnEachPath(string path, string property, string documented)
+    {
+        foreach (int otherShard in new[] { 0, 1 })
+        {
+            using var scenario = new PathScenario(property, otherShard);
+            Assert.Equal((otherShard, documented), (otherShard, scenario.Observe(path)));
+        }
+    }
+}

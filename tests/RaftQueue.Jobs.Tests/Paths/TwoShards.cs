@@ -1,0 +1,87 @@
+using System.Text;
+using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs.Tests.Support;
+using RaftQueue.Jobs.Views;
+
+namespace RaftQueue.Jobs.Tests.Paths;
+
+/// <summary>Two shards with one clock. After each command, all due work is done and all messages are delivered.</summary>
+internal sealed class TwoShards : IDisposable
+{
+    private readonly Shard[] _shards = [new(new Replica(shard: 0)), new(new Replica(shard: 1))];
+
+    public TwoShards()
+    {
+        foreach (Shard shard in _shards) shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { Shards = 2 }));
+    }
+
+    public long Now => _shards[0].Now;
+
+    /// <summary>The job that was created last, in any shard and by any path.</summary>
+    public JobId LastCreated { get; private set; }
+
+    /// <summary>Runs a command in the shard of a queue, and returns its result as text.</summary>
+    public string Run(string queue, CommandType type, byte[] body)
+    {
+        string result = Apply(ShardOf(queue), type, body);
+        Settle();
+        return result;
+    }
+
+    /// <summary>Returns the new job, or the holder of its unique key.</summary>
+    public JobId Enqueue(string queue, PlainJob job)
+    {
+        Shard shard = ShardOf(queue);
+        Apply(shard, CommandType.Enqueue, Bodies.Enqueue(queue, single: false, [job]));
+        JobId id = Assert.Single(shard.Ids) with { Shard = shard.Store.Shard };
+        Settle();
+        return id;
+    }
+
+    public List<LeaseToken> Lease(string queue, long leaseMs = 60_000, long pullAheadMs = 0) =>
+        ShardOf(queue).Lease(queue, maxJobs: 10, leaseMs, pullAheadMs);
+
+    public JobShot Read(JobId id) => _shards[id.Shard.Value].Replica.Shot(id)!;
+
+    public void Advance(long milliseconds)
+    {
+        foreach (Shard shard in _shards) shard.Now += milliseconds;
+        foreach (Shard shard in _shards) Apply(shard, CommandType.Tick, Bodies.Empty());
+        Settle();
+    }
+
+    /// <summary>Continues from the pages alone, as a cluster does that was restored from a backup.</summary>
+    public void Restore()
+    {
+        foreach (Shard shard in _shards)
+        {
+            shard.Replica.Reopen();
+            shard.BeginRestored();
+        }
+    }
+
+    public void Dispose() => Array.ForEach(_shards, shard => shard.Dispose());
+
+    private Shard ShardOf(string queue) => _shards[QueueName.ShardOf(Encoding.UTF8.GetBytes(queue), _shards.Length).Value];
+
+    private string Apply(Shard shard, CommandType type, byte[] body)
+    {
+        string result = shard.Run(type, body);
+        if (shard.Replica.Output.Created is [.., var created]) LastCreated = created;
+        return result;
+    }
+
+    private void Settle()
+    {
+        while (Array.Find(_shards, shard => shard.Store.HasDueWork || shard.Store.HasMessages) is { } busy)
+        {
+            if (busy.Store.HasDueWork) Apply(busy, CommandType.Tick, Bodies.Empty());
+            foreach (ShardMessage message in busy.Store.Messages().ToList())
+            {
+                Shard target = _shards[message.To.Value];
+                Assert.StartsWith("Ok", Apply(target, message.Type, message.Body), StringComparison.Ordinal);
+                Apply(busy, CommandType.Delivered, Bodies.Delivered(message.From, target.Ids is [var copy] ? copy : null));
+            }
+        }
+    }
+}

@@ -43,7 +43,7 @@ public static class DependencyChecker
         if (!edge.Asked.RunsAfterFailure)
         {
             bool mayHaveSucceeded = record.CallsByJob[edge.Dependency].Any(call =>
-                call.Kind == OperationKind.Ack && (call.IsOpen || (call.TookToken && !IsAfter(call, lease))));
+                call.Kind == OperationKind.Ack && (IsUnknown(record, call) || (call.TookToken && !IsAfter(call, lease))));
             Require.That(mayHaveSucceeded, $"P15: {grant} in {lease}, and its dependency {edge.Dependency} had not succeeded");
             return;
         }
@@ -60,7 +60,7 @@ public static class DependencyChecker
         HashSet<string> payloads = [.. edges.SelectMany(job => job).Select(edge => edge.Asked.Payload).Where(payload => payload.Length > 0)];
 
         // A repeated request whose outcome is unknown may have created a job that no response names.
-        payloads.ExceptWith(record.History.Operations.Where(call => call.IsOpen).SelectMany(call => call.Jobs).Select(asked => asked.Payload));
+        payloads.ExceptWith(UnknownEnqueues(record).Select(asked => asked.Payload));
         foreach ((Operation lease, Grant grant) in record.History.Grants)
         {
             bool isCopy = payloads.Contains(grant.Payload) && !edges.Contains(grant.Job.Key());
@@ -73,7 +73,7 @@ public static class DependencyChecker
         if (jobs.GetValueOrDefault(id) is not { Reason: JobReason.Dependency } job) return;
 
         // A request whose outcome is unknown may have added dependencies by replacing the job.
-        if (record.History.Operations.Any(call => call.IsOpen && call.Jobs.Any(asked => asked.OnConflict == ConflictChoice.Replace))) return;
+        if (UnknownEnqueues(record).Any(asked => asked.OnConflict == ConflictChoice.Replace)) return;
         List<(Edge Edge, JobSnapshot? State)> dependencies = [.. edges[id].Select(edge => (edge, jobs.GetValueOrDefault(edge.Dependency)))];
         string names = string.Join(' ', dependencies.Select(one => $"{one.Edge.Dependency} ({one.State?.State.ToString() ?? "gone"})"));
         if (job.State == JobState.Blocked)
@@ -91,6 +91,12 @@ public static class DependencyChecker
             && dependencies.TrueForAll(one => one.State is { State: JobState.Succeeded } && !MayHaveBeenAckedLate(record, one.Edge.Dependency));
         Require.That(!isLeftBehind, $"P15: job {id} is {job.State} because of a dependency, and all of them have succeeded: {names}");
     }
+
+    /// <summary>If the log is known, a request without a response that is not in the log had no effect.</summary>
+    private static bool IsUnknown(RunRecord record, Operation call) => record.Truth is null && call.IsOpen;
+
+    private static IEnumerable<AskedJob> UnknownEnqueues(RunRecord record) =>
+        record.History.Operations.Where(call => IsUnknown(record, call)).SelectMany(call => call.Jobs);
 
     private static bool MayHaveBeenRetried(RunRecord record, JobId job, LogIndex through) =>
         record.MayBeginAnew(job, JobState.Dead, LogIndex.Zero, through);

@@ -24,6 +24,7 @@ public sealed class HostedWorkerTests
         {
             logger.LogInformation("reminds");
             if (job.Text == "fail") throw new InvalidOperationException("mailbox full");
+            if (job.Text == "join") seen.Enqueue($"{context.DependencyResults<int?>().Count} results");
             if (job.Text == "wait") await Task.Delay(Timeout.InfiniteTimeSpan, cancel);
             seen.Enqueue($"reminder to {job.Customer}");
         }
@@ -42,6 +43,15 @@ public sealed class HostedWorkerTests
         Assert.Equal([1000, 1000], queue.Calls("release").Select(release => release.GetProperty("delayMs").GetInt32()));
         LogLines.Line warning = Assert.Single(_log.From(LogLevel.Warning));
         Assert.Contains("ChargeCard", warning.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task AResultThatWasOmittedIsNotReadAsNull()
+    {
+        var queue = new FakeQueue("""{"customer":7,"text":"join"},"dependencies":[{"id":"a","state":"succeeded","resultOmitted":true}]""");
+        using IHost host = await RunAsync(queue);
+        Assert.Empty(host.Services.GetRequiredService<Seen>());
+        Assert.Contains("ListDependenciesAsync", Assert.Single(queue.Calls("nack")).GetProperty("error").GetString(), StringComparison.Ordinal);
     }
 
     /// <summary>Programs in other languages may give none.</summary>

@@ -9,9 +9,8 @@ namespace RaftQueue.Checkers;
 /// <summary>A message between shards, or the sender's confirmation that a message was received.</summary>
 /// <param name="Type">The type of the message; <see cref="CommandType.Delivered"/> for a confirmation.</param>
 /// <param name="Sender">The shard that sent the message.</param>
-/// <param name="Number">The sender's number for the message; for a dead letter, the sequence of the job.</param>
-/// <param name="Version">Distinguishes the dead letters of a job that died more than once. Confirmations have 0.</param>
-public readonly record struct Exchange(CommandType Type, ShardId Sender, ulong Number, uint Version)
+/// <param name="Number">The sender's number for the message.</param>
+public readonly record struct Exchange(CommandType Type, ShardId Sender, ulong Number)
 {
     /// <summary>
     /// Reads a command of a shard's log. Returns null if it is neither a message with a key nor a confirmation.
@@ -21,7 +20,7 @@ public readonly record struct Exchange(CommandType Type, ShardId Sender, ulong N
         if (type == CommandType.Delivered)
         {
             Require.Readable(DeliveredCommand.TryRead(body, out DeliveredCommand delivered));
-            return new Exchange(type, shard, delivered.Sequence, 0);
+            return new Exchange(type, shard, delivered.Sequence);
         }
 
         var reader = new MessagePackReader(body);
@@ -30,8 +29,7 @@ public readonly record struct Exchange(CommandType Type, ShardId Sender, ulong N
         return new Exchange(
             type,
             new ShardId(BinaryPrimitives.ReadUInt16LittleEndian(key[(sizeof(ulong) + sizeof(uint))..])),
-            BinaryPrimitives.ReadUInt64LittleEndian(key),
-            BinaryPrimitives.ReadUInt32LittleEndian(key[sizeof(ulong)..]));
+            BinaryPrimitives.ReadUInt64LittleEndian(key));
     }
 
     public override string ToString() => $"{Type} message {Number} of shard {Sender}";

@@ -1,4 +1,7 @@
+using System.Text;
 using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
@@ -15,8 +18,11 @@ public static class FollowUpChecker
         IReadOnlyList<TruthShard> shards = record.Truth?.Shards ?? [];
         foreach (ModelMessage message in shards.SelectMany(shard => shard.Sent))
         {
-            long[] taken = [.. shards[message.To.Value].Received.Where(received => received.Key == message.Key).Select(received => received.At)];
-            string name = $"message {message.Number} of shard {message.From.Value} to {message.To.Value}";
+            ShardId to = message.Dead is { } dead
+                ? QueueName.ShardOf(Encoding.UTF8.GetBytes(dead.Letter.Queue), shards.Count)
+                : message.To;
+            long[] taken = [.. shards[to.Value].Received.Where(received => received.Key == message.Key).Select(received => received.At)];
+            string name = $"message {message.Number} of shard {message.From.Value} to {to.Value}";
             Require.That(taken.Length > 0 || !message.IsDelivered, $"P13: {name} was forgotten, and not taken there");
             Require.That(taken.Length < 2, $"P13: {name} was taken {taken.Length} times");
         }

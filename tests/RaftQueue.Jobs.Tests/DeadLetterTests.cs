@@ -1,4 +1,5 @@
 using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.Jobs.Views;
 
@@ -166,7 +167,7 @@ public sealed class DeadLetterTests : IDisposable
         Assert.Equal(taken.Replace("Ok at 2", "Ok replayed at 2", StringComparison.Ordinal), other.Run(CommandType.DeadLetter, move.Body));
         Assert.Contains("totals 1/0/0", other.Replica.Queue(far), StringComparison.Ordinal);
 
-        _shard.Run(CommandType.Delivered, Bodies.Delivered(id, isTaken ? letter : null));
+        _shard.Run(CommandType.Delivered, Bodies.Delivered(move.From, isTaken ? letter : null));
         Assert.False(_shard.Store.HasMessages);
         Assert.Equal(isTaken ? JobState.Cancelled : JobState.Dead, _shard.Replica.Shot(id)!.State);
         _shard.Advance(10);
@@ -182,7 +183,8 @@ public sealed class DeadLetterTests : IDisposable
         Die();
         Set(new ReplicatedSettings { Shards = 1 });
         Assert.True(_shard.Store.HasMessages);
-        Assert.Equal(id, Assert.Single(_shard.Store.Messages()).From);
+        Assert.True(DeadLetterCommand.TryRead(Assert.Single(_shard.Store.Messages()).Body, out DeadLetterCommand letter));
+        Assert.Equal(id, letter.Origin.Id);
     }
 
     /// <summary>The clocks of shards differ: what comes from another one may have been tried later than it is here.</summary>

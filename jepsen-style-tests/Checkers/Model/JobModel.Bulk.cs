@@ -81,7 +81,7 @@ public sealed partial class JobModel
     private bool TryChange(ModelOperation operation, ModelJob job)
     {
         if (operation.Action == BulkAction.Cancel) return !job.State.IsFinished() && TryCancel(job);
-        if (operation.Action == BulkAction.Move) return IsFor(BulkAction.Move, job.State) && TryMove(job, operation.To!);
+        if (operation.Action == BulkAction.Move) return IsFor(BulkAction.Move, job.State) && TryMove(operation, job);
         if (!operation.IsPurge && !Matches(operation, job, job.State)) return false;
         if (operation.Action == BulkAction.Retry)
         {

@@ -19,20 +19,17 @@ public sealed partial class JobModel
     {
         Last = new ModelEffect();
         if (Known(key, out string known, finishes: true)) return known;
+        if (key is { } given) Received.Add((given.Key, Now));
         return Accept(key, Deliver(letter) is { } place ? Rows([place]) : "");
     }
 
     /// <summary>A job that died here went on in another shard, or could not (null); or follow-up jobs are there.</summary>
     public string Moved(ulong sequence, string? movedTo)
     {
-        if (_undelivered.Remove(sequence, out ModelMessage? message))
-        {
-            message.IsDelivered = true;
-            if (message.Moved is { Job: { Forgotten: false } moved }) moved.MovedTo = movedTo;
-            return Head(ResultCode.Ok);
-        }
-
-        if (Touch(sequence) is not { IsUnderWay: true } job) return Head(ResultCode.JobNotFound);
+        if (!_undelivered.Remove(sequence, out ModelMessage? message)) return Head(ResultCode.JobNotFound);
+        message.IsDelivered = true;
+        if (message.Moved is { Job: { Forgotten: false } moved }) moved.MovedTo = movedTo;
+        if (message.Dead is not { } dead || Touch(dead.Job.Sequence) is not { } job) return Head(ResultCode.Ok);
         Stay(job, StateOf(movedTo), Now + (job.Spec.KeepDeadMs ?? Settings.DefaultKeepDeadMs), movedTo);
         if (movedTo is not null) DependencyLost(job);
         _finishedIn = job.Queue;
@@ -54,6 +51,7 @@ public sealed partial class JobModel
         job.GoesTo = name;
         if (!IsOwn(name))
         {
+            Send(to: default, dead: (job, ModelLetter.Of(job)));
             Stay(job, JobState.Dead, ModelJob.NotBeforeItMoved, null);
             return;
         }

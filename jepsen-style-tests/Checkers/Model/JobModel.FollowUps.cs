@@ -63,9 +63,9 @@ public sealed partial class JobModel
         return $" then {string.Join(',', numbers)}";
     }
 
-    private void Send(ShardId to, (ModelJob Job, ModelMove Move)? moved = null)
+    private void Send(ShardId to, (ModelJob Job, ModelMove Move)? moved = null, (ModelJob Job, ModelLetter Letter)? dead = null)
     {
-        var message = new ModelMessage(++_sequence, Shard, to) { Moved = moved };
+        var message = new ModelMessage(++_sequence, Shard, to) { Moved = moved, Dead = dead };
         Sent.Add(message);
         _undelivered.Add(message.Number, message);
     }

@@ -18,8 +18,9 @@ public sealed partial class JobModel
     }
 
     /// <summary>Not one that others wait for, who would miss it, or that depends on others.</summary>
-    private bool TryMove(ModelJob job, string to)
+    private bool TryMove(ModelOperation operation, ModelJob job)
     {
+        string to = operation.To!;
         bool isTied = job.Dependencies.Count > 0 || job.HasDependents;
         if (to == job.Queue.Name || job.IsUnderWay || isTied) return false;
         if (Settings.Shards == 0 || (IsOwn(to) && Queue(to) is null && _queues.Count >= Settings.MaxQueues)) return false;
@@ -31,6 +32,7 @@ public sealed partial class JobModel
         _finishedIn = job.Queue;
         if (IsOwn(to)) job.MovedTo = TakeIn(move);
         else Send(ShardOf(to), (job, move));
+        if (!IsOwn(to)) operation.LastMessage = Sent[^1];
         return true;
     }
 

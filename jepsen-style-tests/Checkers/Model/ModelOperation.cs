@@ -46,6 +46,9 @@ public sealed class ModelOperation
 
     public List<ModelJob> ChangedJobs { get; } = [];
 
+    /// <summary>The last message of a move to another shard. The move is not reported as done before its confirmation.</summary>
+    public ModelMessage? LastMessage { get; set; }
+
     public long Matched => Changed + Skipped;
 
     public long Changed => ChangedJobs.Count;
@@ -57,5 +60,6 @@ public sealed class ModelOperation
 
     internal bool IsPurge => Type is CommandType.Purge or CommandType.DeleteQueue;
 
-    public override string ToString() => ResultText.Operation(DoneAt is not null, Matched, Changed, Skipped);
+    public override string ToString() =>
+        ResultText.Operation(DoneAt is not null && LastMessage is not { IsDelivered: false }, Matched, Changed, Skipped);
 }

@@ -157,11 +157,18 @@ internal sealed class BulkOperations(
     private bool TryChange(RunningOperation operation, QueueState queue, long slot, ref JobRecord job)
     {
         BulkAction action = operation.Record.Action;
-        if (action == BulkAction.Move) return action.Touches(job.State) && moved.TryMove(queue, slot, ref job, operation.Target);
+        if (action == BulkAction.Move) return action.Touches(job.State) && TryMove(operation, queue, slot, ref job);
         if (!_operations.Matches(operation, job)) return false;
         if (action == BulkAction.Retry)
             return !_operations.IsOverruled(operation, job) && commands.TryRetry(queue, slot, job.Sequence) == ResultCode.Ok;
         lifecycle.Delete(queue, slot, ref job);
+        return true;
+    }
+
+    private bool TryMove(RunningOperation operation, QueueState queue, long slot, ref JobRecord job)
+    {
+        if (!moved.TryMove(queue, slot, ref job, operation.Target)) return false;
+        if (!_state.IsOwn(operation.Target)) operation.Record.LastMessage = _state.Root.LastSequence; // sending is the last step
         return true;
     }
 }

@@ -25,23 +25,29 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         if (MemoryMarshal.Cast<byte, ulong>(DiedIn(queue, job)).Contains(StableHash.Hash64(name))) return;
         if (!_state.IsOwn(name))
         {
+            // The message is a copy, so that it outlives a deletion of the job. The outbox determines the target shard.
+            using var content = new PooledBuffer();
+            WriteContent(new MessagePackWriter(content), name, slot, job);
+            _state.Send(to: default, CommandType.DeadLetter, content.WrittenSpan);
             lifecycle.Stay(queue, slot, ref job, JobState.Dead, JobRecord.UntilDelivered, new JobReference { Queue = name });
             return;
         }
 
         using var written = new PooledBuffer();
-        Write(new MessagePackWriter(written), default, name, slot, job);
+        var writer = new MessagePackWriter(written);
+        default(CommandEnvelope).WriteStart(writer, DeadLetterCommand.FieldCount);
+        WriteContent(writer, name, slot, job);
         Invariant.That(DeadLetterCommand.TryRead(written.WrittenSpan, out DeadLetterCommand letter), "a job that was taken can be read");
         if (TryDeliver(letter, out JobReference there)) lifecycle.Stay(queue, slot, ref job, JobState.Cancelled, job.Time, there);
     }
 
-    /// <summary>What the dead job is and what became of it, as a <see cref="DeadLetterCommand"/> for the queue of this name.</summary>
-    public void Write(in MessagePackWriter writer, in CommandEnvelope envelope, byte[] name, long slot, in JobRecord job)
+    /// <summary>Writes the dead job as a <see cref="DeadLetterCommand"/> for the named queue, without the envelope.</summary>
+    private void WriteContent(in MessagePackWriter writer, byte[] name, long slot, in JobRecord job)
     {
         _jobs.Run.Load(job.Run);
         QueueState queue = _queues.At(job.Queue);
         var origin = new JobReference { Id = new JobId(job.Sequence, _state.Shard, slot), Queue = queue.Name };
-        DeadLetterCommand.WriteStart(writer, envelope, name, origin, job.Reason, DiedIn(queue, job));
+        DeadLetterCommand.WriteContentStart(writer, name, origin, job.Reason, DiedIn(queue, job));
         views.WriteAttempts(writer, _jobs.Run.AttemptCount);
         JobCopies.SpecOf(_jobs, job).Write(writer);
     }

@@ -135,7 +135,7 @@ public sealed partial class JobStore : IDisposable
         store._queues.Open();
         store._state.Schedules.Open();
         store._state.Limits.Open();
-        store._timers.CountThoseOfNever();
+        store._timers.CountMessages();
         return store;
     }
 
@@ -245,7 +245,7 @@ public sealed partial class JobStore : IDisposable
         _pages.BeginStep();
         if (id.Shard != Shard || !_operations.TryFind(id, out OperationRecord operation)) return false;
         writer.WriteArrayHeader(Views.OperationView.FieldCount);
-        writer.WriteBool(operation.Phase == OperationPhase.Done);
+        writer.WriteBool(operation.Phase == OperationPhase.Done && !_timers.HasMessage(operation.LastMessage));
         writer.WriteInt64(operation.Matched);
         writer.WriteInt64(operation.Changed);
         writer.WriteInt64(operation.Skipped);

@@ -11,21 +11,23 @@ namespace RaftQueue.Jobs;
 /// What this shard has for others: jobs that died and go on in a dead letter queue there, jobs that follow one that ended here, and word of jobs that others
 /// wait for. The leader brings each
 /// message there, and then says here what came of it (<see cref="CommandType.Delivered"/>). The other shard takes it under an idempotency key, so that a
-/// repeat, by this leader or the next one, has no second effect. A dead job stays as it is until then: nobody can forget, retry or ack it.
+/// repeat, by this leader or the next one, has no second effect. Until then a dead job does not expire and cannot be retried or acked.
 /// </summary>
 internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters letters, MovedJobs moved) : JobStorePart(state)
 {
     /// <summary>Nothing is sent before it is known how many shards there are.</summary>
-    public bool HasMessages => _timers.NeverCount > 0 && _state.Settings.Shards > 0;
+    public bool HasMessages => _timers.MessageCount > 0 && _state.Settings.Shards > 0;
 
-    /// <summary>Dead letters first, and what came first before others. To be gone through before the next entry.</summary>
+    /// <summary>
+    /// Returns the messages in the order of their creation, so that every round repeats an unconfirmed message before it sends
+    /// newer ones, which evict <see cref="Receipts"/>. Must be enumerated before the next entry is applied.
+    /// </summary>
     public IEnumerable<ShardMessage> Messages()
     {
         _pages.BeginStep();
         if (!HasMessages) yield break;
         ulong[] lastMoves = new ulong[_state.Settings.Shards];
-        for (TreeEntry timer = default; _timers.TryNextNever(ref timer);)
-            yield return Timers.KindOf(timer) == TimerKind.Message ? MessageOf(timer.Value, lastMoves) : LetterOf(timer.Value);
+        for (TreeEntry timer = default; _timers.TryNextMessage(ref timer);) yield return MessageOf(timer.Value, lastMoves);
     }
 
     public ResultCode ApplyDelivered(ReadOnlySpan<byte> body)
@@ -33,14 +35,10 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
         if (!DeliveredCommand.TryRead(body, out DeliveredCommand delivered)) return ResultCode.InvalidCommand;
         var result = new MessagePackReader(delivered.Result);
         if (!JobReference.TryRead(ref result, out JobReference there)) return ResultCode.InvalidCommand;
-        if (_state.Messages.TryTake(delivered.Slot, delivered.Sequence, out CommandType type, out byte[] content))
-        {
-            if (type == CommandType.MovedJob) NoteArrival(content, there);
-            return ResultCode.Ok;
-        }
-
-        if (!current.TryTouch(delivered.Slot, delivered.Sequence, out JobRecord job, out QueueState queue) || !job.IsUnderWay) return ResultCode.JobNotFound;
-        letters.HasArrived(queue, delivered.Slot, ref job, there);
+        if (!_state.Messages.TryTake(delivered.Slot, delivered.Sequence, out CommandType type, out byte[] content))
+            return ResultCode.JobNotFound;
+        if (type == CommandType.MovedJob) NoteArrival(content, there);
+        if (type == CommandType.DeadLetter) NoteDeadLetter(content, there);
         return ResultCode.Ok;
     }
 
@@ -53,14 +51,13 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
         moved.HasArrived(sent.Origin.Id.Slot, sent.Origin.Id.Sequence, there);
     }
 
-    private ShardMessage LetterOf(long slot)
+    /// <summary>Records the outcome in the dead job, unless that job has been deleted.</summary>
+    private void NoteDeadLetter(byte[] content, scoped in JobReference there)
     {
-        JobRecord job = _jobs.Load(slot);
-        byte[] queue = _jobs.Rare(job).MovedTo.Queue.ToArray();
-        using var body = new PooledBuffer();
-        // Should the job be retried and die once more its version is another.
-        letters.Write(new MessagePackWriter(body), KeyOf(job.Sequence, job.Version), queue, slot, job);
-        return new ShardMessage(new JobId(job.Sequence, _state.Shard, slot), _state.ShardOf(queue), CommandType.DeadLetter, body.WrittenSpan.ToArray());
+        DeadLetterCommand.ReadRoute(content, out _, out JobId origin);
+        if (!current.TryTouch(origin.Slot, origin.Sequence, out JobRecord job, out QueueState queue)) return;
+        Invariant.That(job.IsUnderWay, "only a deletion changes a dead job whose dead letter is in the outbox");
+        letters.HasArrived(queue, origin.Slot, ref job, there);
     }
 
     /// <summary>
@@ -70,19 +67,32 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
     private ShardMessage MessageOf(long slot, ulong[] lastMoves)
     {
         (ulong number, ShardId to, CommandType type, byte[] content) = _state.Messages.Read(slot);
+        if (type == CommandType.DeadLetter)
+        {
+            // A job can die before the number of shards is known.
+            DeadLetterCommand.ReadRoute(content, out ReadOnlySpan<byte> queue, out _);
+            to = _state.ShardOf(queue);
+        }
+
         using var body = new PooledBuffer();
         var writer = new MessagePackWriter(body);
-        KeyOf(number, version: 0).WriteStart(writer, type == CommandType.MovedJob ? MovedJobCommand.FieldCount : 2);
+        CommandEnvelope envelope = Receipts.KeyOf(number, _state.Shard);
+        envelope.WriteStart(writer, FieldCountOf(type));
         writer.WriteRaw(content);
         if (type == CommandType.MovedJob)
         {
             if (lastMoves[to.Value] == 0) writer.WriteNil();
-            else writer.WriteBinary(KeyOf(lastMoves[to.Value], version: 0).ScopedKey);
+            else writer.WriteBinary(Receipts.KeyOf(lastMoves[to.Value], _state.Shard).ScopedKey);
             lastMoves[to.Value] = number;
         }
 
         return new ShardMessage(new JobId(number, _state.Shard, slot), to, type, body.WrittenSpan.ToArray());
     }
 
-    private CommandEnvelope KeyOf(ulong number, uint version) => Receipts.KeyOf(number, version, _state.Shard);
+    private static int FieldCountOf(CommandType type) => type switch
+    {
+        CommandType.MovedJob => MovedJobCommand.FieldCount,
+        CommandType.DeadLetter => DeadLetterCommand.FieldCount,
+        _ => 2,
+    };
 }

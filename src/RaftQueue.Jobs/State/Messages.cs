@@ -5,13 +5,13 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.State;
 
-/// <summary>What is to be brought to other shards and belongs to no job. A timer that never fires stands for each, in the order in which they came.</summary>
+/// <summary>What is to be brought to other shards. A timer that never fires stands for each, in the order in which they came.</summary>
 internal sealed class Messages(PageStore pages, int header, BlobStore blobs, Timers timers)
 {
     private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, Marshal.SizeOf<Record>());
 
     /// <param name="number">Of the shard's sequence of jobs: no job and no other message has it.</param>
-    /// <param name="to">The other shard.</param>
+    /// <param name="to">The other shard. Unused for a dead letter, whose queue determines the shard.</param>
     /// <param name="type">The command that it is to have.</param>
     /// <param name="content">What stands behind the command's envelope.</param>
     public void Add(ulong number, ShardId to, CommandType type, ReadOnlySpan<byte> content)

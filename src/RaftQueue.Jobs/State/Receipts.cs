@@ -20,17 +20,16 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
 
     private readonly PageHeader _header = new(pages, PageNumber.Root, header, CounterField + sizeof(long));
     private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, Marshal.SizeOf<Record>());
-    private readonly OrderedTree _byKey = new(pages, PageNumber.Root, header + ByKeyField); // (sender and version, number, slot)
+    private readonly OrderedTree _byKey = new(pages, PageNumber.Root, header + ByKeyField); // (sender << 32, number, slot)
     private readonly OrderedTree _byAge = new(pages, PageNumber.Root, header + ByAgeField); // (sender, arrival, slot)
 
     /// <summary>
-    /// The key of a message: its number (8 bytes), its version (4) and the sender (2). It is also the body hash.
+    /// The key of a message: its number (8 bytes), four zero bytes and the sender (2). It is also the body hash.
     /// </summary>
-    public static CommandEnvelope KeyOf(ulong number, uint version, ShardId sender)
+    public static CommandEnvelope KeyOf(ulong number, ShardId sender)
     {
         byte[] key = new byte[CommandEnvelope.HashBytes];
         BinaryPrimitives.WriteUInt64LittleEndian(key, number);
-        BinaryPrimitives.WriteUInt32LittleEndian(key.AsSpan(sizeof(ulong)), version);
         BinaryPrimitives.WriteUInt16LittleEndian(key.AsSpan(sizeof(ulong) + sizeof(uint)), sender.Value);
         return new CommandEnvelope { ScopedKey = key, BodyHash = key };
     }
@@ -77,9 +76,9 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
         key = default;
         if (!envelope.HasKey || !envelope.ScopedKey.SequenceEqual(envelope.BodyHash)) return false;
         ulong number = BinaryPrimitives.ReadUInt64LittleEndian(envelope.ScopedKey);
-        ulong senderAndVersion = BinaryPrimitives.ReadUInt64LittleEndian(envelope.ScopedKey[sizeof(ulong)..]);
-        if (number > TreeEntry.MaxSequence || senderAndVersion > TreeEntry.MaxTime) return false;
-        key = new TreeEntry((long)senderAndVersion, (long)number, 0);
+        ulong shiftedSender = BinaryPrimitives.ReadUInt64LittleEndian(envelope.ScopedKey[sizeof(ulong)..]);
+        if (number > TreeEntry.MaxSequence || shiftedSender > TreeEntry.MaxTime) return false;
+        key = new TreeEntry((long)shiftedSender, (long)number, 0);
         return true;
     }
 

@@ -237,11 +237,10 @@ public sealed partial class ModelRun : IDisposable
     {
         Flush();
         ShardMessage[] moves = [.. _local.Store.Messages()];
+        ModelMessage[] pending = [.. _model.Sent.Where(message => !message.IsDelivered)];
+        Assert.Equal(pending.Select(message => message.Number), moves.Select(move => move.From.Sequence));
         Assert.Equal(
-            _model.Jobs.Where(job => !job.Forgotten && job.IsUnderWay).Select(job => _ids[job.Sequence]).Order(ById),
-            moves.Where(move => move.Type == CommandType.DeadLetter).Select(move => move.From));
-        Assert.Equal(
-            _model.Sent.Where(message => !message.IsDelivered).Select(message => (message.Number, message.To)),
+            pending.Where(message => message.Dead is null).Select(message => (message.Number, message.To)),
             moves.Where(move => move.Type != CommandType.DeadLetter).Select(move => (move.From.Sequence, move.To)));
         Assert.Equal(moves.Length > 0, _local.Store.HasMessages);
         if (moves.Length == 0) return;
@@ -264,16 +263,13 @@ public sealed partial class ModelRun : IDisposable
             return;
         }
 
-        if (_model.Find(move.From.Sequence) is not { } dead) return; // its queue is deleted
-        var letter = ModelLetter.Of(dead);
-        Int128 letterKey = move.From.Sequence + ((Int128)dead.Version << 64);
+        ModelLetter letter = pending.Single(message => message.Number == move.From.Sequence).Dead!.Value.Letter;
+        Int128 letterKey = (Int128)move.From.Sequence - 1;
         AddMessage(move, letterKey, () => _model.DeadLetter(letter, (letterKey, letterKey)));
     }
 
     private void AddMessage(ShardMessage message, Int128 key, Func<string> apply) =>
         Add(message.Type, message.Body, () => _model.ReplayMessage(key) ?? _model.KeepReceipt(key, apply()));
-
-    private static readonly Comparer<JobId> ById = Comparer<JobId>.Create((one, other) => one.Sequence.CompareTo(other.Sequence));
 
     private void Pause(Choices choices)
     {

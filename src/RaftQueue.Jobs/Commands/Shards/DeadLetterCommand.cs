@@ -1,5 +1,6 @@
 using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Commands;
 
@@ -9,7 +10,7 @@ namespace RaftQueue.Jobs.Commands;
 /// </summary>
 public ref struct DeadLetterCommand
 {
-    private const int FieldCount = 7;
+    internal const int FieldCount = 7;
 
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Queue;
@@ -35,10 +36,30 @@ public ref struct DeadLetterCommand
         scoped ReadOnlySpan<byte> diedIn)
     {
         envelope.WriteStart(writer, FieldCount);
+        WriteContentStart(writer, queue, origin, reason, diedIn);
+    }
+
+    /// <summary>Writes the fields between the envelope and the attempts.</summary>
+    internal static void WriteContentStart(
+        in MessagePackWriter writer,
+        ReadOnlySpan<byte> queue,
+        scoped in JobReference origin,
+        JobReason reason,
+        scoped ReadOnlySpan<byte> diedIn)
+    {
         writer.WriteString(queue);
         origin.Write(writer);
         writer.WriteInt64((byte)reason);
         writer.WriteBinary(diedIn);
+    }
+
+    /// <summary>Reads the first two fields that <see cref="WriteContentStart"/> wrote.</summary>
+    internal static void ReadRoute(ReadOnlySpan<byte> content, out ReadOnlySpan<byte> queue, out JobId origin)
+    {
+        var reader = new MessagePackReader(content);
+        bool isValid = reader.TryReadQueueName(out queue) & JobReference.TryRead(ref reader, out JobReference reference);
+        Invariant.That(isValid, "a dead letter in the outbox can be read");
+        origin = reference.Id;
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out DeadLetterCommand command)

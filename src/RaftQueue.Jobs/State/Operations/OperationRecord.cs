@@ -7,7 +7,7 @@ namespace RaftQueue.Jobs.State;
 [StructLayout(LayoutKind.Sequential, Pack = 2, Size = RecordSize)]
 internal struct OperationRecord
 {
-    public const int RecordSize = 108;
+    public const int RecordSize = 116;
 
     public ulong Number;
 
@@ -16,6 +16,12 @@ internal struct OperationRecord
     public long Matched;
     public long Changed;
     public long Skipped;
+
+    /// <summary>
+    /// The number of the last message of a move to another shard, otherwise 0. Moved jobs arrive in order, so all have arrived
+    /// once this message is confirmed.
+    /// </summary>
+    public ulong LastMessage;
 
     /// <summary>Page number of the queue; 0 for a bulk change of all queues.</summary>
     public uint Queue;

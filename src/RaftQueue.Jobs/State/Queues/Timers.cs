@@ -16,15 +16,15 @@ internal sealed class Timers(OrderedTree tree)
     /// <summary>Timers of this time do not fire: each stands for something that waits to be delivered to another shard.</summary>
     public const long Never = TreeEntry.MaxTime;
 
-    private static readonly TreeEntry BeforeNever = new(Never, 0, 0);
+    private static readonly TreeEntry BeforeMessages = Entry(TimerKind.Message, Never, 0, 0);
 
     // Not in the tree yet, and still in it.
     private readonly List<TreeEntry> _set = [];
     private readonly List<TreeEntry> _takenBack = [];
     private long _earliestSet = long.MaxValue;
 
-    /// <summary>So many timers never fire.</summary>
-    public long NeverCount { get; private set; }
+    /// <summary>The number of messages in the outbox.</summary>
+    public long MessageCount { get; private set; }
 
     /// <summary>Unix ms; <see cref="long.MaxValue"/> when there is none.</summary>
     public long NextMs => Tree.TryFirst(out TreeEntry first) && first.Time != Never ? first.Time : long.MaxValue;
@@ -43,13 +43,13 @@ internal sealed class Timers(OrderedTree tree)
     {
         _set.Add(Entry(kind, time, sequence, value));
         _earliestSet = Math.Min(_earliestSet, time);
-        if (time == Never) NeverCount++;
+        if (kind == TimerKind.Message) MessageCount++;
     }
 
     public void Remove(TimerKind kind, long time, ulong sequence, long value)
     {
         _takenBack.Add(Entry(kind, time, sequence, value));
-        if (time == Never) NeverCount--;
+        if (kind == TimerKind.Message) MessageCount--;
     }
 
     /// <summary>Takes back a timer that was copied.</summary>
@@ -109,13 +109,20 @@ internal sealed class Timers(OrderedTree tree)
     }
 
     /// <summary>The state was opened.</summary>
-    public void CountThoseOfNever()
+    public void CountMessages()
     {
-        for (TreeEntry last = default; TryNextNever(ref last);) NeverCount++;
+        for (TreeEntry last = default; TryNextMessage(ref last);) MessageCount++;
     }
 
-    /// <summary>The next timer that never fires; from the first on for the default.</summary>
-    public bool TryNextNever(ref TreeEntry last) => Tree.TryNext(last == default ? BeforeNever : last, out last);
+    /// <summary>Advances to the timer of the next message in the outbox; from the default, to the first.</summary>
+    public bool TryNextMessage(ref TreeEntry last) => Tree.TryNext(last == default ? BeforeMessages : last, out last);
+
+    /// <summary>Whether the message with this number is in the outbox. False for 0.</summary>
+    public bool HasMessage(ulong number)
+    {
+        TreeEntry key = Entry(TimerKind.Message, Never, number, 0);
+        return Tree.TryNext(key, out TreeEntry found) && found.Sequence == key.Sequence;
+    }
 
     /// <summary>The earliest behind another one, which need not be there.</summary>
     public bool TryNext(in TreeEntry after, out TreeEntry entry) => Tree.TryNext(after, out entry);

@@ -17,7 +17,9 @@ public sealed class DependencyService(Node node)
     public async Task<CommandOutcome?> HoldAsync(IEnumerable<JobId> jobs, HashSet<JobId> missing)
     {
         ArgumentNullException.ThrowIfNull(missing);
-        JobId[][] shards = [.. jobs.Distinct().GroupBy(job => job.Shard).Select(shard => shard.ToArray())];
+        ILookup<bool, JobId> byExistingShard = jobs.Distinct().ToLookup(job => job.Shard.Value < node.Shards.Count);
+        missing.UnionWith(byExistingShard[false]);
+        JobId[][] shards = [.. byExistingShard[true].GroupBy(job => job.Shard).Select(shard => shard.ToArray())];
         CommandOutcome[] outcomes = await Task.WhenAll(shards.Select(HoldAsync)).ConfigureAwait(false);
         foreach ((JobId[] held, CommandOutcome outcome) in shards.Zip(outcomes))
         {

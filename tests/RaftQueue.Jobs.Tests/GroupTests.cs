@@ -7,6 +7,15 @@ namespace RaftQueue.Jobs.Tests;
 public sealed class GroupTests
 {
     [Fact]
+    public void AJobIsNotPulledAheadOfAnEarlierJobOfItsGroupThatALimitHolds()
+    {
+        using var shard = new Shard();
+        shard.SetLimit("stripe", concurrency: 0);
+        List<JobId> ids = shard.Enqueue("q", Of("g", delayMs: 5) with { Limits = ["stripe"] }, Of("g", delayMs: 6), Of("h", delayMs: 7));
+        Assert.Equal([ids[2]], shard.Lease("q", 10, pullAheadMs: 100).Select(token => token.Job));
+    }
+
+    [Fact]
     public void JobsOfAGroupRunOneAtATimeInTheOrderInWhichTheyBecameDue()
     {
         using var shard = new Shard();

@@ -21,7 +21,8 @@ public sealed class InterleavingTests
         cluster.Enqueue(leader, "work", "1");
         cluster.AwaitSameState();
         LogIndex before = Applied(leader);
-        follower.Loops!.Hold("apply", cluster.Clock.MonotonicMicroseconds + 2_000_000);
+        // For less than four election timeouts, after which a node withdraws its lease requests (UndeliveredLeaseTests).
+        follower.Loops!.Hold("apply", cluster.Clock.MonotonicMicroseconds + 1_000_000);
         Task<CommandOutcome> waiting = cluster.LeaseAsync(follower, "work", 1, waitMs: 0).AsTask();
         cluster.RunUntil(() => Applied(leader) > before, "the leader has granted it");
 

@@ -49,6 +49,16 @@ public sealed partial class JobModel
         return null;
     }
 
+    /// <summary>The dependencies of follow-ups have dependents before the job that they follow ends.</summary>
+    private void HoldDependencies(IReadOnlyList<ModelFollowUp> followUps)
+    {
+        foreach ((string name, PlainJob job) in followUps)
+        {
+            foreach (JobId id in Resolve(job).Where(id => id.Shard == Shard && Find(id.Sequence) is not null))
+                Hold(DependencyOn(id.Sequence), IsOwn(name) ? 0 : JobLimits.DependencyHoldMs);
+        }
+    }
+
     /// <summary>Enqueues them, those for other shards by way of a message to each. Returns their numbers.</summary>
     private string Follow(IReadOnlyList<ModelFollowUp> followUps)
     {

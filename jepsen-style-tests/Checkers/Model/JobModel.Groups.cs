@@ -98,12 +98,14 @@ public sealed partial class JobModel
 
     private IEnumerable<ModelJob> ForThoseThatPull(ModelQueue queue, long until)
     {
-        int passed = 0;
+        var passed = new List<string?>();
         foreach ((long runAt, ulong sequence) in queue.Scheduled)
         {
-            if (runAt > until || passed == PassedAhead) yield break;
-            if (CouldStart(_jobs[sequence])) yield return _jobs[sequence];
-            else passed++;
+            if (runAt > until || passed.Count == PassedAhead) yield break;
+            ModelJob job = _jobs[sequence];
+            bool wouldOvertake = job is { Group: not null, HasPlace: false } && passed.Contains(job.Group);
+            if (!wouldOvertake && CouldStart(job)) yield return job;
+            else passed.Add(job.Group);
         }
     }
 

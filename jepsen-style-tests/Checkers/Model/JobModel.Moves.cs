@@ -24,7 +24,8 @@ public sealed partial class JobModel
         bool isTied = job.Dependencies.Count > 0 || job.HasDependents;
         if (to == job.Queue.Name || job.IsUnderWay || isTied) return false;
         if (Settings.Shards == 0 || (IsOwn(to) && Queue(to) is null && _queues.Count >= Settings.MaxQueues)) return false;
-        var move = new ModelMove(to, Shots.Place(job.Sequence, job.Queue.Name)!, job.Copy() with { RunAtMs = job.State == JobState.Dead ? Now : job.RunAt });
+        long runAt = job.State == JobState.Dead || job.HasPlace ? Now : job.RunAt;
+        var move = new ModelMove(to, Shots.Place(job.Sequence, job.Queue.Name)!, job.Copy() with { RunAtMs = runAt });
         if (!job.State.IsFinished()) Finish(job, JobState.Cancelled, JobReason.None);
         job.GoesTo = to;
         Stay(job, JobState.Cancelled, job.ForgetAt, movedTo: null);

@@ -105,6 +105,7 @@ public sealed partial class JobModel
                 continue;
             }
 
+            HoldDependencies(item.FollowUps);
             end(job!, item);
             Touched(job!);
             rows.Add("Ok" + Follow(item.FollowUps));

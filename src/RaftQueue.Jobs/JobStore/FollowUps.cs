@@ -44,6 +44,23 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         return ResultCode.Ok;
     }
 
+    /// <summary>
+    /// Called before the job that they follow ends. Their dependencies in this shard, such as that job itself, have dependents from
+    /// now on, and keep their outcomes until the follow-ups are linked to them.
+    /// </summary>
+    public void HoldDependencies(ReadOnlySpan<byte> followUps)
+    {
+        for (var each = new FollowUp.Reader(followUps); each.MoveNext();)
+        {
+            if (each.Current.Job.DependsOn.IsEmpty) continue;
+            long durationMs = _state.IsOwn(each.Current.Queue) ? 0 : JobLimits.DependencyHoldMs;
+            foreach (JobId id in dependents.Resolve(each.Current.Job.DependsOn, earlier: []))
+            {
+                if (_state.TryFind(id, out _)) dependents.Hold(id, durationMs);
+            }
+        }
+    }
+
     /// <summary>Enqueues them and writes the id of each; nil for one of another shard.</summary>
     public void Enqueue(ReadOnlySpan<byte> followUps, in MessagePackWriter writer)
     {

@@ -87,7 +87,7 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     {
         long until = _entry.Now + command.PullAheadMs;
         int ahead = 0;
-        int passed = 0;
+        List<long?>? passed = null;
         TreeEntry next = default;
         while (room.Jobs > 0 && limits.LeasesLeft(queue) > 0 && queue.Scheduled.HasDue(until))
         {

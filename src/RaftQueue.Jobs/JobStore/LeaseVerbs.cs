@@ -111,7 +111,7 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
 
     private void HandBack(scoped in ReleaseItem item, LeaseEnd end, in MessagePackWriter writer)
     {
-        if (!TryEnd(item.Lease, end, followUps: default, writer, out JobRecord job, out QueueState queue)) return;
+        if (!TryEnd(item.Lease, end, next: default, writer, out JobRecord job, out QueueState queue)) return;
         long slot = item.Lease.Slot;
         lifecycle.EndAttempt(queue, ref job, end, AttemptOutcome.Released, default);
         job.Attempt--;
@@ -176,12 +176,12 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
     private bool TryEnd(
         LeaseReference lease,
         LeaseEnd end,
-        ReadOnlySpan<byte> followUps,
+        ReadOnlySpan<byte> next,
         in MessagePackWriter writer,
         out JobRecord job,
         out QueueState queue)
     {
-        if (!followUps.IsEmpty && IsRefused(lease, end, followUps, writer))
+        if (!next.IsEmpty && IsRefused(lease, end, next, writer))
         {
             (job, queue) = (default, null!);
             return false;
@@ -190,8 +190,9 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
         bool live = TryTakeUp(lease, end, out job, out queue);
         bool repeat = !live && job.Sequence != 0 && lease.Fence != 0 && job.Fence == lease.Fence && job.LastEnd == end;
         _entry.Note(live ? 1UL : repeat ? 2UL : 0);
+        if (live && !next.IsEmpty) followUps.HoldDependencies(next);
         if (!_entry.IsShown) return live;
-        writer.WriteArrayHeader(live && !followUps.IsEmpty ? TokenRow.FieldCount + 1 : TokenRow.FieldCount);
+        writer.WriteArrayHeader(live && !next.IsEmpty ? TokenRow.FieldCount + 1 : TokenRow.FieldCount);
         writer.WriteInt64((byte)(live || repeat ? TokenStatus.Ok : TokenStatus.LeaseLost));
         return live;
     }

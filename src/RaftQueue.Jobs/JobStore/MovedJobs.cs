@@ -78,11 +78,14 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
         return new JobId(job.Sequence, _state.Shard, slot);
     }
 
-    /// <summary>A job that is not due yet keeps its due time, so that a move never makes it run early.</summary>
+    /// <summary>
+    /// A job that is not due yet keeps its due time, so that a move never makes it run early. The head of a group that is waiting
+    /// for another attempt is due at once: its copy would otherwise fall behind the rest of the group.
+    /// </summary>
     private void Write(in MessagePackWriter writer, byte[] to, QueueState queue, long slot, in JobRecord job)
     {
         JobSpec spec = JobCopies.SpecOf(_jobs, job);
-        spec.RunAtMs = job.State == JobState.Dead ? _entry.Now : job.RunAt;
+        spec.RunAtMs = job.State == JobState.Dead || job.Has(JobFlags.HasPlace) ? _entry.Now : job.RunAt;
         var origin = new JobReference { Id = new JobId(job.Sequence, _state.Shard, slot), Queue = queue.Name };
         MovedJobCommand.WriteContent(writer, to, origin, spec);
     }

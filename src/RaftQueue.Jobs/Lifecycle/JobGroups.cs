@@ -94,19 +94,21 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     }
 
     /// <summary>
-    /// The earliest job that is scheduled until then and not held back by its group or a limit. <paramref name="passed"/> were, the last of them
-    /// is <paramref name="entry"/>.
+    /// The earliest job that is scheduled until then and not held back by its group or a limit. <paramref name="passed"/> has the group of each job
+    /// that was, and <paramref name="entry"/> is the last of them. Later jobs of those groups must not overtake them.
     /// </summary>
-    public bool TryFirstAhead(QueueState queue, long until, ref TreeEntry entry, ref int passed)
+    public bool TryFirstAhead(QueueState queue, long until, ref TreeEntry entry, ref List<long?>? passed)
     {
-        while (passed < MostPassedAhead)
+        while (passed is not { Count: >= MostPassedAhead })
         {
             TreeEntry last = entry;
-            if (!(passed == 0 ? queue.Scheduled.Entries.TryFirst(out entry) : queue.Scheduled.Entries.TryNext(last, out entry))) return false;
+            if (!(passed is null ? queue.Scheduled.Entries.TryFirst(out entry) : queue.Scheduled.Entries.TryNext(last, out entry))) return false;
             if (entry.Time > until) return false;
             JobRecord job = _jobs.Load(entry.Value);
-            if ((!job.Has(JobFlags.Grouped) || job.Has(JobFlags.HasPlace) || IsOpen(queue, GroupOf(job))) && states.Limited.HasRoom(job)) return true;
-            passed++;
+            long? group = job.Has(JobFlags.Grouped) ? GroupOf(job) : null;
+            bool hasTurn = group is null || job.Has(JobFlags.HasPlace) || (IsOpen(queue, group.Value) && passed?.Contains(group) != true);
+            if (hasTurn && states.Limited.HasRoom(job)) return true;
+            (passed ??= []).Add(group);
         }
 
         return false;
@@ -115,7 +117,7 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     public bool HasAhead(QueueState queue, long until)
     {
         TreeEntry first = default;
-        int passed = 0;
+        List<long?>? passed = null;
         return queue.Scheduled.HasDue(until) && TryFirstAhead(queue, until, ref first, ref passed);
     }
 }

@@ -38,6 +38,30 @@ public sealed class CopyTests(TwoShardNode node) : IClassFixture<TwoShardNode>
         Assert.Equal(ids[1], (string?)(await node.LeaseAsync(_orders))["id"]);
     }
 
+    [Theory, MemberData(nameof(Shards))]
+    public async Task AJobStaysForAFollowUpThatDependsOnIt(int shard)
+    {
+        await node.ConfigureAsync(_orders, $$"""{"deadLetterQueue":"{{node.NewQueue(0)}}"}""");
+        string shipments = node.NewQueue(shard);
+        string payment = await node.EnqueueAsync(_orders);
+        await node.FinishAsync(_orders, "nack", $$""" "dead":true,"then":[{"queue":"{{shipments}}","dependsOn":["{{payment}}"]}] """);
+
+        Assert.Equal(200, (await node.RetryAsync(payment)).Status);
+        await node.SucceedAsync(_orders);
+        await node.SucceedAsync(shipments);
+    }
+
+    [Theory, MemberData(nameof(Shards))]
+    public async Task AMovedGroupKeepsItsOrderWhileItsHeadIsInBackOff(int shard)
+    {
+        string target = node.NewQueue(shard);
+        for (int i = 0; i < 3; i++) await node.EnqueueAsync(_orders, $$"""{"payload":{{i}},"group":"g"}""");
+        await node.FinishAsync(_orders, "nack", "\"delayMs\":3600000");
+        await node.OperateAsync("/v1/jobs/bulk", $$"""{"filter":{"queue":"{{_orders}}"},"action":"move","to":"{{target}}"}""");
+
+        Assert.Equal(0, (int?)(await node.LeaseAsync(target))["payload"]);
+    }
+
     [Fact]
     public async Task ABulkCancelOfPairsLeavesNothingReady()
     {

@@ -30,6 +30,23 @@ public sealed class FlowResultTests(TwoShardNode node) : IClassFixture<TwoShardN
     }
 
     [Theory, MemberData(nameof(Shards))]
+    public async Task AFollowUpGetsTheResultOfAJobThatIsNotKept(int shard)
+    {
+        string queue = node.NewQueue(shard);
+        string part = await node.EnqueueAsync(queue, """{"keepMs":0}""");
+        await node.FinishAsync(queue, "ack", $$""" "result":7,"then":[{"queue":"{{_joins}}","dependsOn":["{{part}}"]}] """);
+        Assert.Equal(7, (int?)(await node.LeaseAsync(_joins))["dependencies"]![0]!["result"]);
+    }
+
+    [Fact]
+    public async Task ADependencyInAShardThatDoesNotExistIsNotFound()
+    {
+        var id = new Jobs.JobId(5, new Primitives.ShardId(7), 5);
+        Reply reply = await node.Http.PostAsync($"/v1/queues/{_joins}/jobs", $$"""{"dependsOn":["{{id}}"]}""");
+        Assert.Equal((404, "job_not_found"), (reply.Status, reply.Code));
+    }
+
+    [Theory, MemberData(nameof(Shards))]
     public async Task ASuccessStaysRecordedWhenThePartIsRunAgain(int shard)
     {
         (string queue, string other) = (node.NewQueue(shard), node.NewQueue(shard));

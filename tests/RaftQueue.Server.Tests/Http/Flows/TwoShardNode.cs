@@ -83,7 +83,8 @@ public sealed class TwoShardNode : IAsyncLifetime
         }
     }
 
-    private async Task FinishAsync(string queue, string verb, string fields)
+    /// <summary>Leases a job and acks or nacks it, with these JSON members beside the token.</summary>
+    public async Task FinishAsync(string queue, string verb, string fields)
     {
         JsonNode job = await LeaseAsync(queue);
         Reply reply = await Http.PostAsync($"/v1/leases/{verb}", $$"""{"{{verb}}s":[{"token":"{{job["lease"]!["token"]}}",{{fields}}}]}""");

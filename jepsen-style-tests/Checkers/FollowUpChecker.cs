@@ -21,7 +21,8 @@ public static class FollowUpChecker
             ShardId to = message.Dead is { } dead
                 ? QueueName.ShardOf(Encoding.UTF8.GetBytes(dead.Letter.Queue), shards.Count)
                 : message.To;
-            long[] taken = [.. shards[to.Value].Received.Where(received => received.Key == message.Key).Select(received => received.At)];
+            long[] taken =
+                [.. shards[to.Value].Received.Where(received => received.Key == message.Key).Select(received => received.At)];
             string name = $"message {message.Number} of shard {message.From.Value} to {to.Value}";
             Require.That(taken.Length > 0 || !message.IsDelivered, $"P13: {name} was forgotten, and not taken there");
             Require.That(taken.Length < 2, $"P13: {name} was taken {taken.Length} times");

@@ -5,7 +5,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.State;
 
-/// <summary>What is to be brought to other shards. A timer that never fires stands for each, in the order in which they came.</summary>
+/// <summary>Unconfirmed messages to other shards. Each has a timer that never fires, which orders them by number.</summary>
 internal sealed class Messages(PageStore pages, int header, BlobStore blobs, Timers timers)
 {
     private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, Marshal.SizeOf<Record>());

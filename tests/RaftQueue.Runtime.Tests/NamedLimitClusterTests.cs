@@ -131,6 +131,33 @@ public sealed class NamedLimitClusterTests : IDisposable
         Assert.Single(TestCommands.Grants(Await(waiting)));
     }
 
+    /// <summary>With <paramref name="withSingles"/>, most jobs need only the limit of their shard.</summary>
+    [Theory]
+    [InlineData(0, 1, true)]
+    [InlineData(1, 0, true)]
+    [InlineData(0, 1, false)]
+    [InlineData(1, 2, false)]
+    public void ShardsThatNeedTheSameTwoClusterLimitsFinishAllJobs(int first, int second, bool withSingles)
+    {
+        string[] limits = [NameIn(first, "a"), NameIn(second, "b")];
+        int[] shards = [first, second];
+        foreach (string limit in limits) SetLimit(limit, new Limit(1, null, IsOfCluster: true));
+        for (int side = 0; side < 2; side++)
+        {
+            for (int round = 0; round < 5; round++)
+            {
+                Fill(shards[side], 1, limits);
+                if (withSingles) Fill(shards[side], 3, [limits[side]]);
+            }
+
+            AddWorkers(NameIn(shards[side], "q"), workers: 2, maxJobs: 1, waitMs: 2000, runMs: 50);
+        }
+
+        int jobs = withSingles ? 40 : 10;
+        for (int seconds = 0; seconds < 20 && _startsMs.Count < jobs; seconds++) Work(1000);
+        Assert.Equal(jobs, _startsMs.Count);
+    }
+
     private static string NameIn(int shard, string prefix) =>
         Enumerable.Range(0, 100).Select(i => $"{prefix}{i}").First(name => ShardOf(name).Value == shard);
 

@@ -5,9 +5,10 @@ namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Keeps a job that needs several permits from being starved by later jobs that need fewer. A lease request nominates the first
-/// such job of its queue, which then claims all of its limits or none, so claims cannot deadlock. A claim withholds nothing until
-/// a later job that needs fewer permits takes the last permit of one of these limits. From then on each of them reserves a permit
-/// for the nominee, which is leased as soon as it has them all. Claims lapse unless lease requests renew them.
+/// such job of its queue, which then claims all of its limits or none, so the claims of one shard cannot deadlock (for several
+/// shards, see <see cref="LimitUses"/>). A claim withholds nothing until a later job that needs fewer permits takes the last
+/// permit of one of these limits. From then on each of them reserves a permit for the nominee, which is leased as soon as it has
+/// them all. Claims lapse unless lease requests renew them.
 /// </summary>
 internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
 {

@@ -9,6 +9,11 @@ namespace RaftQueue.Jobs.State;
 /// Limits with <c>scope: cluster</c>. The shard that the name hashes to is the home shard and lends permits to the others. A lent
 /// permit counts against the concurrency until it is returned, and against the rate until one span after its use is reported, so
 /// neither is exceeded however late a message is. Messages carry increments, so their order does not matter.
+/// <para>
+/// Shards whose jobs need the same limits acquire them in the order of their names. A reserved permit is still lent while the job
+/// lacks an earlier one from another shard, which prevents deadlock. A permit of the job's first limit is kept longer than the
+/// others, so two shards that each hold a part do not swap their permits forever.
+/// </para>
 /// </summary>
 internal sealed partial class LimitUses
 {
@@ -123,7 +128,7 @@ internal sealed partial class LimitUses
             Name = name,
             Started = use.Started,
             Released = Math.Max(0, use.Borrowed - use.Running) - use.Spare,
-            Unused = now >= use.BorrowedAt + UnusedMs ? use.Spare : 0,
+            Unused = use.Spare > 0 && now >= use.BorrowedAt + KeepSparesMs(use, name) ? use.Spare : 0,
         };
         use.Borrowed -= report.Released + report.Unused;
         use.Spare -= report.Unused;
@@ -140,6 +145,37 @@ internal sealed partial class LimitUses
         }
 
         if (report is not { Requested: 0, Started: 0, Unused: 0, Released: 0 }) Send(state.ShardOf(name), report);
+    }
+
+    /// <summary>How long spare permits are kept: a multiple of <see cref="UnusedMs"/>, the interval of their timer.</summary>
+    private long KeepSparesMs(in LimitUse use, ReadOnlySpan<byte> name) =>
+        use.Claim != default && IsFirstOfSeveral(use.Claim, name) ? 2 * UnusedMs : UnusedMs;
+
+    /// <summary>Whether the claiming job needs other cluster-wide limits, all of which sort after this one.</summary>
+    private bool IsFirstOfSeveral(in PermitClaim claim, ReadOnlySpan<byte> name)
+    {
+        bool hasLater = false;
+        for (var names = new LimitNames(state.AllLimitsOf(state.Jobs.Load(claim.Slot))); names.MoveNext();)
+        {
+            if (state.Limits.For(names.Current) is not { IsOfCluster: true }) continue;
+            int order = names.Current.SequenceCompareTo(name);
+            if (order < 0) return false;
+            hasLater |= order > 0;
+        }
+
+        return hasLater;
+    }
+
+    /// <summary>Whether the claiming job waits for another shard's permit of a limit that sorts before this one.</summary>
+    private bool LacksEarlierPermit(in PermitClaim claim, ReadOnlySpan<byte> name, long now)
+    {
+        for (var names = new LimitNames(state.AllLimitsOf(state.Jobs.Load(claim.Slot))); names.MoveNext();)
+        {
+            if (names.Current.SequenceCompareTo(name) >= 0 || !LivesElsewhere(names.Current)) continue;
+            if (FreePermits(names.Current, now, claim.Sequence) <= 0) return true;
+        }
+
+        return false;
     }
 
     /// <summary>Assigns spare permits to running jobs that have none.</summary>

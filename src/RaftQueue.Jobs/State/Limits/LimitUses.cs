@@ -142,6 +142,13 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         _slab.Write(slot, use);
         var offer = new Offer(limit, use.Claim.ReservesSlot ? use.Claim.Slot : 0);
         long free = waits ? FreePermits(name, now) : 0;
+        if (waits && free <= 0 && use.Claim.ReservesSlot
+            && (waiting.Sequence >= FirstShard || TryFindWaiting(limit, FirstShard - 1, out waiting))
+            && LacksEarlierPermit(use.Claim, name, now))
+        {
+            free = FreePermits(name, now, use.Claim.Sequence);
+        }
+
         if (free <= 0)
         {
             SetTimerOrForget(limit, slot, now);
@@ -222,7 +229,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         RateLimit? rate = state.Limits.For(NameOf(use))?.Rate;
         bool holds = Holds(limit);
         if (use.Claim != default) LookAgain(limit, slot, Math.Max(now, use.Claim.UntilMs));
-        if (use.Spare > 0) LookAgain(limit, slot, Math.Max(now, use.BorrowedAt + UnusedMs));
+        if (use.Spare > 0) LookAgain(limit, slot, now + UnusedMs - ((now - use.BorrowedAt) % UnusedMs));
         if (use.Requested > 0) LookAgain(limit, slot, Math.Max(now, use.RequestedAt + LostMs));
         if (rate is not null && use.Claim.ReservesSlot) AwaitPermits(limit, slot, rate, 1, now);
         if (rate is not null && holds) AwaitPermits(limit, slot, rate, use.Claim.ReservesStart ? 2 : 1, now);

@@ -158,6 +158,18 @@ public sealed class NamedLimitClusterTests : IDisposable
         Assert.Equal(jobs, _startsMs.Count);
     }
 
+    [Fact]
+    public void ARateThatAnotherShardHasExhaustedDoesNotBlockOtherLimits()
+    {
+        SetLimit(Api, new Limit(null, new RateLimit(1, 86_400_000, 1), IsOfCluster: true));
+        SetLimit("db", new Limit(1, null));
+        Assert.Single(TestCommands.Grants(Await(Lease(Fill(shard: 0, 1, [Api]), maxJobs: 1, waitMs: 0))));
+        Fill(shard: 1, 1, ["db", Api]);
+        AddWorkers(Fill(shard: 1, 10, ["db"]), workers: 1, maxJobs: 1, waitMs: 2000, runMs: 10);
+        Work(8000);
+        Assert.Equal(10, _startsMs.Count);
+    }
+
     private static string NameIn(int shard, string prefix) =>
         Enumerable.Range(0, 100).Select(i => $"{prefix}{i}").First(name => ShardOf(name).Value == shard);
 

@@ -9,6 +9,7 @@ namespace RaftQueue.Checkers.Model;
 public sealed partial class JobModel
 {
     private const long ClaimMs = 3_000;
+    private const long MaxRateWaitMs = 5_000;
     private const int MaxLinesExamined = 32;
 
     /// <summary>
@@ -54,7 +55,7 @@ public sealed partial class JobModel
     private void Claim(ModelJob job, long untilMs)
     {
         string[] needed = PermitsOf(job);
-        bool reserves = job.Queue.IsNomineeOvertaken;
+        bool reserves = job.Queue.IsNomineeOvertaken && !needed.Any(name => Limits.IsRateExhaustedFor(name, MaxRateWaitMs));
         foreach (string name in needed)
         {
             bool reservesStart =

@@ -43,6 +43,10 @@ public sealed class ModelLimits
             && (!starts || UseOf(name).HasStart(limit, Now, claim is { ReservesStart: true } ? 1 : 0));
     }
 
+    /// <summary>Whether the limit's rate has no permit within this time.</summary>
+    public bool IsRateExhaustedFor(string name, long durationMs) =>
+        For(name) is { } limit && !UseOf(name).HasStart(limit, Now + durationMs, reserved: 0);
+
     /// <summary>The first limit of the job or its queue that has no permit for it; null if each has one.</summary>
     public string? FirstFull(ModelJob job, bool starts = true)
     {

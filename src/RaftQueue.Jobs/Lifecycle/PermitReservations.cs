@@ -15,6 +15,9 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     private const long ClaimMs = 3_000;
     private const long RenewAfterMs = 1_000;
 
+    /// <summary>Nothing is reserved while one of the job's rates stays exhausted for longer than this.</summary>
+    private const long MaxRateWaitMs = 5_000;
+
     /// <summary>A lease request looks for a nominee among this many lines.</summary>
     private const int MaxLinesExamined = 32;
 
@@ -109,9 +112,11 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     private void Claim(long slot, JobRecord job, long untilMs)
     {
         List<byte[]> needed = PermitsOf(job);
-        bool reserves = _queues.At(job.Queue).Limited.IsOvertaken;
+        bool isOvertaken = _queues.At(job.Queue).Limited.IsOvertaken;
+        bool reserves = isOvertaken && !needed.Exists(name => _uses.IsRateExhaustedFor(name, MaxRateWaitMs, _entry.Now));
         bool reservesStarts = reserves && needed.TrueForAll(name => _uses.FreeSlots(name, _entry.Now, job.Sequence) > 0);
-        List<byte[]> lacking = reserves ? needed.FindAll(name => _uses.FreePermits(name, _entry.Now, job.Sequence) <= 0) : [];
+        List<byte[]> lacking =
+            isOvertaken ? needed.FindAll(name => _uses.FreePermits(name, _entry.Now, job.Sequence) <= 0) : [];
         long longestLackingMs = lacking.Select(SpanMsOf).DefaultIfEmpty().Max();
         foreach (byte[] name in needed)
         {

@@ -118,6 +118,20 @@ public sealed class PermitReservationTests : IDisposable
         Assert.Equal(both, Assert.Single(_shard.LeaseAll("q")).Job);
     }
 
+    [Fact]
+    public void NothingIsReservedUntilShortlyBeforeAnExhaustedRateHasAPermit()
+    {
+        const long DayMs = 86_400_000;
+        _shard.SetLimit("daily", null, new RateLimit(1, DayMs, 1));
+        List<JobId> both = _shard.EnqueueLimited("q", 2, "a", "daily");
+        _shard.EnqueueLimited("q", 10, "a");
+        for (int i = 0; i < 6; i++) _shard.Ack(Assert.Single(_shard.LeaseAll("q")));
+        _shard.Advance(DayMs - 1000);
+        Assert.Empty(_shard.LeaseAll("q"));
+        _shard.Advance(1001);
+        Assert.Equal(both[1], Assert.Single(_shard.LeaseAll("q")).Job);
+    }
+
     private List<LeaseToken> OccupyBoth()
     {
         _shard.EnqueueLimited("first", 1, "a");

@@ -42,6 +42,18 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         return use.Requested > 0 || use.Spare > 0 || use.Running >= state.Limits.For(name)!.Concurrency;
     }
 
+    /// <summary>
+    /// Whether the rate has no permit within this time. Only the home shard knows all starts of a cluster-wide limit, so the other
+    /// shards also assume so if the span is longer and their request has been pending for this time.
+    /// </summary>
+    public bool IsRateExhaustedFor(ReadOnlySpan<byte> name, long durationMs, long now)
+    {
+        if (state.Limits.For(name)?.Rate is not { } rate) return false;
+        LimitUse use = Read(name, now, sequence: 0);
+        return PermitsLeft(use with { Unreported = 0 }, rate, now + durationMs) <= 0
+            || (rate.PerMs > durationMs && use is { Spare: 0, Requested: > 0 } && now >= use.RequestedAt + durationMs);
+    }
+
     /// <summary>Leased jobs of this shard that need the limit.</summary>
     public long Running(long limit) => TryFind(limit, out long slot) ? _slab.Read<LimitUse>(slot).Running : 0;
 

@@ -170,6 +170,30 @@ public sealed class NamedLimitClusterTests : IDisposable
         Assert.Equal(10, _startsMs.Count);
     }
 
+    [Fact]
+    public void APollerSharesAContendedLimitAndDoesNotKeepItAfterLeaving()
+    {
+        SetLimit(Api, new Limit(1, null, IsOfCluster: true));
+        AddWorkers(Fill(shard: 0, 300, [Api]), workers: 2, maxJobs: 1, waitMs: 250, runMs: 100);
+        string queue = Fill(shard: 1, 20, [Api]);
+        int polled = 0;
+        for (int poll = 0; poll < 7; poll++)
+        {
+            Work(2000);
+            CommandOutcome outcome = Await(Lease(queue, maxJobs: 1, waitMs: 0));
+            if (outcome.Code == ResultCode.Empty) continue;
+            (JobId job, ulong fence, _) = Assert.Single(TestCommands.Grants(outcome));
+            Submit(ShardOf(queue), CommandType.Ack, TestCommands.Ack(job, fence));
+            polled++;
+        }
+
+        Assert.InRange(polled, 3, 7);
+        Work(6000);
+        int before = _startsMs.Count;
+        Work(1000);
+        Assert.InRange(_startsMs.Count - before, 8, 10);
+    }
+
     private static string NameIn(int shard, string prefix) =>
         Enumerable.Range(0, 100).Select(i => $"{prefix}{i}").First(name => ShardOf(name).Value == shard);
 

@@ -59,4 +59,10 @@ internal struct LimitUse
 
     /// <summary>Other shards: the home shard has not yet responded to the request, not even with zero permits.</summary>
     public bool AwaitsResponse;
+
+    /// <summary>
+    /// Other shards: a lease request found the shard without permits. Those that arrive after the first response are kept for the
+    /// next request.
+    /// </summary>
+    public bool AwaitsWorker;
 }

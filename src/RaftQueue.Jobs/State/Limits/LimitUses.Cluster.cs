@@ -24,6 +24,11 @@ internal sealed partial class LimitUses
     /// </summary>
     private const long UnusedMs = 1_000;
 
+    /// <summary>
+    /// Permits that arrive too late for a lease request that found none are kept for the next poll, for at most this time.
+    /// </summary>
+    private const long NextPollMs = 5 * UnusedMs;
+
     /// <summary>A request for permits that has had no response for this long is repeated.</summary>
     private const long LostMs = 60_000;
 
@@ -46,6 +51,7 @@ internal sealed partial class LimitUses
         long slot = FindOrCreate(limit, name);
         LimitUse use = _slab.Read<LimitUse>(slot);
         long usable = Math.Min(allowed.Concurrency - use.Running ?? permits, allowed.Rate?.Burst ?? permits);
+        use.AwaitsWorker = use.Borrowed == 0;
         _slab.Write(slot, use with { Wanted = Math.Max(use.Wanted, Math.Min(permits, usable)) });
         LookAgain(limit, slot, now);
     }
@@ -71,6 +77,7 @@ internal sealed partial class LimitUses
         use.Borrowed += permits;
         use.Spare += permits;
         if (permits > 0) use.BorrowedAt = now;
+        if (permits > 0 && use.AwaitsResponse) use.AwaitsWorker = false;
         use.Requested = Math.Max(0, use.Requested - permits);
         use.RequestedAt = now;
         use.AwaitsResponse = false;
@@ -148,8 +155,17 @@ internal sealed partial class LimitUses
     }
 
     /// <summary>How long spare permits are kept: a multiple of <see cref="UnusedMs"/>, the interval of their timer.</summary>
-    private long KeepSparesMs(in LimitUse use, ReadOnlySpan<byte> name) =>
-        use.Claim != default && IsFirstOfSeveral(use.Claim, name) ? 2 * UnusedMs : UnusedMs;
+    private long KeepSparesMs(in LimitUse use, ReadOnlySpan<byte> name)
+    {
+        if (use.AwaitsWorker) return NextPollMs;
+        return use.Claim != default && IsFirstOfSeveral(use.Claim, name) ? 2 * UnusedMs : UnusedMs;
+    }
+
+    /// <summary>A lease request has seen the spare permits. Those that it leaves are returned after the usual time.</summary>
+    private static void NoteWorker(ref LimitUse use, long now)
+    {
+        if (use is { AwaitsWorker: true, Spare: > 0 }) (use.BorrowedAt, use.AwaitsWorker) = (now, false);
+    }
 
     /// <summary>Whether the claiming job needs other cluster-wide limits, all of which sort after this one.</summary>
     private bool IsFirstOfSeveral(in PermitClaim claim, ReadOnlySpan<byte> name)

@@ -43,8 +43,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     }
 
     /// <summary>
-    /// Whether the rate has no permit within this time. Only the home shard knows all starts of a cluster-wide limit, so the other
-    /// shards also assume so if the span is longer and their request has been pending for this time.
+    /// Whether the rate has no permit within this time. Only the home shard knows all starts of a cluster-wide limit, so the
+    /// other shards also assume so if the span is longer and their request has been pending for this time.
     /// </summary>
     public bool IsRateExhaustedFor(ReadOnlySpan<byte> name, long durationMs, long now)
     {
@@ -85,6 +85,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         LimitUse use = _slab.Read<LimitUse>(slot);
         use.Running += jobs;
         Primitives.Invariant.That(use.Running >= 0, "a permit is released once");
+        if (jobs > 0) NoteWorker(ref use, now);
         UseSpares(ref use);
         _slab.Write(slot, use);
         if (use.Borrowed > 0 || use.Claim.ReservesSlot || (jobs < 0 && Holds(limit))) LookAgain(limit, slot, now);
@@ -118,6 +119,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         LimitUse use = _slab.Read<LimitUse>(slot);
         bool changesRoom = (use.Claim.ReservesSlot, use.Claim.ReservesStart) != (claim.ReservesSlot, claim.ReservesStart);
         use.Claim = claim;
+        NoteWorker(ref use, now);
         _slab.Write(slot, use);
         if (changesRoom) LookAgain(limit, slot, now);
         else SetTimerOrForget(limit, slot, now);

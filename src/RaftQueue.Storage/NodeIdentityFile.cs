@@ -17,7 +17,7 @@ public static class NodeIdentityFile
     private const byte Padding = (byte)'\n';
 
     /// <summary>Another one for each change after which a version cannot read a directory, any file of it, that one before it made.</summary>
-    private const string Format = "raftqueue-directory-6";
+    private const string Format = "raftqueue-directory-7";
 
     public static bool Exists(IDisk disk, string directory) =>
         disk.FileExists(Path.Combine(directory, Name)) || disk.FileExists(Path.Combine(directory, CopyName));

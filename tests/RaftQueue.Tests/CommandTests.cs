@@ -33,7 +33,8 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         Assert.Contains($"awaited by: {whole}", (await cluster.CommandAsync("job", parts[0])).Ok(), StringComparison.Ordinal);
         (await cluster.CommandAsync("job", "cancel", parts[1])).Ok();
         string dead = (await cluster.CommandAsync("job", whole)).Ok();
-        Assert.Contains("state:      dead (dependency)", dead, StringComparison.Ordinal);
+        Assert.Contains("state:      cancelled (dependency)", dead, StringComparison.Ordinal);
+        Assert.Contains($"error:      dependency {parts[1]} was cancelled", dead, StringComparison.Ordinal);
         Assert.Contains($"waited for: {parts[0]}, {parts[1]}", dead, StringComparison.Ordinal);
     }
 

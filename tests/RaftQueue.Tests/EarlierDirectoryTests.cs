@@ -15,7 +15,7 @@ namespace RaftQueue.Tests;
 public sealed class EarlierDirectoryTests : IDisposable
 {
     private const string Ready = "0000000000000g000000000001";
-    private const string WithKey = "00000000000050000000000009";
+    private const string WithKey = "0000000000008000000000000d";
     private readonly Scratch _scratch = new();
     private readonly int _port = Scratch.FreePorts(2);
 

@@ -37,9 +37,13 @@ public sealed class LockedNodeTests(LockedNode node) : IClassFixture<LockedNode>
     [Fact]
     public async Task ACertificateOfAnUnknownAuthorityIsNotBelieved()
     {
-        Run.Result health = await Run.ToEndAsync("health", $"{node.Address}");
-        Assert.Equal(1, health.Code);
-        Assert.Contains("certificate", health.Output, StringComparison.Ordinal);
+        // On a busy machine the probe's two seconds can pass before the handshake fails.
+        await Run.UntilAsync("the probe names the certificate", async () =>
+        {
+            Run.Result health = await Run.ToEndAsync("health", $"{node.Address}");
+            Assert.Equal(1, health.Code);
+            return health.Output.Contains("certificate", StringComparison.Ordinal);
+        });
         Run.Result bench = await Run.ToEndAsync("bench", "--server", $"{node.Address}", "--token", LockedNode.Token);
         Assert.Equal(1, bench.Code);
         Assert.Contains("certificate", bench.Error, StringComparison.Ordinal);

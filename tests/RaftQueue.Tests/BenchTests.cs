@@ -9,6 +9,10 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
     [Fact]
     public async Task EveryJobOfACycleIsEnqueuedAndDone()
     {
+        // A node compiles its metrics endpoint on the first request, which on a busy machine takes longer than the bench waits.
+        using var http = new HttpClient();
+        for (int node = 1; node <= 3; node++) await http.GetStringAsync(new Uri(cluster.Http(node), "metrics"));
+
         JsonElement report = await cluster.JsonAsync("bench", "cycle", "--queue", "cycle", "--jobs", "300", "--batch", "30", "--connections", "3");
         Assert.Equal(300, report.GetProperty("jobs").GetInt64());
         Assert.Equal(10, report.GetProperty("enqueue").GetProperty("count").GetInt64());

@@ -93,7 +93,9 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     public JobShot? Bygone(ulong sequence) => _bygone.GetValueOrDefault(sequence) ?? (Find(sequence) is { } job ? JustFinished(job) : null);
 
     private JobShot? JustFinished(ModelJob job) =>
-        job.State.IsFinished() && job.FinishedIn == Index ? job.Shot(withPayload: true) with { Dependents = job.DependentsAtEnd } : null;
+        job.State.IsFinished() && job.FinishedIn == Index
+            ? job.ShotAtEnd ?? job.Shot(withPayload: true) with { Dependents = job.DependentsAtEnd }
+            : null;
 
     /// <summary>The job unless there is none or it is forgotten.</summary>
     public ModelJob? Find(ulong sequence) => Kept(sequence) is { Queue.IsDeleted: false } job ? job : null;
@@ -360,6 +362,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         if (_finishedIn is { } other && other != job.Queue) TrimLater(other);
         _finishedIn = job.Queue;
         Touched(job);
+        job.ShotAtEnd = job.Dependencies.Count > 0 ? job.Shot(withPayload: true) : null;
         if (state == JobState.Dead) MoveDead(job);
     }
 

@@ -99,6 +99,9 @@ public sealed class ModelJob
     /// <summary><see cref="Dependents"/> when it was finished last.</summary>
     public string DependentsAtEnd { get; set; } = "";
 
+    /// <summary>A job with dependencies as it was when it finished last: their states can change later in the same entry.</summary>
+    public JobShot? ShotAtEnd { get; set; }
+
     private const int MostShownDependents = 100;
 
     private readonly List<ModelDependency> _everAsDependency = [];

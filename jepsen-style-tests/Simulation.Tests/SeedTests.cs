@@ -34,18 +34,23 @@ public sealed class SeedTests(ITestOutputHelper output)
         Assert.True(totals.Tally.CallsBesideMajority > totals.Passed, "clients go on while a majority alone is healed");
     }
 
-    /// <summary>Seeds in which every kind of fault happens.</summary>
+    /// <summary>
+    /// Any change to the server changes which faults a seed can inject, so the test searches for seeds that cover every kind.
+    /// </summary>
     [Fact]
     [Trait("Category", "Long")]
     public async Task DeterminismASeedIsTheSameRunInEveryProcess()
     {
         HashSet<FaultKind> missing = [.. Enum.GetValues<FaultKind>().Where(kind => kind != FaultKind.LoseMessages)];
-        foreach (ulong seed in (ulong[])[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 15, 16])
+        for (ulong seed = 1; missing.Count > 0 && seed <= 500; seed++)
         {
-            Task<string> there = HashOfAnotherProcessAsync(seed);
+            FaultSchedule schedule = FaultSchedule.Draw(SeedPlan.Draw(new RandomStreams(seed)), new RandomStreams(seed));
+            if (!schedule.Events.Any(fault => missing.Contains(fault.Kind))) continue;
             SeedOutcome here = SeedOutcome.Of(seed, () => new SeedRun(seed));
+            if (!missing.Overlaps(here.Faults.Keys)) continue;
             missing.ExceptWith(here.Faults.Keys);
-            Assert.StartsWith($"hash {here.Hash:x16}, {here.Events} events", await there, StringComparison.Ordinal);
+            string there = await HashOfAnotherProcessAsync(seed);
+            Assert.StartsWith($"hash {here.Hash:x16}, {here.Events} events", there, StringComparison.Ordinal);
         }
 
         Assert.Empty(missing);

@@ -22,7 +22,7 @@ public sealed class OperationTests : IDisposable
 
         int entries = RunToTheEnd();
         Assert.Equal("done 3998/3998/0", _shard.Replica.Operation(purge));
-        Assert.InRange(entries, 14, 20); // of 250 jobs each
+        Assert.InRange(entries, 24, 28); // an entry selects 333 jobs or processes 250
         Assert.Equal("q [1,0,2,0,0,0,0] oldest  totals 4001/0/0", _shard.Replica.Queue("q"));
         Assert.Contains("State = Scheduled", _shard.Text(later), StringComparison.Ordinal);
         Assert.Equal("Ok at " + _shard.Store.AppliedIndex.Next.Value + "\n  Ok\n  Ok", _shard.Run(CommandType.Ack, Bodies.Ack(leased)));
@@ -119,7 +119,7 @@ public sealed class OperationTests : IDisposable
         OperationId cancel = Begin(BulkAction.Cancel, new ModelFilter { Queue = "q" });
         JobId later = _shard.Enqueue("q", new PlainJob())[0];
         Assert.StartsWith("running", _shard.Replica.Operation(cancel), StringComparison.Ordinal);
-        Assert.InRange(RunToTheEnd(), 6, 9); // of 250 jobs each
+        Assert.InRange(RunToTheEnd(), 11, 14); // an entry selects 333 jobs or processes 250
         Assert.Equal("done 2000/1999/1", _shard.Replica.Operation(cancel));
         Assert.Equal("q [0,1,2,0,0,1998,0] oldest 1000000 totals 2001/0/0", _shard.Replica.Queue("q"));
         Assert.Contains("State = Ready", _shard.Text(later), StringComparison.Ordinal);

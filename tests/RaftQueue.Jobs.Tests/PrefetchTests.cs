@@ -80,6 +80,7 @@ public sealed class PrefetchTests : IDisposable
 
         Cold();
         _shard.Run(CommandType.Purge, Bodies.Operation("few"));
+        _shard.Advance(0); // the first entry mostly selects the jobs; this one deletes them
         RequireTogether(least: 250);
     }
 

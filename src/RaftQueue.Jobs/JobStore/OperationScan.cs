@@ -9,10 +9,11 @@ namespace RaftQueue.Jobs;
 /// </summary>
 internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : JobStorePart(state)
 {
-    /// <summary>
-    /// Points for a job whose rare fields are read, or that is added to the selection. Any other job costs one.
-    /// </summary>
+    /// <summary>Points for a job that is rejected by its rare fields. Any other rejected job costs one.</summary>
     private const int InspectionPoints = 4;
+
+    /// <summary>Points for adding a job to the selection. The insert is random, so it costs almost as much as processing.</summary>
+    private const int SelectionPoints = 12;
 
     /// <summary>
     /// Advances the scan by one job or queue and returns the cost in points. Ends the phase after the last queue.
@@ -45,7 +46,7 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
         if (filter.LooksInside && !_jobs.FitsInside(filter, job)) return InspectionPoints;
         if (!operation.Selection.TryFind(job.Sequence, out _))
             operation.Selection.Add(new JobSelection.Entry(job.Sequence, slot, IsSelected: true), _state.IsLarge);
-        return InspectionPoints;
+        return SelectionPoints;
     }
 
     /// <summary>Moves the cursor to the next job of the stage. False at the end of the stage.</summary>

@@ -40,6 +40,21 @@ public sealed class BulkSharingTests : IDisposable
     }
 
     [Fact]
+    public void AnEntrySelectsAboutAsManyJobsAsItProcesses()
+    {
+        _shard.EnqueueMany("mail", 10_000);
+        OperationId purge = _shard.Begin(CommandType.Purge, "mail");
+        int scanningEntries = 0;
+        int processingEntries = 0;
+
+        for (; _shard.Replica.Operation(purge) == "running 0/0/0"; scanningEntries++) _shard.Advance(0);
+        for (; !_shard.IsDone(purge); processingEntries++) _shard.Advance(0);
+
+        // Both phases access pages at random, so a larger batch in the scan would delay every other command in its entry.
+        Assert.InRange(scanningEntries, processingEntries / 2, processingEntries);
+    }
+
+    [Fact]
     public void OperationsTakeTurnsIfAnEntryHasCapacityForOnlyOne()
     {
         using Shard shard = BulkShard.Create(jobsPerEntry: 1);

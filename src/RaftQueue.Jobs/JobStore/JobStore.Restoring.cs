@@ -62,6 +62,8 @@ public sealed partial class JobStore
         EndLeases();
         // Before it nobody's checkpoint knows the new members.
         _entry.Output.CheckpointStarted = true;
+        // The subscriptions that the holds wait for may be pending in the backup, and could not be delivered until now.
+        _state.Dependencies.RenewHolds(_entry.Now + JobLimits.DependencyHoldMs);
     }
 
     /// <summary>Who held them worked for another cluster. From now on they have run out, and timers settle that as ever, some an entry.</summary>

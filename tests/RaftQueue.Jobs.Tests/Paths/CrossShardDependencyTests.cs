@@ -41,6 +41,25 @@ public sealed class CrossShardDependencyTests : IDisposable
     }
 
     [Fact]
+    public void AHeldOutcomeSurvivesTheRestoreOfAnOldBackup()
+    {
+        JobId payment = _payments.Enqueue("payments", new PlainJob { KeepMs = 0 })[0];
+        _payments.Run(CommandType.HoldDependencies, Bodies.HoldDependencies(payment));
+        JobId shipment = EnqueueShipment(payment);
+        _payments.Ack([.. _payments.Lease("payments")]);
+
+        foreach (Shard shard in new[] { _payments, _shipments })
+        {
+            shard.Now += 100 * JobLimits.DependencyHoldMs;
+            shard.BeginRestored();
+        }
+
+        Deliver(_shipments.Store.Messages(), _payments);
+        Deliver(_payments.Store.Messages(), _shipments);
+        Assert.Equal(JobState.Ready, _shipments.Replica.Shot(shipment)!.State);
+    }
+
+    [Fact]
     public void AnOlderReportDoesNotOverrideANewerOne()
     {
         JobId payment = _payments.Enqueue("payments", new PlainJob())[0];

@@ -122,6 +122,18 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         _records.Write(slot, record);
     }
 
+    /// <summary>Extends all holds, including those that are overdue, until <paramref name="untilMs"/>. Reads every timer.</summary>
+    public void RenewHolds(long untilMs)
+    {
+        var held = new List<long>();
+        for (TreeEntry timer = default; !IsEmpty && timers.TryNext(timer, out TreeEntry next); timer = next)
+        {
+            if (Timers.KindOf(next) == TimerKind.Dependents && (next.Value & HoldBit) != 0) held.Add(next.Value & ~HoldBit);
+        }
+
+        foreach (long slot in held) Hold(slot, untilMs);
+    }
+
     /// <summary>Fires a timer. Returns the next link to notify, or false if the timer is done and has been removed.</summary>
     public bool TryTakeNext(in TreeEntry timer, out long slot, out DependencyLink link)
     {

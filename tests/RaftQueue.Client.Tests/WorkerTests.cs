@@ -153,19 +153,42 @@ public sealed class WorkerTests
         Assert.True(lost);
     }
 
-    /// <summary>The job is dead by then: nobody else runs it, and an ack still counts.</summary>
+    /// <summary>The job is dead by then: no other worker runs it, and an ack still counts.</summary>
     [Fact]
-    public async Task TheLastAttemptGoesOnWithoutItsLease()
+    public async Task TheLastAttemptContinuesAfterItsLeaseExpired()
     {
-        var queue = new FakeQueue("1") { MaxAttempts = 1, ExtendReply = """{"token":"TOKEN","status":"lease_lost"}""" };
+        FakeQueue queue = LastAttemptEndedAs("""
+            "state":"dead","error":"lease expired"
+            """);
         await RunAsync(queue, 1, async (_, cancel) =>
         {
-            await UntilAsync(() => queue.Calls("extend").Count > 0, cancel);
-            await Task.Delay(100, cancel);
+            await UntilAsync(() => queue.Calls("extend").Count > 1, cancel);
             return JobOutcome.Done();
         });
         Assert.Single(queue.Calls("ack"));
     }
+
+    [Theory]
+    [InlineData(""" "state":"dead","error":"timeout" """)]
+    [InlineData(""" "state":"cancelled","error":"lease expired","movedTo":{"id":"job2","queue":"dead"} """)]
+    [InlineData(""" "state":"leased","error":"lease expired" """)]
+    [InlineData(null)]
+    public async Task TheLastAttemptIsCancelledWhenItsAckCanNoLongerCount(string? fields)
+    {
+        bool lost = false;
+        await RunAsync(LastAttemptEndedAs(fields), 1, UntilCancelledAsync, (run, _, _) => lost = run.IsLeaseLost);
+        Assert.True(lost);
+    }
+
+    /// <summary>The lease is lost, and a read returns the job with these JSON fields, or 404 for null.</summary>
+    private static FakeQueue LastAttemptEndedAs(string? fields) => new("1")
+    {
+        MaxAttempts = 1,
+        ExtendReply = """{"token":"TOKEN","status":"lease_lost"}""",
+        Before = request => request.Path != "/v1/jobs/job1" ? null
+            : fields is null ? FakeServers.Problem(404, "job_not_found")
+            : FakeServers.Json(200, $$"""{"id":"job1","queue":"q","createdAt":"2026-01-01T00:00:00.000Z",{{fields}}}"""),
+    };
 
     [Fact]
     public async Task AProgressThatIsRefusedDoesNotCostTheLease()

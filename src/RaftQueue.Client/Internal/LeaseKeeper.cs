@@ -68,17 +68,42 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan l
         {
             if (Environment.TickCount64 >= _extendAt || run.Progress != _toldProgress)
             {
-                if (!await ExtendAsync(handled).ConfigureAwait(false)) break;
+                bool isKept = await ExtendAsync(handled).ConfigureAwait(false);
+                if (!isKept && !await MayFinishWithoutLeaseAsync(handled).ConfigureAwait(false)) break;
                 PlanExtension();
             }
 
             await Task.Delay(UntilNextLook, handled).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        // After its last attempt the job is dead: no other worker runs it, and an ack still counts.
-        if (handled.IsCancellationRequested || run.Job.Attempt >= run.Job.MaxAttempts) return;
+        if (handled.IsCancellationRequested) return;
         run.LoseLease();
         await cancelHandler.CancelAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// A job whose last lease expired is dead: no other worker runs it, and a late ack still counts. That is not so after a
+    /// timeout, or once the job was dead-lettered, retried or deleted. While no node responds, the handler continues.
+    /// </summary>
+    private async Task<bool> MayFinishWithoutLeaseAsync(CancellationToken handled)
+    {
+        if (run.Job.Attempt < run.Job.MaxAttempts) return false;
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(handled);
+        patience.CancelAfter(TimeSpan.FromMilliseconds(LeastPatienceMs));
+        try
+        {
+            Job? job = await client.GetJobAsync(run.Job.Id, cancel: patience.Token).ConfigureAwait(false);
+            return job is { State: JobState.Dead, Error: "lease expired" };
+        }
+        catch (OperationCanceledException) when (patience.IsCancellationRequested)
+        {
+            return true;
+        }
+        catch (RaftQueueException exception)
+        {
+            options.OnError?.Invoke(exception);
+            return true;
+        }
     }
 
     /// <summary>

@@ -1,5 +1,6 @@
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
@@ -12,17 +13,27 @@ namespace RaftQueue.JobService;
 /// </summary>
 public sealed class ScheduleService(Node node)
 {
-    /// <summary>A schedule that goes to a queue of another shard is deleted in the old one first: at no time are there two of one name.</summary>
+    /// <summary>
+    /// Creates or replaces a schedule. A schedule that moves to a queue in another shard is deleted in the old shard first, so that
+    /// it never fires in both, and stays paused if it was.
+    /// </summary>
     /// <param name="name">A valid name.</param>
     /// <param name="queue">Where its jobs go.</param>
     /// <param name="command">What <see cref="PutScheduleCommand"/> wrote.</param>
     public async Task<ShardOutcomes> PutAsync(byte[] name, byte[] queue, byte[] command)
     {
         ShardId home = QueueName.ShardOf(queue, node.Shards.Count);
-        CommandOutcome[] deleted = await DeleteAsync(name, node.Shards.Where(shard => shard != home)).ConfigureAwait(false);
+        ShardId[] others = [.. node.Shards.Where(shard => shard != home)];
+        ReadOutcome[] previous = await ReadAsync(name, others, ReadConsistency.Linearizable).ConfigureAwait(false);
+        int unread = Array.FindIndex(previous, static read => !read.Decided);
+        if (unread >= 0) return new ShardOutcomes([CommandOutcome.NotApplied(others[unread], NotAppliedReason.NoLeader)]);
+        CommandOutcome[] deleted = await DeleteAsync(name, others).ConfigureAwait(false);
         if (Array.Exists(deleted, static outcome => outcome.Kind != OutcomeKind.Applied)) return new ShardOutcomes(deleted);
         CommandOutcome put = await node.SubmitAsync(home, CommandType.PutSchedule, command).ConfigureAwait(false);
-        return new ShardOutcomes([put, .. deleted]);
+        if (put is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok } || !Array.Exists(previous, IsPaused))
+            return new ShardOutcomes([put, .. deleted]);
+        CommandOutcome paused = await node.SubmitAsync(home, CommandType.PauseSchedule, Body(name, null)).ConfigureAwait(false);
+        return new ShardOutcomes([paused, .. deleted]);
     }
 
     public async Task<ShardOutcomes> DeleteAsync(byte[] name) => new(await DeleteAsync(name, node.Shards).ConfigureAwait(false));
@@ -41,7 +52,15 @@ public sealed class ScheduleService(Node node)
         return outcome;
     }
 
-    public Task<ReadOutcome[]> ReadAsync(byte[] name, ReadConsistency consistency) => Task.WhenAll(node.Shards.Select(shard => node.ReadAsync(
+    public Task<ReadOutcome[]> ReadAsync(byte[] name, ReadConsistency consistency) => ReadAsync(name, node.Shards, consistency);
+
+    private static bool IsPaused(ReadOutcome read)
+    {
+        var reader = new MessagePackReader(read.Result.Span);
+        return read.Found && ScheduleView.TryRead(ref reader, out ScheduleView view) && view.Paused;
+    }
+
+    private Task<ReadOutcome[]> ReadAsync(byte[] name, IEnumerable<ShardId> shards, ReadConsistency consistency) => Task.WhenAll(shards.Select(shard => node.ReadAsync(
         shard, consistency, name, static (store, wanted, into) => store.TryWriteSchedule(wanted, new MessagePackWriter(into))).AsTask()));
 
     private Task<CommandOutcome[]> DeleteAsync(byte[] name, IEnumerable<ShardId> shards)

@@ -232,6 +232,23 @@ public sealed class ShardsTests : IAsyncLifetime
         Assert.Empty((await _node.Http.GetReplyAsync("/v1/schedules")).Json["schedules"]!.AsArray());
     }
 
+    [Fact]
+    public async Task APausedScheduleStaysPausedWhenItMovesToAnotherShard()
+    {
+        Task<Reply> PutAsync(int shard) => _node.Http.SendAsync(
+            HttpMethod.Put,
+            "/v1/schedules/s",
+            Encoding.UTF8.GetBytes($$"""{"cron":"@yearly","queue":"{{QueueOf(shard)}}"}"""),
+            "application/json");
+
+        await PutAsync(0);
+        await _node.Http.PostAsync("/v1/schedules/s/pause", "{}");
+        Reply moved = await PutAsync(1);
+
+        Assert.Equal((200, true), (moved.Status, moved.Json["paused"]!.GetValue<bool>()));
+        Assert.True((await _node.Http.GetReplyAsync("/v1/schedules/s")).Json["paused"]!.GetValue<bool>());
+    }
+
     private static string QueueOf(int shard, string prefix = "q")
     {
         for (int i = 0; ; i++)

@@ -209,6 +209,18 @@ public sealed class DeadLetterTests : IDisposable
         Assert.Equal(1, _shard.Replica.Shot(_shard.Lease("q")[0].Job)!.MaxAttempts);
     }
 
+    [Fact]
+    public void TheProducersMaxAttemptsOutranksTheDefaultOfTheDeadLetterQueue()
+    {
+        _shard.Run(CommandType.PutQueue, Bodies.PutQueue("dead", false, new SettingsPatch { Defaults = [("maxAttempts", 9)] }.Write));
+        Enqueue(new PlainJob { MaxAttempts = 1 });
+        Die();
+        Assert.Equal(1, Letter().MaxAttempts);
+        _shard.Run(CommandType.Bulk, Bodies.Bulk(BulkAction.Move, new ModelFilter { Queue = "dead" }, to: "q"));
+        _shard.Advance(0);
+        Assert.Equal(1, _shard.Replica.Shot(_shard.Lease("q")[0].Job)!.MaxAttempts);
+    }
+
     private void Set(ReplicatedSettings settings) => _shard.Run(CommandType.Settings, Bodies.Settings(settings));
 
     private void Put(string queue, string deadLetterQueue) => _shard.Run(

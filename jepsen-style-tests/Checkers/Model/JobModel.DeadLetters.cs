@@ -69,7 +69,7 @@ public sealed partial class JobModel
         if (isFull || (queue is null ? _queues.Count >= Settings.MaxQueues : queue.Unfinished >= queue.Settings.MaxJobs)) return null;
         (ModelSchedule? firing, _firing) = (_firing, null);
         queue ??= AddQueue(letter.Queue);
-        ModelJob job = CreateCopy(queue, queue.Settings.Default("maxAttempts") is null ? letter.Job : letter.Job with { MaxAttempts = null });
+        ModelJob job = CreateCopy(queue, letter.Job);
         _firing = firing;
         job.Reason = letter.Reason;
         job.Origin = letter.Origin;

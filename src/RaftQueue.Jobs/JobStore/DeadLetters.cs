@@ -84,9 +84,6 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         if (code != ResultCode.Ok) return false;
         queue ??= _queues.Create(letter.Queue);
         JobSpec spec = letter.Job;
-
-        // The queue that the job died in has used up its attempts: a dead letter queue that sets its own number decides.
-        if (queue.Settings.Defaults.MaxAttempts is not null) spec.MaxAttempts = null;
         using var content = new PooledBuffer();
         queue.Settings.Defaults.Complete(ref spec, content);
         long slot = enqueues.CreateCopy(queue, spec);

@@ -7,6 +7,7 @@ public sealed class ClusterWatchTests
 {
     /// <summary>A process that dies, or a disk that ends it in the middle of a slice, hides nothing of what was done in that step.</summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void NoLifeEndsUnseen()
     {
         int ended = 0;

@@ -14,7 +14,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("--seeds", "0")]
     [InlineData("--minutes", "0")]
     [InlineData("--schedule", "/no/such/file")]
-    [InlineData("--seed", "5", "--bug", "VoteBeforeDurable")]
+    [InlineData("--seed", "5", "--mutant", "VoteBeforeDurable")]
     public async Task WrongUsageIsTwo(params string[] arguments)
     {
         (int code, _, string error) = await RunAsync(arguments);

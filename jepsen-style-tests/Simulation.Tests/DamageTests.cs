@@ -4,6 +4,7 @@ public sealed class DamageTests
 {
     /// <summary>No directory is emptied for a page or a record: the node fetches what it lacks and votes again.</summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void WhoseLogOrCheckpointWasDamagedComesBackByItself()
     {
         int healed = 0;
@@ -27,6 +28,7 @@ public sealed class DamageTests
 
     /// <summary>Terms pass quickly, copies of what nodes promised change in every way, and nodes end in the middle of writing the next ones.</summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void PromisesAreKeptWhateverBecomesOfOneCopy()
     {
         var ways = new SortedDictionary<string, int>(StringComparer.Ordinal);

@@ -68,6 +68,7 @@ public sealed class RunPropertyTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void SomeRunsBreakNothingAndGoTheSameWayAgain()
     {
         for (ulong replay = 101; replay <= 104; replay++)

@@ -30,11 +30,11 @@ public sealed class RunnerOptionsTests
     [InlineData("", "nothing is asked for")]
     [InlineData("--verbose", "nothing is asked for")]
     [InlineData("--seeds 5 --seed 7", "at a time")]
-    [InlineData("--seeds 5 --planted", "at a time")]
+    [InlineData("--seeds 5 --mutants", "at a time")]
     [InlineData("--seed 7 --first 1", "--first goes with")]
     [InlineData("--seeds 5 --verbose", "--verbose goes with")]
     [InlineData("--seeds 5 --plain", "--plain goes with")]
-    [InlineData("--seeds 5 --bug X", "--bug goes with")]
+    [InlineData("--seeds 5 --mutant X", "--mutant goes with")]
     public void WhatMakesNoSenseIsRefusedAndSaysWhy(string line, string says)
     {
         Assert.Null(RunnerOptions.Parse(Split(line), out string error));
@@ -53,9 +53,9 @@ public sealed class RunnerOptionsTests
         Assert.Equal((file, true), Parse($"--schedule {file} --verbose") is var left ? (left.Schedule, left.Verbose) : default);
         Assert.Equal((file, 8UL), Parse($"--seed 8 --schedule {file}") is var other ? (other.Schedule, other.Seed!.Value) : default);
         Assert.Equal("12", Parse("--shrink 12").Shrink);
-        Assert.Equal(["A", "B"], Parse("--planted A B --plain").Planted);
-        Assert.True(Parse("--planted --plain").Plain);
-        Assert.Equal("A", Parse("--bug A --seed 5").Bug);
+        Assert.Equal(["A", "B"], Parse("--mutants A B --plain").Planted);
+        Assert.True(Parse("--mutants --plain").Plain);
+        Assert.Equal("A", Parse("--mutant A --seed 5").Bug);
         File.Delete(file);
     }
 

@@ -18,6 +18,7 @@ public sealed class SpoiledStateTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Category", "Long")]
     public void TwoThatDifferServeNobodyAndThenGoBackAndServeAgain(ulong seed)
     {
         using SeedRun run = Run(seed, [.. Spoil, "at=12020 kind=Die node=n3 for=57990"]);
@@ -30,6 +31,7 @@ public sealed class SpoiledStateTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [Trait("Category", "Long")]
     public void WhomAMajorityContradictsComesBackWithItsState(ulong seed)
     {
         using SeedRun run = Run(seed, Spoil);

@@ -11,8 +11,8 @@ internal static class CommandLine
     /// <summary>The exit code. <see cref="InputException"/> for what cannot be used.</summary>
     public static int Run(RunnerOptions options)
     {
-        if (options.Planted is { } bugs) return Planted.Run(bugs, options.Plain, options.Workers);
-        Planted.Check(options.Bug);
+        if (options.Planted is { } bugs) return MutantBuild.Run(bugs, options.Plain, options.Workers);
+        MutantBuild.Check(options.Bug);
         if (options.Shrink is { } shrink)
         {
             RunCase failing = ulong.TryParse(shrink, NumberStyles.None, CultureInfo.InvariantCulture, out ulong drawn) ? RunCase.Draw(drawn) : InputFiles.Case(shrink);
@@ -37,7 +37,7 @@ internal static class CommandLine
         var worker = new Thread(
             () =>
             {
-                Planted.Plant(options.Bug);
+                MutantBuild.Plant(options.Bug);
                 code = act();
             },
             StackBytes);

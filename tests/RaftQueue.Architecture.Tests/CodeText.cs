@@ -8,7 +8,7 @@ namespace RaftQueue.Architecture.Tests;
 /// <summary>Source files as the compiler reads them, planted bugs included.</summary>
 internal static class CodeText
 {
-    private static readonly CSharpParseOptions Options = new(LanguageVersion.Preview, preprocessorSymbols: ["PLANTED_BUGS"]);
+    private static readonly CSharpParseOptions Options = new(LanguageVersion.Preview, preprocessorSymbols: ["MUTANTS"]);
 
     public static CompilationUnitSyntax Parse(string source) => CSharpSyntaxTree.ParseText(source, Options).GetCompilationUnitRoot();
 

@@ -61,7 +61,7 @@ public sealed class GuideTests
 
     [Theory]
     [InlineData("csharp.md")]
-    [InlineData("flows.md")]
+    [InlineData("workflows.md")]
     [InlineData("outbox.md")]
     public void TheCodeOfAGuideCompiles(string guide)
     {

@@ -33,6 +33,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task WhileALeaderIsReplacedNothingIsLostAndNobodyIsRefused()
     {
         await using ThreeNodes nodes = await ThreeNodes.StartAsync();
@@ -63,6 +64,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task WithoutALeaderCommandsWaitAndThereIsNoJob()
     {
         await using ThreeNodes nodes = await ThreeNodes.StartAsync();

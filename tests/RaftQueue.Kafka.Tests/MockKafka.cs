@@ -1,6 +1,6 @@
 using System.Text;
 using Confluent.Kafka;
-using RaftQueue.Tests;
+using RaftQueue.Cli.Tests;
 
 namespace RaftQueue.Kafka.Tests;
 

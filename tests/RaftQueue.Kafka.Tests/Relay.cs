@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using RaftQueue.Tests;
+using RaftQueue.Cli.Tests;
 
 namespace RaftQueue.Kafka.Tests;
 

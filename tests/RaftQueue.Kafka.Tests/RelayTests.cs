@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Confluent.Kafka;
 using RaftQueue.Client;
-using RaftQueue.Tests;
+using RaftQueue.Cli.Tests;
 
 namespace RaftQueue.Kafka.Tests;
 

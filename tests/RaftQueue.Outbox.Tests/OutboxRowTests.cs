@@ -2,7 +2,7 @@ using System.Text;
 
 namespace RaftQueue.Outbox.Tests;
 
-/// <summary>What a relay makes of a row. All else about it needs a database: jepsen-style-tests/outbox.</summary>
+/// <summary>What a relay makes of a row. All else about it needs a database: tests/integration/outbox.</summary>
 public sealed class OutboxRowTests
 {
     private const string Unique = """

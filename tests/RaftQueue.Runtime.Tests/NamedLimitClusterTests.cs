@@ -66,6 +66,7 @@ public sealed class NamedLimitClusterTests : IDisposable
     [InlineData(200, new[] { 0, 1, 2 }, 2, 1, 10_000)]
     [InlineData(1000, new[] { 2 }, 8, 1, 10_000)]
     [InlineData(10, new[] { 1, 2 }, 1, 1, 0)]
+    [Trait("Category", "Long")]
     public void AClusterRateIsReachedFromAnyShardAndNeverExceeded(
         int perSecond, int[] shards, int workers, int maxJobs, long waitMs)
     {
@@ -85,6 +86,7 @@ public sealed class NamedLimitClusterTests : IDisposable
     [Theory]
     [InlineData(0)]
     [InlineData(10_000)]
+    [Trait("Category", "Long")]
     public void AClusterRateIsReachedWhenRoundTripsAreSlow(long waitMs)
     {
         SetLimit(Api, new Limit(null, new RateLimit(200, 1000, 20), IsOfCluster: true));

@@ -4,7 +4,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>How jobs are linked to their dependencies, within the shard and across shards (docs/guides/flows.md).</summary>
+/// <summary>How jobs are linked to their dependencies, within the shard and across shards (docs/guides/workflows.md).</summary>
 public sealed partial class JobModel
 {
     /// <summary>By <see cref="ModelDependency.Number"/>.</summary>

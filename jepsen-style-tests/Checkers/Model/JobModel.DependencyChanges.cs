@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>What the end, retry or loss of a job does to its dependents (docs/guides/flows.md).</summary>
+/// <summary>What the end, retry or loss of a job does to its dependents (docs/guides/workflows.md).</summary>
 public sealed partial class JobModel
 {
     /// <summary>Distinguishes the end of a hold from a notification in the calendar.</summary>

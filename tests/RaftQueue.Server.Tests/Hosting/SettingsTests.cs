@@ -293,7 +293,7 @@ public sealed class SettingsTests
     {
         string directory = AppContext.BaseDirectory;
         while (!File.Exists(Path.Combine(directory, "RaftQueue.sln"))) directory = Path.GetDirectoryName(directory)!;
-        string documents = File.ReadAllText(Path.Combine(directory, "docs", "operations.md"));
+        string documents = File.ReadAllText(Path.Combine(directory, "docs", "operations", "configuration.md"));
         IEnumerable<string> settings = Names(typeof(ServerOptions), "").Concat(Names(typeof(HttpLimits), "HttpLimits:")).Concat(Names(typeof(RequestLimits), "Limits:"));
         Assert.All(settings, name => Assert.Contains($"`{name}`", documents, StringComparison.Ordinal));
 

@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>How the node serves the files of the dashboard; what they do in a browser is tried in jepsen-style-tests/Dashboard.Tests.</summary>
+/// <summary>How the node serves the files of the dashboard; what they do in a browser is tried in tests/integration/dashboard.</summary>
 public sealed partial class DashboardTests(TestNode node) : IClassFixture<TestNode>
 {
     [Theory]

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
 using RaftQueue.Server.Hosting;
-using RaftQueue.Tests;
+using RaftQueue.Cli.Tests;
 
 namespace RaftQueue.Server.Tests.Support;
 

@@ -1,0 +1,120 @@
+using RaftQueue.Checkers;
+using RaftQueue.Jobs;
+using static RaftQueue.Harness.Tests.Told;
+
+namespace RaftQueue.Harness.Tests;
+
+/// <summary>What nodes answer over HTTP is compared with the model at the answer's place in the log, value by value.</summary>
+public sealed class AnswersAndLogTests
+{
+    private const string Mark = "00-00000000000000000000000000000001-0000000000000001-01";
+    private const string Content = ",\"tags\":[],\"headers\":{\"traceparent\":\"" + Mark + "\"},\"payload\":\"p1\"";
+    private const string Times = "\"createdAt\":\"1970-01-01T00:00:02.000Z\",\"runAt\":\"1970-01-01T00:00:02.000Z\"";
+
+    private readonly WrittenLog _log = new();
+    private readonly Told _told = new();
+
+    private static string Ready => $$"""{"id":"{{Job(1)}}","queue":"q","state":"ready","priority":0,"attempt":0,"maxAttempts":25,"runs":0,"version":1,{{Times}}""";
+
+    [Fact]
+    public void AnswersThatSayWhatTheLogDoesBreakNothing()
+    {
+        Enqueue(Ready + ",\"attempts\":[]}");
+        Read(Ready + Content + ",\"attempts\":[]}");
+        _told.Read(2, Answer(404, "0:2", Problem("job_not_found")));
+        Assert.Empty(_told.Broken(_log.Nodes));
+    }
+
+    [Theory]
+    [InlineData("\"priority\":0", "\"priority\":1")]
+    [InlineData("\"version\":1", "\"version\":2")]
+    [InlineData("\"state\":\"ready\"", "\"state\":\"scheduled\"")]
+    [InlineData("\"runAt\":\"1970-01-01T00:00:02.000Z\"", "\"runAt\":\"1970-01-01T00:00:02.001Z\"")]
+    [InlineData("\"tags\":[]", "\"tags\":[\"a\"]")]
+    [InlineData("\"runs\":0", "\"cancelRequested\":true,\"runs\":0")]
+    [InlineData("0000001-01\"}", "0000002-01\"}")]
+    [InlineData("\"attempts\":[]", "\"attempts\":[{\"attempt\":1,\"worker\":\"w\",\"startedAt\":\"1970-01-01T00:00:02.000Z\",\"outcome\":\"running\"}]")]
+    public void AReadWithOneWrongValueIsSeen(string right, string wrong)
+    {
+        Enqueue(Ready + ",\"attempts\":[]}");
+        string job = Ready + Content + ",\"attempts\":[]}";
+        Read(job.Replace(right, wrong, StringComparison.Ordinal));
+        Assert.Equal(["P6"], _told.Broken(_log.Nodes));
+    }
+
+    [Fact]
+    public void AStateThatIsNotTheLogsIsSeen()
+    {
+        _log.Enqueue("\"p1\"", Mark);
+        ulong hash = Truth.Replay(new History([]), [[.. _log.Nodes[1].Select(entry => entry.Bytes)]]).Shards[0].StateHash;
+        var none = new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>();
+        Assert.DoesNotContain(JudgedHistory.Judge(new History([]), none, null, _log.Nodes, hash), one => one.Finding is not null);
+        Assert.Contains(JudgedHistory.Judge(new History([]), none, null, _log.Nodes, hash + 1), one => one.Finding?.Contains("state hashes to", StringComparison.Ordinal) == true);
+    }
+
+    [Fact]
+    public void AJobThatIsThereIsFound()
+    {
+        Enqueue(Ready + ",\"attempts\":[]}");
+        _told.Read(1, Answer(404, "0:2", Problem("job_not_found")));
+        Assert.Equal(["P6"], _told.Broken(_log.Nodes));
+    }
+
+    [Fact]
+    public void AWrongAnswerToAnEnqueueIsSeen()
+    {
+        Enqueue(Ready.Replace("\"maxAttempts\":25", "\"maxAttempts\":3", StringComparison.Ordinal) + ",\"attempts\":[]}");
+        Assert.Equal(["P6"], _told.Broken(_log.Nodes));
+    }
+
+    [Fact]
+    public void AnAcceptedEnqueueThatTheLogDoesNotHoldIsLost()
+    {
+        _log.Enqueue("\"p1\"", "another");
+        _told.Enqueue(1, Answer(201, "0:2", Ready + ",\"attempts\":[]}"), mark: Mark);
+        Assert.Equal(["P1"], _told.Broken(_log.Nodes));
+    }
+
+    [Fact]
+    public void ARefusedEnqueueDoesNotStandInTheLog()
+    {
+        _log.Enqueue("\"p1\"", Mark);
+        _told.Enqueue(1, Answer(503, null, Problem("no_leader")), mark: Mark);
+        Assert.Equal(["P1"], _told.Broken(_log.Nodes));
+    }
+
+    [Fact]
+    public void AnEnqueueThatWasNotAnsweredIsFoundInTheLog()
+    {
+        _log.Enqueue("\"p1\"", Mark);
+        Operation call = _told.Enqueue(1, HttpAnswer.None, mark: Mark);
+        var history = new History(_told.Calls);
+        Assert.DoesNotContain(JudgedHistory.Judge(history, new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(), null, _log.Nodes), one => one.Finding is not null);
+        Assert.Equal((true, 2L, 1UL), (call.FoundInLog, call.Index.Value, call.Jobs[0].Job!.Value.Sequence));
+    }
+
+    /// <summary>
+    /// Whether its answer was on its way when the caller left, so that the node could not take the lease back, only the node knows; that it is
+    /// given back otherwise is judged by the simulator.
+    /// </summary>
+    [Fact]
+    public void ALeaseWhoseCallerLeftMayRunOut()
+    {
+        _log.Enqueue("\"p1\"", Mark);
+        Operation call = _told.Lease(HttpAnswer.None);
+        _log.Lease(call.Worker);
+        Assert.Empty(Findings(call.InvokedNs));
+    }
+
+    private IEnumerable<(string Property, string? Finding)> Findings(long healedNs) => JudgedHistory
+        .Judge(new History(_told.Calls), new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(), healedNs, _log.Nodes)
+        .Where(one => one.Finding is not null && one.Property != "P11");
+
+    private void Enqueue(string answer)
+    {
+        int index = _log.Enqueue("\"p1\"", Mark);
+        _told.Enqueue(1, Answer(201, $"0:{index}", answer), mark: Mark);
+    }
+
+    private void Read(string answer) => _told.Read(1, Answer(200, "0:2", answer));
+}

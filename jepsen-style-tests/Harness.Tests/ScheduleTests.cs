@@ -1,0 +1,90 @@
+using RaftQueue.Partition;
+
+namespace RaftQueue.Harness.Tests;
+
+/// <summary>The faults of jepsen-style-tests/faults/partition: drawn, written, read, and made few.</summary>
+public sealed class ScheduleTests
+{
+    private static readonly FaultKind[] Kinds = Enum.GetValues<FaultKind>();
+
+    [Fact]
+    public void AScheduleReadFromItsTextIsTheSame()
+    {
+        for (ulong seed = 0; seed < 100; seed++)
+        {
+            Schedule drawn = Schedule.Draw(seed, nodes: 5, seconds: 60, Kinds);
+            Assert.Equal(Kinds, drawn.Faults.Select(fault => fault.Kind).Distinct().Order());
+            Assert.Equal(drawn.Faults, Schedule.Parse(drawn.ToString()).Faults);
+            Assert.Equal(drawn.Faults, Options.Parse(["--nodes", "5", "--schedule", drawn.ToString()]).Schedule!.Faults);
+        }
+    }
+
+    [Fact]
+    public void ItIsWrittenForPeople()
+    {
+        const string Text = "after 1s cut leader for 3.2s; after 0.3s one-way to 2 for 1s; after 2s one-way from leader for 1s; after 4s ring for 0.005s";
+        Fault[] faults =
+        [
+            new(FaultKind.Cut, Node: null, IsDeaf: false, AfterMs: 1_000, DurationMs: 3_200),
+            new(FaultKind.OneWay, Node: 2, IsDeaf: true, AfterMs: 300, DurationMs: 1_000),
+            new(FaultKind.OneWay, Node: null, IsDeaf: false, AfterMs: 2_000, DurationMs: 1_000),
+            new(FaultKind.Ring, Node: null, IsDeaf: false, AfterMs: 4_000, DurationMs: 5),
+        ];
+        Assert.Equal(Text, new Schedule(faults).ToString());
+        Assert.Equal(faults, Schedule.Parse(Text).Faults);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("kill 3")]
+    [InlineData("after 1s kill 0 for 1s")]
+    [InlineData("after 1s kill 4 for 1s")]
+    [InlineData("after 1s ring for 1s")]
+    [InlineData("after 1s one-way 2 for 1s")]
+    [InlineData("after 1 kill 2 for 1s")]
+    [InlineData("after 1s kill 2 for 1s;")]
+    public void WhatThreeNodesCannotDoIsRefused(string schedule) =>
+        Assert.Throws<FormatException>(() => Options.Parse(["--schedule", schedule]));
+
+    /// <summary>Two of many faults together break something: they are left, after few runs.</summary>
+    [Fact]
+    public void OnlyWhatTheFailureNeedsIsLeft()
+    {
+        Schedule drawn = Schedule.Draw(seed: 1, nodes: 5, seconds: 60, Kinds);
+        Fault[] needed = [drawn.Faults[2], drawn.Faults[^4]];
+        int runs = 0;
+        Schedule shortest = drawn.Shortest(shorter =>
+        {
+            runs++;
+            return needed.All(shorter.Faults.Contains);
+        });
+        Assert.Equal(needed, shortest.Faults);
+        Assert.InRange(runs, 1, 40);
+    }
+
+    [Fact]
+    public void OneFaultIsLeftWhenAnyIsEnough()
+    {
+        int runs = 0;
+        Schedule shortest = Schedule.Draw(seed: 1, nodes: 5, seconds: 60, Kinds).Shortest(_ => ++runs > 0);
+        Assert.Single(shortest.Faults);
+        Assert.InRange(runs, 1, 6);
+    }
+
+    /// <summary>A run that passes by chance, or because there is no time for it, takes nothing away from what was seen to fail.</summary>
+    [Fact]
+    public void WhatWasSeenToFailIsKept()
+    {
+        Schedule drawn = Schedule.Draw(seed: 1, nodes: 5, seconds: 60, Kinds);
+        var failed = new List<Schedule> { drawn };
+        int runs = 0;
+        Schedule shortest = drawn.Shortest(shorter =>
+        {
+            if (++runs is not (3 or 5)) return false;
+            failed.Add(shorter);
+            return true;
+        });
+        Assert.Equal(3, failed.Count);
+        Assert.Same(failed[^1], shortest);
+    }
+}

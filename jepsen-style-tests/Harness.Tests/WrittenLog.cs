@@ -1,0 +1,51 @@
+using System.Text;
+using RaftQueue.Checkers.Model;
+using RaftQueue.Consensus;
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Harness.Tests;
+
+/// <summary>A log of one shard, one command an entry behind the first; the entry at index n is stamped n seconds.</summary>
+internal sealed class WrittenLog
+{
+    private readonly List<LogEntry> _entries = [LogEntry.TermStart(default, new Term(1), new LogIndex(1), 1_000)];
+
+    /// <summary>The same on two nodes.</summary>
+    public IReadOnlyDictionary<int, IReadOnlyList<LogEntry>> Nodes => new Dictionary<int, IReadOnlyList<LogEntry>> { [1] = _entries, [2] = _entries };
+
+    /// <summary>An enqueue of one job to queue q; gives its index.</summary>
+    public int Enqueue(string payload, string mark)
+    {
+        using var body = new PooledBuffer();
+        var writer = new MessagePackWriter(body);
+        EnqueueCommand.WriteStart(writer, default, "q"u8, single: true, jobCount: 1);
+        new PlainJob { Payload = payload, Headers = ["traceparent", mark] }.Write(writer);
+        return Add(CommandType.Enqueue, body.WrittenSpan);
+    }
+
+    /// <summary>A lease request for one job of queue q, for 10 s; gives its index.</summary>
+    public int Lease(string worker)
+    {
+        using var body = new PooledBuffer();
+        var writer = new MessagePackWriter(body);
+        LeaseCommand.WriteStart(writer, default, queueCount: 1);
+        writer.WriteString("q");
+        LeaseCommand.WriteEnd(writer, maxJobs: 1, leaseMs: 10_000, Encoding.UTF8.GetBytes(worker), pullAheadMs: 0, maxBytes: 1_000_000);
+        return Add(CommandType.Lease, body.WrittenSpan);
+    }
+
+    private int Add(CommandType type, ReadOnlySpan<byte> body)
+    {
+        var frame = new CommandFrame((ushort)type, new Incarnation(7), (ulong)_entries.Count, body);
+        byte[] entry = new byte[EntryHeader.Size + frame.Size];
+        frame.Write(entry.AsSpan(EntryHeader.Size));
+        int index = _entries.Count + 1;
+        new EntryHeader(EntryHeader.CurrentFormat, EntryHeader.CurrentApplyLevel, default, 1, new Term(1), new LogIndex(index), 1_000L * index, frame.Size).Seal(entry);
+        Assert.True(LogEntry.TryParse(entry, out LogEntry? parsed));
+        _entries.Add(parsed);
+        return index;
+    }
+}

@@ -1,0 +1,44 @@
+using RaftQueue.Checkers;
+
+namespace RaftQueue.Harness;
+
+/// <summary>
+/// How much of what each checker judges a history holds, once the log has settled its open calls. Of whatever there is none of, the checker
+/// could have found nothing.
+/// </summary>
+internal static class Evidence
+{
+    /// <summary>A node that refused new work so shortly before, and does so again as shortly after, has no room for it meanwhile.</summary>
+    private const long StillFullNs = 100_000_000;
+
+    public static IReadOnlyList<(string What, int Count)> Of(History history)
+    {
+        var record = new RunRecord(history);
+        IReadOnlyList<Operation> calls = history.Operations;
+        var created = history.Ok(OperationKind.Enqueue).Where(call => !call.Replayed)
+            .SelectMany(call => call.Jobs.Where(asked => asked.Created).Select(asked => (call.Queue, Asked: asked))).ToList();
+        var reads = calls.Where(call => call is { Kind: OperationKind.Read, Found: not null }).GroupBy(read => read.Job!.Value).ToList();
+        return
+        [
+            ("P1 accepted jobs", created.Count),
+            ("P2 jobs leased again", record.GrantsByJob.Count(grants => grants.Count() > 1)),
+            ("P3 acks", calls.Count(call => call is { Kind: OperationKind.Ack, TookToken: true })),
+            ("P4 unique keys held again", created.Where(pair => pair.Asked.UniqueKey is not null).GroupBy(pair => (pair.Queue, pair.Asked.UniqueKey)).Count(key => key.Count() > 1)),
+            ("P5 delayed jobs leased", created.Count(pair => pair.Asked.DelayMs > 0 && record.GrantsByJob[pair.Asked.Job!.Value with { Slot = 0 }].Any())),
+            ("P6 reads compared with the log", reads.Sum(job => job.Count(read => read.Answer is not null))),
+            ("P6 listings over pages", calls.Count(call => call is { Kind: OperationKind.ListQueues, End: OperationEnd.Applied, FirstPage: > 0 })),
+            ("P8 jobs read in several versions", reads.Count(job => job.Select(read => read.Found!.Version).Distinct().Count() > 1)),
+            ("P9 replays", calls.Count(call => call.Replayed)),
+            ("P10 open calls found in the log", calls.Count(call => call.FoundInLog)),
+            ("P11 calls that finished work where there was no room for new work", calls.Count(call => call is { IsFinishing: true, End: OperationEnd.Applied } && FoundFull(calls, call))),
+        ];
+    }
+
+    private static bool FoundFull(IReadOnlyList<Operation> calls, Operation finishing)
+    {
+        bool Refused(long fromNs, long toNs) => calls.Any(call =>
+            call is { IsFinishing: false, End: OperationEnd.NotApplied, Refusal: "Overloaded" } && call.Node == finishing.Node
+            && call.ReturnedNs >= fromNs && call.ReturnedNs <= toNs);
+        return Refused(finishing.InvokedNs - StillFullNs, finishing.InvokedNs) && Refused(finishing.ReturnedNs, finishing.ReturnedNs + StillFullNs);
+    }
+}

@@ -1,0 +1,212 @@
+using System.Globalization;
+using System.Net.Sockets;
+using System.Text;
+using RaftQueue.Bench;
+using RaftQueue.Checkers;
+using RaftQueue.Jobs;
+
+namespace RaftQueue.Harness;
+
+/// <summary>
+/// Calls nodes over HTTP and notes every call in the history. A call is sent once: no connection is used for a second try. One thread at a time.
+/// </summary>
+internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan patience) : IDisposable
+{
+    /// <summary>Whoever finds nobody comes again after a while.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(40);
+
+    /// <summary>With the pauses half a minute.</summary>
+    private const int MostTries = 750;
+
+    private readonly Dictionary<int, HttpSocket> _sockets = [];
+    private int _calls;
+
+    public Operation Enqueue(ClusterNode node, string queue, AskedJob asked, string? key)
+    {
+        string unique = asked.UniqueKey is null ? "" : $$""","unique":{"key":"{{asked.UniqueKey}}","until":"{{Lower(asked.Until)}}","onConflict":"{{Lower(asked.OnConflict)}}"}""";
+        string delay = asked.DelayMs is { } ms ? string.Create(CultureInfo.InvariantCulture, $",\"delayMs\":{ms}") : "";
+        string retry = asked.Retry is not { } policy ? "" : string.Create(
+            CultureInfo.InvariantCulture, $$""","retry":{"backoff":"{{Lower(policy.Backoff)}}","baseMs":{{policy.BaseMs}},"maxMs":{{policy.MaxMs}},"jitter":{{policy.JitterPpm / 1e6}}}""");
+        string body = $"{{\"payload\":{asked.Payload}{unique}{delay}{retry}}}";
+        // The trace context goes into the job's headers, and is no part of the body that stands under a key.
+        string trace = string.Create(CultureInfo.InvariantCulture, $"00-{client:x32}-{++_calls:x16}-01");
+        return Call(node, "POST", $"/v1/queues/{queue}/jobs", body, history.Begin((id, ns) => new Operation
+        {
+            Id = id,
+            Client = client,
+            Node = node.Id,
+            Kind = OperationKind.Enqueue,
+            Shard = default,
+            InvokedNs = ns,
+            Queue = queue,
+            IdempotencyKey = key,
+            KeyBody = key is null ? null : body,
+            Jobs = [asked],
+            Mark = trace,
+        }), key, trace);
+    }
+
+    public Operation Lease(ClusterNode node, string queue, int maxJobs, long leaseMs, long waitMs)
+    {
+        // The log says for whom a grant was by the worker's name, which no other request has.
+        string worker = string.Create(CultureInfo.InvariantCulture, $"w{client}-{++_calls}");
+        string body = string.Create(
+            CultureInfo.InvariantCulture, $$"""{"queues":["{{queue}}"],"maxJobs":{{maxJobs}},"leaseMs":{{leaseMs}},"waitMs":{{waitMs}},"worker":"{{worker}}"}""");
+        return Call(node, "POST", "/v1/leases", body, history.Begin((id, ns) => new Operation
+        {
+            Id = id,
+            Client = client,
+            Node = node.Id,
+            Kind = OperationKind.Lease,
+            Shard = default,
+            InvokedNs = ns,
+            Queue = queue,
+            Queues = [queue],
+            DelayMs = leaseMs,
+            WaitMs = waitMs,
+            Worker = worker,
+        }));
+    }
+
+    /// <summary>Ack, nack, release, reschedule or extend; the delay is how long the job is left alone, or how long an extended lease is to be.</summary>
+    public Operation OnLease(ClusterNode node, OperationKind kind, Grant grant, long? delayMs)
+    {
+        string token = new LeaseToken(grant.Job, grant.Fence).ToString();
+        string verb = Lower(kind);
+        string name = kind == OperationKind.Extend ? "leaseMs" : "delayMs";
+        string delay = delayMs is { } ms ? string.Create(CultureInfo.InvariantCulture, $",\"{name}\":{ms}") : "";
+        string? mark = TextName(kind) is null ? null : string.Create(CultureInfo.InvariantCulture, $"\"t{client}-{++_calls}\"");
+        string text = mark is null ? "" : $",\"{TextName(kind)}\":{mark}";
+        string body = $"{{\"{verb}s\":[{{\"token\":\"{token}\"{delay}{text}}}]}}";
+        return Call(node, "POST", $"/v1/leases/{verb}", body, history.Begin((id, ns) => new Operation
+        {
+            Id = id,
+            Client = client,
+            Node = node.Id,
+            Kind = kind,
+            Shard = default,
+            InvokedNs = ns,
+            Queue = grant.Queue,
+            Job = grant.Job,
+            Fence = grant.Fence,
+            DelayMs = delayMs,
+            // An error is a string, the others are JSON.
+            Mark = kind == OperationKind.Nack ? mark?.Trim('"') : mark,
+        }));
+    }
+
+    public Operation Cancel(ClusterNode node, JobId job) =>
+        Call(node, "DELETE", $"/v1/jobs/{job}", "", history.Begin((id, ns) => OfJob(id, ns, OperationKind.Cancel, node, job)));
+
+    public Operation Read(ClusterNode node, JobId job, bool stale)
+    {
+        string path = $"/v1/jobs/{job}{(stale ? "?consistency=stale" : "")}";
+        return Call(node, "GET", path, "", history.Begin((id, ns) => OfJob(id, ns, OperationKind.Read, node, job, stale)));
+    }
+
+    /// <summary>All queues by pages of so many, each page through the next node; ends early when one is not answered.</summary>
+    public void ListQueues(IReadOnlyList<ClusterNode> nodes, int limit)
+    {
+        string? cursor = null;
+        Operation? first = null;
+        Operation? last = null;
+        do
+        {
+            ClusterNode node = nodes[_calls++ % nodes.Count];
+            Operation page = history.Begin((id, ns) => new Operation
+            {
+                Id = id,
+                Client = client,
+                Node = node.Id,
+                Kind = OperationKind.ListQueues,
+                Shard = default,
+                InvokedNs = ns,
+                Limit = limit,
+                FirstPage = first?.Id ?? 0,
+                After = last?.Names[^1],
+            });
+            string path = string.Create(CultureInfo.InvariantCulture, $"/v1/queues?limit={limit}{(cursor is null ? "" : $"&cursor={cursor}")}");
+            HttpAnswer answer = Exchange(node, HttpSocket.Request(node.Address, "GET", path, null, []));
+            HttpHistory.Note(page, answer);
+            history.Ended(page);
+            cursor = page.End == OperationEnd.Applied ? HttpHistory.Next(answer) : null;
+            first ??= page;
+            last = page;
+        }
+        while (cursor is not null);
+    }
+
+    /// <summary>Every job as a node has it; what it does not know is left out. A node may be starting anew, because its state differed from the others'.</summary>
+    public Dictionary<JobId, JobSnapshot> ReadAll(ClusterNode node, IEnumerable<JobId> jobs)
+    {
+        var found = new Dictionary<JobId, JobSnapshot>();
+        foreach (JobId job in jobs)
+        {
+            Operation read = Read(node, job, stale: true);
+            for (int tries = 1; read.End != OperationEnd.Applied && tries < MostTries; tries++)
+            {
+                Thread.Sleep(Pause);
+                read = Read(node, job, stale: true);
+            }
+
+            if (read.End != OperationEnd.Applied) throw new IOException($"Node {node.Id} does not tell of job {job}: {read.Refusal}");
+            if (read.Found is { } its) found.Add(job with { Slot = 0 }, its);
+        }
+
+        return found;
+    }
+
+    public void Dispose()
+    {
+        foreach (HttpSocket socket in _sockets.Values) socket.Dispose();
+        _sockets.Clear();
+    }
+
+    private Operation OfJob(int id, long ns, OperationKind kind, ClusterNode node, JobId job, bool stale = false) => new()
+    {
+        Id = id,
+        Client = client,
+        Node = node.Id,
+        Kind = kind,
+        Shard = job.Shard,
+        InvokedNs = ns,
+        Job = job,
+        Stale = stale,
+    };
+
+    private Operation Call(ClusterNode node, string method, string path, string body, Operation call, string? key = null, string? trace = null)
+    {
+        byte[] request = HttpSocket.Request(node.Address, method, path, null, Encoding.UTF8.GetBytes(body), key, trace);
+        HttpHistory.Note(call, Exchange(node, request));
+        history.Ended(call);
+        return call;
+    }
+
+    private HttpAnswer Exchange(ClusterNode node, byte[] request)
+    {
+        try
+        {
+            if (!_sockets.TryGetValue(node.Id, out HttpSocket? socket)) _sockets[node.Id] = socket = new HttpSocket(node.Address, patience);
+            int status = socket.Exchange(request);
+            return HttpAnswer.Read(status, socket.Head, socket.Body);
+        }
+        catch (Exception exception) when (exception is SocketException or IOException)
+        {
+            if (_sockets.Remove(node.Id, out HttpSocket? broken)) broken.Dispose();
+            Thread.Sleep(Pause);
+            return HttpAnswer.None;
+        }
+    }
+
+    /// <summary>What a call on a lease may say in words of its own.</summary>
+    private static string? TextName(OperationKind kind) => kind switch
+    {
+        OperationKind.Ack => "result",
+        OperationKind.Nack => "error",
+        OperationKind.Extend => "progress",
+        _ => null,
+    };
+
+    private static string Lower<T>(T value)
+        where T : struct, Enum => value.ToString().ToLowerInvariant();
+}

@@ -1,0 +1,144 @@
+using System.Diagnostics;
+using System.Globalization;
+using RaftQueue.Checkers;
+using RaftQueue.Consensus;
+using RaftQueue.Jobs;
+
+namespace RaftQueue.Harness;
+
+/// <summary>
+/// Clients do a bit of everything while somebody else makes faults; then everything drains, and the history, what each node has at the end,
+/// and the nodes' logs come before the simulator's judges.
+/// </summary>
+internal sealed class HistoryRun : IDisposable
+{
+    private const int DrainLeaseMs = 60_000;
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Calm = TimeSpan.FromMilliseconds(400);
+
+    private readonly Cluster _cluster;
+    private readonly Verdict _verdict;
+    private readonly string _directory;
+    private readonly string _name;
+    private readonly int _seed;
+    private readonly ClusterWatcher _watcher;
+    private readonly List<HistoryClient> _clients;
+
+    /// <summary>The clients begin.</summary>
+    /// <param name="cluster">Whose nodes are all there.</param>
+    /// <param name="verdict">What is not a property of the history is checked here.</param>
+    /// <param name="directory">Of the cluster.</param>
+    /// <param name="name">Begins every line that this run prints.</param>
+    /// <param name="seed">Of the clients' choices.</param>
+    /// <param name="nodesOf">For each client the nodes that it asks; besides, each node has one that only reads.</param>
+    public HistoryRun(Cluster cluster, Verdict verdict, string directory, string name, int seed, IEnumerable<IReadOnlyList<ClusterNode>> nodesOf)
+    {
+        (_cluster, _verdict, _directory, _name, _seed) = (cluster, verdict, directory, name, seed);
+        _watcher = new ClusterWatcher(cluster.All);
+        var random = new Random(seed);
+        _clients = [.. nodesOf.Select((nodes, index) => new HistoryClient(index + 1, nodes, Calls, random.Next()))];
+        foreach (ClusterNode node in cluster.All) _clients.Add(new HistoryClient(_clients.Count + 1, [node], Calls, random.Next(), onlyReads: true));
+    }
+
+    /// <summary>Of all clients so far.</summary>
+    public SharedHistory Calls { get; } = new();
+
+    /// <summary>After the last fault: ends the clients, drains the queues, kills the nodes and judges.</summary>
+    /// <returns>The history, its open calls settled by the log, and what each property's checker says: null when it holds.</returns>
+    public (History History, IReadOnlyList<(string Property, string? Finding)> Findings) End()
+    {
+        long healedNs = Calls.NowNs();
+        _watcher.StartFallen();
+        Thread.Sleep(Calm);
+        foreach (HistoryClient client in _clients) client.Stop();
+        using var caller = new HistoryCaller(_clients.Count + 1, Calls, HistoryClient.Patience);
+        Drain(caller);
+        WaitUntilSame();
+        IReadOnlySet<JobId> jobs = JudgedHistory.JobsOf(Calls.Calls());
+        var finalJobs = _cluster.All.ToDictionary(node => node.Id, node => (IReadOnlyDictionary<JobId, JobSnapshot>)caller.ReadAll(node, jobs));
+        (long last, ulong? hash) = WaitUntilSame();
+        _watcher.Stop();
+        foreach (string fallen in _watcher.Fallen) _verdict.Check($"{_name}: {fallen}", false);
+        _verdict.Check($"{_name}: two nodes told their state hash at one index", _watcher.Compared > 0);
+        _cluster.KillAll();
+        return Judge(finalJobs, healedNs, last, hash);
+    }
+
+    /// <summary>Nobody calls the nodes any more, also when the run did not come to its end.</summary>
+    public void Dispose()
+    {
+        _watcher.Stop();
+        foreach (HistoryClient client in _clients) client.Stop();
+    }
+
+    /// <summary>Takes and finishes everything, also what is leased or waits for its time.</summary>
+    private void Drain(HistoryCaller caller)
+    {
+        long start = Stopwatch.GetTimestamp();
+        int turn = 0;
+        foreach (string queue in HistoryClient.Queues)
+        {
+            while (Stopwatch.GetElapsedTime(start) < Patience)
+            {
+                ClusterNode node = _cluster.All[turn++ % _cluster.All.Count];
+                Operation lease = caller.Lease(node, queue, 1000, DrainLeaseMs, waitMs: 200);
+                foreach (Grant grant in lease.Grants) caller.OnLease(node, OperationKind.Ack, grant, null);
+                if (lease.Grants.Count == 0 && node.CountJobs(queue, "ready", "scheduled", "leased") == 0) break;
+            }
+        }
+    }
+
+    /// <summary>The last entry, and the state hash there of every node; null when they did not come to the same in time.</summary>
+    private (long Last, ulong? Hash) WaitUntilSame()
+    {
+        _cluster.WaitUntilEven();
+        long start = Stopwatch.GetTimestamp();
+        while (Stopwatch.GetElapsedTime(start) < Patience)
+        {
+            List<(long Last, long Applied, string Hash)?> states = [.. _cluster.All.Select(node => node.State())];
+            bool even = states.TrueForAll(state => state is { } known && known.Applied == known.Last && known == states[0]);
+            if (even) return (states[0]!.Value.Last, ulong.Parse(states[0]!.Value.Hash, NumberStyles.HexNumber, CultureInfo.InvariantCulture));
+            Thread.Sleep(20);
+        }
+
+        return (0, null);
+    }
+
+    private (History History, IReadOnlyList<(string Property, string? Finding)> Findings) Judge(
+        Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> finalJobs, long healedNs, long last, ulong? hash)
+    {
+        string file = Path.Combine(_directory, "history.jsonl");
+        using (var into = new StreamWriter(file)) HistoryFile.Write(into, Calls.Calls());
+        using var from = new StreamReader(file);
+        History history = HistoryFile.Read(from);
+        var logs = new Dictionary<int, IReadOnlyList<LogEntry>>();
+        foreach (ClusterNode node in _cluster.All)
+        {
+            if (LogFiles.Read(node.DataDirectory) is not { } log) continue; // a checkpoint took the place of its begin
+            _verdict.Check($"{_name}: the log of node {node.Id} holds every entry to {last}", log.Count >= last);
+            logs.Add(node.Id, [.. log.TakeWhile(entry => entry.Index.Value <= last)]);
+        }
+
+        if (logs.Count == 0) Console.WriteLine($"{_name}: no node has all of its log any more, so answers are judged without it");
+        Tell(history.Operations, finalJobs, last);
+        IReadOnlyList<(string Property, string? Finding)> findings =
+        [
+            ("P10", hash is null ? "P10: the nodes did not come to the same state" : null),
+            ("P10", _watcher.Finding),
+            .. JudgedHistory.Judge(history, finalJobs, healedNs, logs, hash),
+        ];
+        if (findings.All(found => found.Finding is null)) return (history, findings);
+        string kept = Path.Combine(Path.GetTempPath(), $"raftqueue-history-{_seed}.jsonl");
+        File.Copy(file, kept, overwrite: true);
+        Console.WriteLine($"the history of the {_name}: {kept}");
+        return (history, findings);
+    }
+
+    private void Tell(IReadOnlyList<Operation> calls, Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> finalJobs, long entries)
+    {
+        IEnumerable<string> kinds = calls.GroupBy(call => call.Kind).OrderBy(kind => kind.Key).Select(kind => $"{kind.Key} {kind.Count()}");
+        Console.WriteLine(
+            $"{_name}: {calls.Count:N0} calls ({string.Join(", ", kinds)}), {calls.Count(call => call.Type == "info"):N0} of them without a definite answer, "
+            + $"{calls.Count(call => call.Type == "fail"):N0} refused, {calls.Count(call => call.Replayed):N0} replays, {entries:N0} entries, {finalJobs.Values.First().Count:N0} jobs on every node");
+    }
+}

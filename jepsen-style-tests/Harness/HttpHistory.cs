@@ -1,0 +1,162 @@
+using System.Text.Json;
+using RaftQueue.Checkers;
+using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Views;
+
+namespace RaftQueue.Harness;
+
+/// <summary>
+/// What answers over HTTP say, noted in the history's calls. Without an answer, or with one that leaves it open (500, 504, one without a
+/// code), a call stays open; what was refused with a code and no place in the log had no effect.
+/// </summary>
+internal static class HttpHistory
+{
+    private const int Unavailable = 503;
+
+    public static void Note(Operation call, HttpAnswer answer)
+    {
+        if (answer.Status == 0 || answer.Status is >= 500 and not Unavailable || Parse(answer.Body) is not { } document) return;
+        using (document)
+        {
+            JsonElement root = document.RootElement;
+            if (answer.Place is { } place) (call.Shard, call.Index) = place;
+            if (answer.Status is 200 or 201) NoteDone(call, answer, root);
+            else NoteRefusal(call, answer, root);
+        }
+    }
+
+    /// <summary>The cursor of a list's next page; null after the last one.</summary>
+    public static string? Next(HttpAnswer answer)
+    {
+        using JsonDocument? document = Parse(answer.Body);
+        return document?.RootElement.TryGetProperty("next", out JsonElement next) == true ? next.GetString() : null;
+    }
+
+    private static void NoteDone(Operation call, HttpAnswer answer, JsonElement root)
+    {
+        // Told when a node stops, or to nobody: the log does not say so.
+        bool nothing = call.Kind == OperationKind.Lease && root.GetProperty("jobs").GetArrayLength() == 0;
+        if (nothing && answer.Place is null) return;
+        call.End = OperationEnd.Applied;
+        call.Code = nothing ? ResultCode.Empty : ResultCode.Ok;
+        call.Replayed = answer.Replayed;
+        switch (call.Kind)
+        {
+            case OperationKind.Enqueue:
+                NoteJob(call.Jobs[0], root);
+                call.Answer = Answer(call, EnqueuedRow(call.Jobs[0], root));
+                break;
+            case OperationKind.Lease:
+                List<JsonElement> jobs = [.. root.GetProperty("jobs").EnumerateArray()];
+                call.Grants = [.. jobs.Select(job => HttpJob.Grant(job, call.DelayMs ?? 0))];
+                call.Answer = Answer(call, [.. jobs.Select(job => GrantRow(call, job))]);
+                break;
+            case OperationKind.Read:
+                call.Found = HttpJob.Snapshot(root);
+                call.Answer = HttpJob.Shot(root).ToString();
+                break;
+            case OperationKind.ListQueues:
+                call.Names = [.. root.GetProperty("queues").EnumerateArray().Select(queue => queue.GetProperty("name").GetString()!)];
+                break;
+            case var _ when call.IsOnLease:
+                NoteToken(call, root.GetProperty("results")[0]);
+                break;
+            default:
+                break;
+        }
+    }
+
+    /// <summary>Decided by the log when it has a place there, else certainly never applied; open without a code.</summary>
+    private static void NoteRefusal(Operation call, HttpAnswer answer, JsonElement root)
+    {
+        if (root.ValueKind != JsonValueKind.Object || !root.TryGetProperty("code", out JsonElement named)) return;
+        string code = named.GetString()!;
+        call.End = answer.Place is null ? OperationEnd.NotApplied : OperationEnd.Applied;
+        call.Code = code switch
+        {
+            "unique_conflict" => ResultCode.UniqueConflict,
+            "idempotency_conflict" => ResultCode.IdempotencyConflict,
+            "job_not_found" => ResultCode.JobNotFound,
+            "queue_not_found" => ResultCode.QueueNotFound,
+            "wrong_state" => ResultCode.WrongState,
+            "version_mismatch" => ResultCode.VersionMismatch,
+            "queue_full" => root.TryGetProperty("retryAfterMs", out _) ? ResultCode.QueueFull : ResultCode.BatchTooLarge,
+            "too_many_queues" => ResultCode.TooManyQueues,
+            "overloaded" => ResultCode.StateFull,
+            _ => ResultCode.InvalidCommand,
+        };
+        call.Refusal = answer.Place is null ? Word(code) : call.Code.ToString();
+        if (call.Kind == OperationKind.Read && call.Code == ResultCode.JobNotFound) call.Answer = "";
+        if (call.Code != ResultCode.UniqueConflict) return;
+        ulong? holder = root.TryGetProperty("jobId", out _) ? HttpJob.Id(root, "jobId").Sequence : null;
+        call.Answer = Answer(call, $"0 {call.Code} {holder}");
+    }
+
+    /// <summary>As the simulator names refusals: <c>no_leader</c> is <c>NoLeader</c>.</summary>
+    private static string Word(string code) =>
+        string.Concat(code.Split('_', StringSplitOptions.RemoveEmptyEntries).Select(part => char.ToUpperInvariant(part[0]) + part[1..]));
+
+    private static string Answer(Operation call, params IEnumerable<string> rows) =>
+        ResultText.Head(call.Code, call.Replayed, call.Index.Value) + string.Concat(rows.Select(row => "\n  " + row));
+
+    private static void NoteJob(AskedJob asked, JsonElement job)
+    {
+        asked.Job = HttpJob.Id(job);
+        asked.Created = !job.TryGetProperty("duplicate", out _);
+        if (job.TryGetProperty("replaced", out JsonElement replaced)) asked.Replaced = replaced.GetBoolean();
+    }
+
+    /// <summary>The answer does not repeat the payload, nor of which kind it is: clients send JSON.</summary>
+    private static string EnqueuedRow(AskedJob asked, JsonElement job)
+    {
+        JobShot shot = HttpJob.Shot(job) with { PayloadKind = PayloadKind.Json };
+        return $"{ResultText.Enqueued(shot.Sequence, shot.State, asked.Created, asked.Replaced)} {shot}";
+    }
+
+    private static string GrantRow(Operation call, JsonElement job)
+    {
+        JsonElement lease = job.GetProperty("lease");
+        return $"{lease.GetProperty("fence").GetUInt64()} {HttpJob.Time(lease, "expiresAt")} {lease.GetProperty("remainingMs").GetInt64()} {HttpJob.Shot(job, call.Worker)}";
+    }
+
+    private static void NoteToken(Operation call, JsonElement row)
+    {
+        switch (row.GetProperty("status").GetString())
+        {
+            case "ok":
+                call.Status = TokenStatus.Ok;
+                if (call.Kind == OperationKind.Extend) call.ExpiresAtMs = HttpJob.Time(row, "expiresAt");
+                break;
+            case "lease_lost":
+                call.Status = TokenStatus.LeaseLost;
+                break;
+            case "unknown":
+                call.End = OperationEnd.Info;
+                return;
+            default:
+                call.End = OperationEnd.NotApplied;
+                return;
+        }
+
+        call.Answer = Answer(call, call.Kind == OperationKind.Extend ? Extended(call, row).ToString() : call.Status.ToString());
+    }
+
+    private static ExtendRow Extended(Operation call, JsonElement row) => new(
+        call.Status,
+        call.ExpiresAtMs,
+        row.TryGetProperty("remainingMs", out JsonElement remaining) ? remaining.GetInt64() : 0,
+        row.TryGetProperty("cancelRequested", out JsonElement requested) && requested.GetBoolean());
+
+    private static JsonDocument? Parse(ReadOnlyMemory<byte> body)
+    {
+        try
+        {
+            return JsonDocument.Parse(body);
+        }
+        catch (JsonException)
+        {
+            return null; // a proxy's page: it leaves the call open
+        }
+    }
+}

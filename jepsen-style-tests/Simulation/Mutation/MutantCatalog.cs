@@ -1,0 +1,94 @@
+using RaftQueue.Primitives;
+using static RaftQueue.Simulation.Directed;
+using static RaftQueue.Simulation.FaultPattern;
+using static RaftQueue.Simulation.Shapes;
+
+namespace RaftQueue.Simulation;
+
+/// <summary>Every planted mistake with the runs that show it soonest, and those that the simulator cannot show, with the reason.</summary>
+internal static class MutantCatalog
+{
+    public static IReadOnlyList<MutantCase> Caught { get; } =
+    [
+        new(Mutant.VoteBeforeDurable, "P10", 25, Rounds(3, 4, 3_000, VoteIsForgotten)),
+        new(Mutant.ReadBeforeOwnTermEntry, "P6", 40, Often(Isolate, Die, Disconnect)),
+        new(Mutant.MatchBeyondPrefix, "P10", 60, Busy(Often(Isolate, OneWay, Die))),
+        new(Mutant.LateAppendTruncates, "what is committed is held", 60, Busy(Replayed(Often(Disconnect, Isolate, Die)))),
+        new(Mutant.LogNotRestartedAfterInstall, "entries follow an entry that is held", 60, Big(Often(Isolate, Wipe, Wipe))),
+        new(Mutant.RenameNotSynced, "P10", 60, Often(AllCrash, PowerRound, LosePower)),
+        new(Mutant.TimerResetWithoutVote, "P11", 60, Often(Isolate, Die, LosePower)),
+        new(Mutant.MembershipAtCommit, "P10", 60, Often(Wipe, Wipe, Isolate, Die)),
+        new(Mutant.UncommittedMembershipInCheckpoint, "a checkpoint holds the membership in effect at its index", 60, Big(Often(Wipe, Wipe, Isolate, CutPair))),
+        new(Mutant.WallClockStamps, "P5", 10, Often(JumpWall, Isolate)),
+        new(Mutant.AppliedIndexApart, "P10", 20, Big(Often(Die, LosePower))),
+        new(Mutant.ApplyLooksAtNode, "P10", 10, Often(Die)),
+        new(Mutant.RetryAppliedTwice, "P9", 40, Often(Disconnect, Isolate, Die)),
+        new(Mutant.LostLeadershipDecides, "P1", 40, Often(Isolate, OneWay, Pause)),
+        new(Mutant.StaleTokenAccepted, "P2", 10, Often(Die)),
+        new(Mutant.LateAckFinishesOtherWork, "P2", 160, Clients(12, 20, Often(Die))),
+        new(Mutant.AnyVerbIsARepeat, "P3", 20, Often(Die)),
+        new(Mutant.ReadyJobsNotGiven, "P11", 20, Often(Die)),
+        new(Mutant.ReadyJobWakesNobody, "P11", 20, Often(Die)),
+        new(Mutant.LeftJobsWakeNobody, "P11", 20, Often(Die)),
+        new(Mutant.CountedOnIsTaken, "P6", 20, Often(Die)),
+        new(Mutant.FinishedJobWakesNobody, "P11", 20, Often(Die)),
+        new(Mutant.RoomWakesNobody, "P11", 20, Often(Die)),
+        new(Mutant.RequestsNotSentAgain, "P11", 20, Often(Die)),
+        new(Mutant.KeyFreeWhenLeased, "P4", 20, Often(Die)),
+        new(Mutant.VersionKeptByTime, "P8", 40, Clients(12, 20, Often(Die))),
+        new(Mutant.BulkRetriesSucceeded, "P3", 20, Operating(Often(Die))),
+        new(Mutant.LeaseIgnoresBulkCancel, "P16", 40, Operating(Busy(Often(Die)))),
+        new(Mutant.FailedJobKeepsItsSlot, "P10", 20, Limiting(Often(Die))),
+        new(Mutant.ExpiredLeaseKeepsItsPlace, "P10", 20, Limiting(Often(Die))),
+        new(Mutant.FailedJobLeavesItsGroup, "P7", 20, Often(Die)),
+        new(Mutant.ScheduleFiresTwiceAtFailover, "P12", 20, Scheduling(Often(Die))),
+        new(Mutant.DeadLetterWithoutKey, "P13", 40, Limiting(Shards(Often(Die)))),
+        new(Mutant.FollowUpsWithoutKey, "P13", 20, Shards(Often(Die))),
+        new(Mutant.BackupWithoutPause, "P17", 30, BackingUp(Shards(Often(3, 5_000, Die)))),
+        new(Mutant.RestoreForgetsMessages, "P17", 30, BackingUp(Shards(Often(3, 5_000, Die)))),
+        new(Mutant.FollowUpsOnlyWhereAsked, "P10", 20, Often(Die)),
+        new(Mutant.DependentStartsEarly, "P15", 20, Often(Die)),
+        new(Mutant.DependentNeverStarts, "P15", 20, Often(Die)),
+        new(Mutant.RetryIgnoresFailedDependency, "P15", 40, Operating(Often(Die))),
+        new(Mutant.DependentNotRetriedWithDependency, "P15", 300, Operating(Often(Die))),
+        new(Mutant.DependentIsDeadLettered, "P15", 100, Limiting(Often(Die))),
+        new(Mutant.OperationBeginsAgain, "P10", 40, Operating(Busy(VeryBig(Often(Die, LosePower))))),
+        new(Mutant.KeyWindowInSeconds, "P9", 20, Often(Die)),
+        new(Mutant.LeaderCountsUnsynced, "P10", 60, Often(3, 300, PowerRound, LosePower, HangLog)),
+        new(Mutant.DedupLostFromCheckpoint, "P10", 60, Busy(Late(VeryBig(Often(Die, LosePower, Disconnect, Disconnect, Isolate))))),
+        new(Mutant.AcknowledgedBeforeSync, "P10", 60, Often(3, 200, PowerRound, LosePower, HangLog, HangLog)),
+        new(Mutant.SyncErrorIgnored, "P10", 25, Often(3, 250, DiskError, DiskError, LosePower, LosePower, PowerRound)),
+        new(Mutant.SyncRetried, "P10", 25, Often(3, 250, DiskError, DiskError, LosePower, LosePower, PowerRound)),
+        new(Mutant.CutOffLeaderReads, "P6", 20, Often(Isolate)),
+        new(Mutant.CutOffLeaderCommits, "P10", 20, Often(Isolate)),
+        new(Mutant.LongerLogIsNewer, "P10", 25, Clients(100, 800, Rounds(3, 4, 3_000, LongerTailReturns))),
+        new(Mutant.MissingTermReadAsZero, "what is committed stands in every later leader's log", 40, VeryBig(Rounds(3, 2, 6_000, FollowerIsAwayForLong))),
+        new(Mutant.HigherTermNotTold, "P11", 25, Clients(2, 300, Rounds(3, 1, 2_000, MuteNodeIsToLead))),
+        new(Mutant.MembershipBeforeTermCommit, "P10", 25, Rounds(5, 3, 4_000, LeaderDiesInAChange)),
+        new(Mutant.OldTermCommittedByCounting, "P10", 25, Rounds(5, 15, 400, LeadersFall)),
+        new(Mutant.LeaseRestartsAtFailover, "P1", 20, Often(Isolate, Die)),
+        new(Mutant.TimersOnlyInLeaderMemory, "P11", 25, Clients(2, 1_000, Often(3, 1_500, Die, Stop))),
+        new(Mutant.VoteClearedOnStepDown, "P10", 25, Replayed(Rounds(3, 6, 1_200, VotesSplit))),
+        new(Mutant.LateReplyConfirmsRead, "P6", 25, Clients(12, 30, Rounds(3, 4, 2_500, AnswersComeLate))),
+        new(Mutant.ReadAnswerCountsTwice, "P6", 25, Clients(12, 30, Rounds(5, 4, 2_500, OneFollowerStays))),
+        new(Mutant.MismatchTakenForMatch, "P10", 25, Clients(100, 800, Rounds(3, 6, 2_500, TwoLeadersLater))),
+        new(Mutant.WipedNodeVotes, "P10", 25, Rounds(3, 3, 4_000, VoterIsWiped)),
+        new(Mutant.CommitByRepliesReceived, "P10", 25, Rounds(3, 10, 400, LeadersFall)),
+        new(Mutant.MembershipKeptOnTruncation, "P10", 25, Rounds(5, 3, 4_000, MembershipIsOverwritten)),
+        new(Mutant.JointOfOneHalf, "P10", 25, Rounds(3, 3, 3_500, NewVoterAndHalfAreAlone)),
+        new(Mutant.TermBeforeDurable, "P10", 25, Rounds(5, 3, 2_000, TermIsForgotten)),
+        new(Mutant.HungLeaderStays, "P11", 25, Often(3, 300, HangLog)),
+        new(Mutant.DamageTakenForTornTail, "P10", 25, Clients(1, 500, Rounds(3, 10, 1_000, LogIsDamaged))),
+        new(Mutant.NoPreVote, "P11", 25, DeafOnesStay(Often(3, 2_000, Isolate, Die))),
+        new(Mutant.OlderPromisesCount, "P10", 25, Rounds(3, 10, 1_000, PromisesAreDamaged)),
+        new(Mutant.MembershipsOverlap, "P10", 25, Often(Wipe, ChangeMembers, Die)),
+        new(Mutant.StepOnOneClock, "P5", 25, Often(JumpWall, Isolate)),
+        new(Mutant.UnboundedRequests, "P11", 25, Refusing(4, Clients(40, 20, Often(Isolate, Die)))),
+        .. MutantPages.Caught,
+    ];
+
+    public static IReadOnlyList<(Mutant Bug, string Reason)> Others { get; } =
+    [
+        (Mutant.ReceivedCheckpointNotSynced, "opening a checkpoint syncs it, and a torn one is noticed by its checksums and fetched again"),
+    ];
+}

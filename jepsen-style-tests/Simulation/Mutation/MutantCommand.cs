@@ -1,0 +1,59 @@
+using System.Globalization;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Simulation;
+
+/// <summary><c>--mutants [BUG...]</c> in the build that has them: which mistakes are caught, by what and how soon.</summary>
+internal static class MutantCommand
+{
+    private const ulong FirstSeed = 1;
+
+    public static int Run(IReadOnlyList<string> names, int workers)
+    {
+        bool all = names.Count == 0;
+        List<MutantCase> cases = CasesOf(names);
+        IReadOnlyList<MutantResult> results = new MutantSuite(cases, workers, FirstSeed).Run(Tell);
+        (int shrunk, int notShrunk) = all ? ShrinkProof.Run(Console.WriteLine) : (0, 0);
+        Console.WriteLine("\n  planted mistake                   caught by   after runs  all findings");
+        foreach (MutantResult result in results)
+        {
+            string by = result.Finding is not { } finding ? "NOT CAUGHT" : result.Control is null ? finding.Property : "FALSE ALARM";
+            Console.WriteLine(string.Create(
+                CultureInfo.InvariantCulture, $"  {result.Case.Bug,-32}  {by,-11}  {result.Seeds,9}  {(result.Finding is null ? "" : result.Properties)}"));
+        }
+
+        if (all) TellOthers();
+        int passed = results.Count(result => result.Caught) + shrunk;
+        int failed = results.Count(result => !result.Caught) + notShrunk;
+        Console.WriteLine($"{passed} passed, {failed} failed");
+        return failed == 0 ? 0 : 1;
+    }
+
+    /// <summary>All for none; <see cref="InputException"/> for one that no simulated run can show.</summary>
+    public static List<MutantCase> CasesOf(IReadOnlyList<string> names)
+    {
+        foreach ((Mutant bug, string reason) in MutantCatalog.Others)
+        {
+            if (names.Contains(bug.ToString(), StringComparer.Ordinal)) throw new InputException($"{bug} is not for the simulator: {reason}");
+        }
+
+        return [.. MutantCatalog.Caught.Where(planted => names.Count == 0 || names.Contains(planted.Bug.ToString(), StringComparer.Ordinal))];
+    }
+
+    private static void Tell(MutantResult result)
+    {
+        string verdict = result.Finding is null ? "NOT CAUGHT" : result.Control is null ? "caught" : "CAUGHT WITHOUT IT TOO";
+        string seen = result.Finding is { } finding ? $"{finding.Headline} (all: {result.Properties})" : $"expected {result.Case.Expected}, found: {result.Properties}";
+        Console.WriteLine(string.Create(
+            CultureInfo.InvariantCulture, $"{verdict}  {result.Case.Bug} after {result.Seeds} runs, {result.Seconds:F0} s: {seen} {result.Control}"));
+    }
+
+    private static void TellOthers()
+    {
+        Console.WriteLine("not for the simulator:");
+        foreach ((Mutant bug, string reason) in MutantCatalog.Others)
+        {
+            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {bug,-32}  {reason}"));
+        }
+    }
+}

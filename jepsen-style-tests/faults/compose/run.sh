@@ -1,0 +1,145 @@
+#!/usr/bin/env bash
+# Starts docker-compose.cluster.yml for real, with three nodes and with five: enqueues, kills nodes, starts them again, cuts a leader
+# off its peers, and counts. Removes the containers, networks, volumes and the image that it made; a base image that it had to
+# build stays for the next run. Needs root, docker, docker-compose and, without a base image, debootstrap.
+# Ends with "N passed, N failed".
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/scripts/suite.sh
+publish="out"
+. jepsen-style-tests/faults/compose/docker.sh
+
+clean_up() { remove_containers; }
+
+tell_more() { compose logs --tail=20 2>/dev/null | tail -60; }
+
+rq() { "$publish/raftqueue" "$@"; }
+
+url() { echo "http://127.0.0.1:${RAFTQUEUE_PORTS}$1"; }
+
+all_urls() { # all_urls N
+  local list="" i
+  for i in $(seq "$1"); do list="$list,$(url "$i")"; done
+  echo "${list#,}"
+}
+
+is_ready() { rq health "$(url "$1")" >/dev/null; }
+
+ready() { # ready SECONDS NODE…: waits until the nodes say so, each for so long
+  local node
+  for node in "${@:2}"; do await "$1" is_ready "$node" || return 1; done
+}
+
+is_healthy() { [ "$(docker inspect -f '{{.State.Health.Status}}' "$(container "$1")")" = healthy ]; }
+
+healthy() { # healthy SECONDS NODE…: waits for the containers' own health checks
+  local node
+  for node in "${@:2}"; do await "$1" is_healthy "$node" || return 1; done
+}
+
+container() {
+  docker ps -aq --filter "label=com.docker.compose.project=$COMPOSE_PROJECT_NAME" --filter "label=com.docker.compose.service=node$1"
+}
+
+leader() { # leader NODE: the leader as that node sees it
+  rq cluster --json --server "$(url "$1")" | grep -o '"leader":[0-9]*' | head -1 | cut -d: -f2
+}
+
+counted() { # counted STATE NUMBER NODE: what that node answers
+  local found
+  found="$(rq queues --json --server "$(url "$3")" | grep '"name":"compose"' | grep -o "\"$1\":[0-9]*" | head -1 | cut -d: -f2)"
+  [ "$found" = "$2" ] || { echo "        $1: $found instead of $2 at node $3"; return 1; }
+}
+
+enqueue() { # enqueue FROM TO
+  seq "$1" "$2" | rq enqueue compose - --server "$(all_urls "$nodes")" 2>"$scratch/enqueue.log" || { cat "$scratch/enqueue.log"; return 1; }
+}
+
+another_leads() { local now; now="$(leader "$2")"; [ -n "$now" ] && [ "$now" != "$1" ]; }
+
+leads_other() { await 10 another_leads "$1" "$2"; } # leads_other OLD ASKED: another node leads within 10 s
+
+other() { echo $(($1 % nodes + 1)); }
+
+# stranger NETWORK COMMAND: what a program can do there that is none of the nodes, but has node 3's settings
+stranger() {
+  docker run --rm --network "${COMPOSE_PROJECT_NAME}_$1" --network-alias node3.raft --entrypoint sh \
+    -v "$PWD/cluster-config/3-nodes/node3.json:/etc/raftqueue/node.json:ro" "$RAFTQUEUE_IMAGE" -c "$2" >"$scratch/stranger.log" 2>&1
+}
+
+clients_reach_no_peer_port() {
+  stranger clients "bash -c 'exec 3<>/dev/tcp/node1/8080'" && ! stranger clients "bash -c 'exec 3<>/dev/tcp/node1/9090'" && grep -q refused "$scratch/stranger.log"
+}
+
+strangers_are_no_nodes() { # with a secret of its own, in the place of node 3
+  stranger raft "RaftQueue__ClusterSecret=0123456789abcdef timeout 15 /opt/raftqueue/raftqueue serve --config /etc/raftqueue/node.json"
+  grep -q 'another ClusterSecret' "$scratch/stranger.log" && ! grep -q 'is connected' "$scratch/stranger.log"
+}
+
+has_no_rights() { # nothing but its volumes can be written, and no process gets more rights than it has
+  ! docker exec "$(container 1)" sh -c 'echo 1 >/opt/raftqueue/file' 2>/dev/null \
+    && docker exec "$(container 1)" grep -q '^CapBnd:.*0000000000000000' /proc/1/status && docker exec "$(container 1)" grep -q '^NoNewPrivs:.*1' /proc/1/status
+}
+
+drain() { rq work compose --drain --concurrency 8 --server "$(all_urls 3)" -- cat >"$scratch/work.log"; }
+
+run_as_non_root() { [ "$(docker exec "$(container 1)" id -u)" != 0 ]; }
+
+publish "$publish"
+make_image
+
+echo "== three nodes"
+nodes=3
+compose up -d --no-build >"$scratch/up.log" 2>&1 || give_up "three nodes start" "$scratch/up.log"
+check "three nodes become ready" ready 60 1 2 3
+check "the containers' health checks agree" healthy 60 1 2 3
+check "the node does not run as root" run_as_non_root
+check "the node may do nothing that it need not" has_no_rights
+check "clients do not reach the peer port" clients_reach_no_peer_port
+docker stop "$(container 3)" >/dev/null
+check "a stranger in the place of node 3 is not let in" strangers_are_no_nodes
+docker start "$(container 3)" >/dev/null
+check "the real node 3 is" ready 60 3
+check "300 jobs are enqueued" enqueue 1 300
+old="$(leader 1)"
+docker kill "$(container "$old")" >/dev/null
+check "another node leads after docker kill of the leader" leads_other "$old" "$(other "$old")"
+check "100 more jobs are enqueued without it" enqueue 301 400
+check "all 400 are there" counted ready 400 "$(other "$old")"
+docker start "$(container "$old")" >/dev/null
+check "the killed node comes back" ready 60 "$old"
+check "and counts all 400 as well" counted ready 400 "$old"
+
+cut="$(leader "$(other "$old")")"
+docker network disconnect "${COMPOSE_PROJECT_NAME}_raft" "$(container "$cut")"
+check "another node leads when the leader is cut off its peers" leads_other "$cut" "$(other "$cut")"
+check "50 jobs are enqueued meanwhile" enqueue 401 450
+docker network connect --alias "node$cut.raft" "${COMPOSE_PROJECT_NAME}_raft" "$(container "$cut")"
+check "the node that was cut off comes back" ready 60 "$cut"
+check "and counts all 450" counted ready 450 "$cut"
+
+for node in 1 2 3; do docker kill "$(container "$node")" >/dev/null; done
+for node in 1 2 3; do docker start "$(container "$node")" >/dev/null; done
+check "all nodes come back after all were killed" ready 60 1 2 3
+check "nothing is lost" counted ready 450 1
+check "a worker drains the queue" drain
+check "every job succeeded once" counted succeeded 450 2
+compose down -v -t 20 >"$scratch/down3.log" 2>&1
+check "three nodes stop and are removed" test -z "$(docker ps -aq --filter "label=com.docker.compose.project=$COMPOSE_PROJECT_NAME")"
+
+echo "== five nodes"
+nodes=5
+export RAFTQUEUE_SET=5-nodes
+compose --profile five up -d --no-build >"$scratch/up5.log" 2>&1 || give_up "five nodes start" "$scratch/up5.log"
+check "five nodes become ready" ready 90 1 2 3 4 5
+check "200 jobs are enqueued" enqueue 1 200
+old="$(leader 1)"
+second="$(other "$old")"
+docker kill "$(container "$old")" "$(container "$second")" >/dev/null
+third="$(other "$second")"
+check "another node leads after two of five were killed" leads_other "$old" "$third"
+check "100 more jobs are enqueued" enqueue 201 300
+docker start "$(container "$old")" "$(container "$second")" >/dev/null
+check "both come back" ready 60 "$old" "$second"
+check "the old leader counts all 300" counted ready 300 "$old"
+check "the other counts all 300" counted ready 300 "$second"
+finish

@@ -1,0 +1,79 @@
+using RaftQueue.Client;
+using RaftQueue.Harness;
+
+namespace RaftQueue.Memory;
+
+/// <summary>Ordinary heavy work: batches near 8 MiB in and out through every node, beside hundreds of workers on long polls.</summary>
+internal sealed class HeavyWork(IReadOnlyList<ClusterNode> nodes)
+{
+    private const int Movers = 12;
+    private const int Workers = 300;
+    private const int WorkerQueues = 30;
+
+    /// <summary>Fewer than workers, so that most of them wait.</summary>
+    private const int SmallJobs = 60;
+
+    private int _batches;
+    private int _small;
+    private int _refused;
+
+    /// <summary>Returns what was done.</summary>
+    public async Task<string> RunAsync(TimeSpan duration)
+    {
+        RaftQueueClient[] clients = [.. nodes.Select(node => new RaftQueueClient(node.Address))];
+        using var end = new CancellationTokenSource(duration);
+        for (int number = 0; number < SmallJobs; number++) await clients[0].EnqueueAsync(SmallQueue(number), new NewJob(), cancel: CancellationToken.None);
+        await Task.WhenAll(
+        [
+            .. Enumerable.Range(0, Movers).Select(number => RepeatAsync(() => MoveAsync(clients[number % clients.Length], number), end.Token)),
+            .. Enumerable.Range(0, Workers).Select(number => RepeatAsync(() => WorkAsync(clients[number % clients.Length], number), end.Token)),
+        ]);
+        foreach (RaftQueueClient client in clients) client.Dispose();
+        if (_batches == 0 || _small == 0) throw new IOException("Nothing was done.");
+        return $"{_batches:N0} batches and {_small:N0} small jobs in and out, {_refused:N0} calls refused";
+    }
+
+    /// <summary>A machine that is too slow for so much work refuses some of it, which says nothing of memory.</summary>
+    private async Task RepeatAsync(Func<Task> work, CancellationToken end)
+    {
+        while (!end.IsCancellationRequested)
+        {
+            try
+            {
+                await work();
+            }
+            catch (RaftQueueException)
+            {
+                Interlocked.Increment(ref _refused);
+            }
+        }
+    }
+
+    private async Task MoveAsync(RaftQueueClient client, int number)
+    {
+        string queue = $"batches-{number}";
+        (int jobs, int bytes) = number % 2 == 0 ? (1000, 8_000) : (8, 1_040_000);
+        var job = new NewJob { Payload = JsonText.FromString(new string('x', bytes)) };
+        await client.EnqueueBatchAsync(queue, [.. Enumerable.Repeat(job, jobs)]);
+        IReadOnlyList<Job> leased;
+        while ((leased = await client.LeaseAsync(new LeaseRequest([queue]) { MaxJobs = jobs })).Count > 0)
+        {
+            await client.AckAsync([.. leased.Select(one => new Ack(one.Lease!.Token!))]);
+        }
+
+        Interlocked.Increment(ref _batches);
+    }
+
+    private async Task WorkAsync(RaftQueueClient client, int number)
+    {
+        string queue = SmallQueue(number);
+        foreach (Job job in await client.LeaseAsync(new LeaseRequest([queue]) { Wait = TimeSpan.FromSeconds(2) }))
+        {
+            await client.AckAsync(job.Lease!.Token!);
+            await client.EnqueueAsync(queue, new NewJob());
+            Interlocked.Increment(ref _small);
+        }
+    }
+
+    private static string SmallQueue(int number) => $"small-{number % WorkerQueues}";
+}

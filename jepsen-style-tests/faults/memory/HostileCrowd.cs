@@ -1,0 +1,116 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using RaftQueue.Bench;
+using RaftQueue.Client;
+using RaftQueue.Harness;
+
+namespace RaftQueue.Memory;
+
+/// <summary>More connections than the nodes take, none of them with good intent. Those that a node closes come back.</summary>
+internal sealed class HostileCrowd(IReadOnlyList<ClusterNode> nodes)
+{
+    private const int PerNode = 3_300;
+
+    // The first ones of a node do this, up to the number; the rest is idle.
+    private const int SlowHeads = 700;
+    private const int SlowBodies = SlowHeads + 900;
+    private const int LargeBodies = SlowBodies + 20;
+    private const int UnreadReplies = LargeBodies + 100;
+
+    /// <summary>Bytes of a slow request that trickle in, over ten seconds.</summary>
+    private const int Late = 5_000;
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ComesBackAfter = TimeSpan.FromSeconds(3);
+
+    private readonly byte[] _head = Encoding.ASCII.GetBytes($"GET / HTTP/1.1\r\nHost: {nodes[0].Address.Authority}\r\nX: {new string('x', 5000)}");
+    private readonly byte[] _shortBody = Enqueue(nodes[0], 60_000);
+    private readonly byte[] _longBody = Enqueue(nodes[0], 1_040_000, jobs: 8);
+    private byte[] _reads = [];
+    private int _opened;
+    private int _closed;
+
+    /// <exception cref="IOException">The machine does not allow so many connections.</exception>
+    public async Task RunAsync(CancellationToken end)
+    {
+        using var client = new RaftQueueClient(nodes[0].Address);
+        EnqueuedJob job = await client.EnqueueAsync("unread", new NewJob { Payload = JsonText.FromString(new string('x', 1_000_000)) }, cancel: end);
+        _reads = [.. Enumerable.Repeat(HttpSocket.Request(nodes[0].Address, "GET", $"/v1/jobs/{job.Id}", null, []), 20).SelectMany(static read => read)];
+        var all = new List<Task>();
+        for (int number = 0; number < PerNode * nodes.Count; number++)
+        {
+            all.Add(StayAsync(nodes[number % nodes.Count].Address.Port, number / nodes.Count, end));
+
+            // A listener drops most of thousands that come at once, and TCP tries again only after seconds.
+            if (number % 100 == 0) await Task.Delay(10, CancellationToken.None);
+        }
+
+        await Task.WhenAll(all);
+        if (_opened < PerNode) throw new IOException($"The crowd was only {_opened} connections.");
+    }
+
+    public override string ToString() => $"{_opened:N0} connections, {_closed:N0} of them refused or closed by the nodes";
+
+    private static byte[] Enqueue(ClusterNode node, int payloadBytes, int jobs = 1)
+    {
+        string job = $$"""{"payload":"{{new string('x', payloadBytes)}}"}""";
+        byte[] body = Encoding.ASCII.GetBytes($$"""{"jobs":[{{string.Join(',', Enumerable.Repeat(job, jobs))}}]}""");
+        return HttpSocket.Request(node.Address, "POST", "/v1/queues/hostile/jobs", null, body);
+    }
+
+    private async Task StayAsync(int port, int number, CancellationToken end)
+    {
+        while (!end.IsCancellationRequested)
+        {
+            // The system takes next to nothing for it, so that a reply stays at the node; without a farewell its local port is free at once.
+            using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 4096, LingerState = new LingerOption(true, 0) };
+            try
+            {
+                await socket.ConnectAsync(IPAddress.Loopback, port, end);
+                Interlocked.Increment(ref _opened);
+                await ActAsync(socket, number, end);
+            }
+            catch (SocketException)
+            {
+                Interlocked.Increment(ref _closed);
+                await Task.Delay(ComesBackAfter, CancellationToken.None);
+            }
+            catch (OperationCanceledException) when (end.IsCancellationRequested)
+            {
+                return;
+            }
+        }
+    }
+
+    private async Task ActAsync(Socket socket, int number, CancellationToken end)
+    {
+        if (number < SlowHeads) await TrickleAsync(socket, _head, end);
+        else if (number < SlowBodies) await TrickleAsync(socket, _shortBody, end);
+        else if (number < LargeBodies) await SendAsync(socket, _longBody, end);
+        else if (number < UnreadReplies)
+        {
+            await SendAsync(socket, _reads, end);
+            await Task.Delay(Timeout.Infinite, end);
+        }
+
+        // The end of the connection, after a reply where there is one.
+        while (await socket.ReceiveAsync(new byte[1024], end) > 0) { }
+        throw new SocketException((int)SocketError.ConnectionReset);
+    }
+
+    private static async Task TrickleAsync(Socket socket, byte[] request, CancellationToken end)
+    {
+        await SendAsync(socket, request.AsMemory(..^Late), end);
+        for (int late = Late; late > 0; late -= Late / 20)
+        {
+            await Task.Delay(Pause, end);
+            await SendAsync(socket, request.AsMemory(^late..)[..(Late / 20)], end);
+        }
+    }
+
+    private static async Task SendAsync(Socket socket, ReadOnlyMemory<byte> request, CancellationToken end)
+    {
+        while (!request.IsEmpty) request = request[await socket.SendAsync(request, end)..];
+    }
+}

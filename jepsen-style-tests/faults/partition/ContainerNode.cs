@@ -1,0 +1,64 @@
+using System.Globalization;
+using System.Text.Json;
+using RaftQueue.Harness;
+
+namespace RaftQueue.Partition;
+
+/// <summary>A node of docker-compose.cluster.yml. Whoever made the container removes it.</summary>
+internal sealed class ContainerNode : ClusterNode
+{
+    private readonly string _container;
+    private NodePlace? _place;
+
+    private ContainerNode(int id, string container, JsonElement about)
+        : base(id, new Uri($"http://127.0.0.1:{about.GetProperty("HostConfig").GetProperty("PortBindings").GetProperty("8080/tcp")[0].GetProperty("HostPort")}"))
+    {
+        _container = container;
+        JsonElement volume = about.GetProperty("Mounts").EnumerateArray().Single(mount => mount.GetProperty("Type").ValueEquals("volume"));
+        DataDirectory = $"{volume.GetProperty("Source")}/data";
+    }
+
+    /// <summary>A container may have another address after each start, and always has a new namespace.</summary>
+    public override NodePlace? Place => _place;
+
+    public override string DataDirectory { get; }
+
+    public override string LogFile => About(_container).GetProperty("LogPath").GetString()!;
+
+    public override int ProcessId => About(_container).GetProperty("State").GetProperty("Pid").GetInt32();
+
+    public override bool IsRunning => _place is not null;
+
+    /// <summary>The container that Compose has made for it.</summary>
+    public static ContainerNode Of(int id)
+    {
+        string project = Environment.GetEnvironmentVariable("COMPOSE_PROJECT_NAME")!;
+        string container = Tool.Run(
+            "docker", ["ps", "-aq", "--filter", $"label=com.docker.compose.project={project}", "--filter", $"label=com.docker.compose.service=node{id}"]);
+        return new ContainerNode(id, container, About(container));
+    }
+
+    public override void Start()
+    {
+        Tool.Run("docker", ["start", _container]);
+        JsonElement network = About(_container).GetProperty("NetworkSettings");
+        JsonElement raft = network.GetProperty("Networks").EnumerateObject().Single(one => one.Name.EndsWith("_raft", StringComparison.Ordinal)).Value;
+        _place = new NodePlace(raft.GetProperty("IPAddress").GetString()!, HttpPort: 8080, PeerPort: 9090, network.GetProperty("SandboxKey").GetString());
+    }
+
+    /// <summary>By way of Docker, which would start a node at once that anybody else has killed.</summary>
+    public override void Send(int signal) => Tool.Run("docker", ["kill", "--signal", signal.ToString(CultureInfo.InvariantCulture), _container]);
+
+    public override int WaitForEnd()
+    {
+        int code = int.Parse(Tool.Run("docker", ["wait", _container]), CultureInfo.InvariantCulture);
+        _place = null;
+        return code;
+    }
+
+    public override void Dispose()
+    {
+    }
+
+    private static JsonElement About(string container) => JsonElement.Parse(Tool.Run("docker", ["inspect", container]))[0];
+}

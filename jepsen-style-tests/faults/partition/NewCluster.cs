@@ -1,0 +1,33 @@
+using RaftQueue.Harness;
+
+namespace RaftQueue.Partition;
+
+/// <summary>Nodes without any data.</summary>
+internal static class NewCluster
+{
+    public static Cluster Of(Options options)
+    {
+        // Also the history goes there.
+        if (Directory.Exists(options.Directory)) Directory.Delete(options.Directory, recursive: true);
+        Directory.CreateDirectory(options.Directory);
+        return options.Compose.Length > 0 ? OfContainers(options) : OfProcesses(options);
+    }
+
+    /// <summary>Each in the network namespace that run.sh made for it.</summary>
+    private static Cluster OfProcesses(Options options)
+    {
+        IEnumerable<NodePlace> places = Enumerable.Range(1, options.Nodes)
+            .Select(node => new NodePlace($"10.0.0.{node}", HttpPort: 8080, PeerPort: 9090, $"/run/netns/{options.Network}-{node}"));
+        return new Cluster(options.Program, options.Directory, [.. places], "\"AllowAnonymous\": true,");
+    }
+
+    /// <summary>
+    /// Of docker-compose.cluster.yml; run.sh says in the environment which images and ports. Compose has to start the containers, or they lack a
+    /// network.
+    /// </summary>
+    private static Cluster OfContainers(Options options)
+    {
+        Tool.Run("/bin/sh", ["-c", $"({options.Compose} down -v -t 0 && {options.Compose} up -d --no-build) 2>&1"]);
+        return new Cluster([.. Enumerable.Range(1, options.Nodes).Select(ContainerNode.Of)]);
+    }
+}

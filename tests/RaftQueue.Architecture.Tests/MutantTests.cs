@@ -1,0 +1,31 @@
+using System.Diagnostics;
+
+namespace RaftQueue.Architecture.Tests;
+
+/// <summary>The mistakes that the tests have to catch are in a test build alone.</summary>
+public sealed class MutantTests
+{
+    [Theory]
+    [MemberData(nameof(ReferenceTests.Rooms), MemberType = typeof(ReferenceTests))]
+    public void NothingThatIsShippedNamesThem(string room)
+    {
+        byte[] assembly = File.ReadAllBytes(Repository.AssemblyOf(room));
+        Assert.Equal(-1, assembly.AsSpan().IndexOf("Mutant"u8));
+    }
+
+    /// <summary>Who changes code beside a mistake is told at once, not by the scripts that need the mistakes.</summary>
+    [Fact]
+    public void TheirPatchesFit()
+    {
+        string[] patches = Directory.GetFiles(Path.Combine(Repository.Root, "jepsen-style-tests/mutants/patches"), "*.patch");
+        using Process git = Process.Start(new ProcessStartInfo("git", ["apply", "--check", .. patches])
+        {
+            WorkingDirectory = Repository.Root,
+            UseShellExecute = false,
+            RedirectStandardError = true,
+        })!;
+        string misfits = git.StandardError.ReadToEnd();
+        git.WaitForExit();
+        Assert.True(git.ExitCode == 0, $"{misfits}jepsen-style-tests/mutants/apply.sh says how to mend the patches in mistakes");
+    }
+}

@@ -1,0 +1,81 @@
+using System.Text.Json;
+
+namespace RaftQueue.Cli.Tests;
+
+/// <summary>The load generator does what its report says: counted against the servers, never by how fast it was.</summary>
+[Trait("Category", "Long")]
+public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluster>
+{
+    [Fact]
+    public async Task EveryJobOfACycleIsEnqueuedAndDone()
+    {
+        // A node compiles its metrics endpoint on the first request, which on a busy machine takes longer than the bench waits.
+        using var http = new HttpClient();
+        for (int node = 1; node <= 3; node++) await http.GetStringAsync(new Uri(cluster.Http(node), "metrics"));
+
+        JsonElement report = await cluster.JsonAsync("bench", "cycle", "--queue", "cycle", "--jobs", "300", "--batch", "30", "--connections", "3");
+        Assert.Equal(300, report.GetProperty("jobs").GetInt64());
+        Assert.Equal(10, report.GetProperty("enqueue").GetProperty("count").GetInt64());
+        Assert.Equal(report.GetProperty("enqueue").GetProperty("maxMs").GetDouble(), report.GetProperty("enqueue").GetProperty("p999Ms").GetDouble());
+        Assert.Single(report.GetProperty("servers").EnumerateArray(), server => server.GetProperty("leads").GetBoolean());
+        Assert.All(report.GetProperty("servers").EnumerateArray(), server => Assert.True(server.GetProperty("cpuMicrosecondsPerJob").GetDouble() > 0));
+        Assert.Equal(300, await cluster.CountAsync("cycle", "succeeded"));
+        Assert.Equal(0, await cluster.CountAsync("cycle", "ready"));
+    }
+
+    [Fact]
+    public async Task DelaysAreDrawnAndJobsScheduledAgainStayScheduled()
+    {
+        await cluster.JsonAsync("bench", "enqueue", "--queue", "later", "--jobs", "200", "--batch", "50", "--delay-over", "30d");
+        Assert.Equal(200, await cluster.CountAsync("later", "scheduled"));
+        JsonElement report = await cluster.JsonAsync(
+            "bench", "reschedule", "--queue", "later", "--jobs", "400", "--batch", "20", "--connections", "2", "--rate", "2000");
+        Assert.Equal(400, report.GetProperty("jobs").GetInt64());
+        Assert.Equal(20, report.GetProperty("reschedule").GetProperty("count").GetInt64());
+        Assert.Equal(2000, report.GetProperty("wantedJobsPerSecond").GetInt64());
+        Assert.Equal(200, await cluster.CountAsync("later", "scheduled"));
+    }
+
+    [Fact]
+    public async Task WithoutJobsARescheduleRunEndsAndSaysSo()
+    {
+        Run.Result result = await cluster.CommandAsync("bench", "reschedule", "--queue", "nothing", "--seconds", "60");
+        Assert.Equal(1, result.Code);
+        Assert.Contains("there are no jobs to reschedule", result.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task ARunEndsWhenItsTimeIsUpThoughEverythingIsRefused()
+    {
+        using var server = new RefusingServer();
+        Run.Result result = await Run.ToEndAsync("bench", "enqueue", "--server", server.Address, "--seconds", "0.3", "--connections", "2", "--json");
+        Assert.Equal(1, result.Code); // nothing was done
+        JsonElement report = JsonDocument.Parse(result.Output).RootElement;
+        Assert.Equal(0, report.GetProperty("jobs").GetInt64());
+        Assert.True(report.GetProperty("refused").GetInt64() > 0);
+        Assert.Equal(0, report.GetProperty("unknown").GetInt64()); // the server ends a connection after a hundred requests: that ended no run
+    }
+
+    [Fact]
+    public async Task ADiskIsTimedByItselfAndLeftAsItWas()
+    {
+        using var scratch = new Scratch();
+        Run.Result result = await Run.ToEndAsync("bench", "disk", scratch.Directory, "--seconds", "0.1", "--json");
+        JsonElement report = JsonDocument.Parse(result.Ok()).RootElement;
+        Assert.True(report.GetProperty("writes").GetInt64() > 0);
+        Assert.True(report.GetProperty("p50Ms").GetDouble() > 0);
+        Assert.True(report.GetProperty("maxMs").GetDouble() >= report.GetProperty("p99Ms").GetDouble());
+        Assert.Empty(Directory.GetFileSystemEntries(scratch.Directory));
+    }
+
+    [Theory]
+    [InlineData("--rate", "0")]
+    [InlineData("--delay-over", "soon")]
+    [InlineData("--pull-ahead", "-1")]
+    public async Task WrongOptionsAreNamed(string option, string value)
+    {
+        Run.Result result = await cluster.CommandAsync("bench", "enqueue", option, value);
+        Assert.Equal(2, result.Code);
+        Assert.Contains(value, result.Error, StringComparison.Ordinal);
+    }
+}

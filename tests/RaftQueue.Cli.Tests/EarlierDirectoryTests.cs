@@ -1,0 +1,105 @@
+using System.Diagnostics;
+using System.Formats.Tar;
+using System.IO.Compression;
+using System.Security.Cryptography;
+using System.Text.Json;
+
+namespace RaftQueue.Cli.Tests;
+
+/// <summary>
+/// Data directories that earlier versions left behind, each of a node that was alone and was killed, under the day on which it was made: a
+/// checkpoint with jobs in every state, limits, groups and a schedule; after it in the log a job with a unique key, a dead one and a finished one. Those under
+/// Refused are of formats that are not read any more.
+/// </summary>
+[Trait("Category", "Long")]
+public sealed class EarlierDirectoryTests : IDisposable
+{
+    private const string Ready = "0000000000000g000000000001";
+    private const string WithKey = "0000000000008000000000000d";
+    private readonly Scratch _scratch = new();
+    private readonly int _port = Scratch.FreePorts(2);
+
+    public static TheoryData<string> Days => DaysIn("Earlier");
+
+    public static TheoryData<string> RefusedDays => DaysIn("Earlier/Refused");
+
+    public void Dispose() => _scratch.Dispose();
+
+    [Theory]
+    [MemberData(nameof(Days))]
+    public async Task AnEarlierVersionsDirectoryIsServedAndSound(string day)
+    {
+        string data = await UnpackedAsync(Path.Combine("Earlier", day));
+        (await Run.ToEndAsync("check", data)).Ok();
+        await ServedAsync(data);
+        (await Run.ToEndAsync("check", data)).Ok();
+        await ServedAsync(data);
+    }
+
+    /// <summary>Taken for damaged, the files would be dropped one after the other.</summary>
+    [Theory]
+    [MemberData(nameof(RefusedDays))]
+    public async Task ADirectoryOfAnotherFormatIsRefusedAndLeftAsItIs(string day)
+    {
+        string data = await UnpackedAsync(Path.Combine("Earlier", "Refused", day));
+        Dictionary<string, string> before = Contents(data);
+        foreach (string[] command in new[] { new[] { "check", data }, ["serve", "--config", await ConfigAsync(data)] })
+        {
+            Run.Result refused = await Run.ToEndAsync(command);
+            Assert.NotEqual(0, refused.Code);
+            Assert.Contains("the data directory was made by a version of this program whose files have the format", refused.Output + refused.Error, StringComparison.Ordinal);
+        }
+
+        Assert.Equal(before, Contents(data));
+    }
+
+    private static TheoryData<string> DaysIn(string directory) =>
+        [.. Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, directory)).Select(path => Path.GetFileName(path).Split('.')[0])];
+
+    private static Dictionary<string, string> Contents(string directory) =>
+        Directory.GetFiles(directory, "*", SearchOption.AllDirectories).ToDictionary(path => path, path => Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path))));
+
+    private async Task<string> UnpackedAsync(string day)
+    {
+        string data = _scratch.Path("data");
+        Directory.CreateDirectory(data);
+        await using FileStream file = File.OpenRead(Path.Combine(AppContext.BaseDirectory, day + ".tar.br"));
+        await using var content = new BrotliStream(file, CompressionMode.Decompress);
+        await TarFile.ExtractToDirectoryAsync(content, data, overwriteFiles: false);
+        return data;
+    }
+
+    private async Task<string> ConfigAsync(string data)
+    {
+        string address = $"http://127.0.0.1:{_port}";
+        string config = _scratch.Path("node.json");
+        await File.WriteAllTextAsync(config, $$"""
+            { "RaftQueue": {
+                "ClusterId": "earlier", "NodeId": 1, "DataDirectory": "{{data}}", "Http": "{{address}}", "Peer": "127.0.0.1:{{_port + 1}}",
+                "Members": [ { "Id": 1, "Peer": "127.0.0.1:{{_port + 1}}", "Http": "{{address}}" } ] } }
+            """);
+        return config;
+    }
+
+    private async Task ServedAsync(string data)
+    {
+        string address = $"http://127.0.0.1:{_port}";
+        string config = await ConfigAsync(data);
+        using Process node = Run.Start(environment: null, "serve", "--config", config, "--stop-with-input");
+        Task<string> said = node.StandardOutput.ReadToEndAsync();
+        await Run.UntilAsync("the node is ready", async () =>
+        {
+            Assert.False(node.HasExited, "the node ended");
+            return (await Run.ToEndAsync("health", address)).Code == 0;
+        });
+
+        Assert.Equal(1, (await JobAsync("job", Ready)).GetProperty("payload").GetProperty("n").GetInt32());
+        JsonElement holder = await JobAsync("enqueue", "kept", "null", "--unique-key", "one");
+        Assert.Equal(WithKey, holder.GetProperty("id").GetString());
+        node.StandardInput.Close();
+        Assert.True(await Run.ExitAsync(node) == 0, await said);
+
+        async Task<JsonElement> JobAsync(params string[] command) =>
+            JsonDocument.Parse((await Run.ToEndAsync([.. command, "--server", address, "--json"])).Ok()).RootElement;
+    }
+}

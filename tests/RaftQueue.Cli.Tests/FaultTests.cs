@@ -1,0 +1,253 @@
+using System.Diagnostics;
+using System.Text.Json;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Cli.Tests;
+
+/// <summary>What three real nodes do when they are killed and stopped. In order within one test: each starts a cluster of its own.</summary>
+[Trait("Category", "Long")]
+public sealed class FaultTests
+{
+    /// <param name="isPortable">The nodes do without Linux's own calls, as on Windows and macOS.</param>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task NothingConfirmedIsLostByKillingNodes(bool isPortable)
+    {
+        var cluster = new LocalCluster { Settings = isPortable ? new Dictionary<string, string> { [Platform.PortableVariable] = "1" } : null };
+        await cluster.InitializeAsync();
+        try
+        {
+            int jobs = await EnqueueAsync(cluster, 0);
+            string log = await File.ReadAllTextAsync(Path.Combine(cluster.Data, "node1.log"));
+            Assert.Equal(isPortable, log.Contains("for development", StringComparison.Ordinal));
+            int leader = await cluster.LeaderAsync();
+            await KillAsync(cluster, leader % 3 + 1);
+            jobs = await EnqueueAsync(cluster, jobs);
+            await KillAsync(cluster, await cluster.LeaderAsync());
+            jobs = await EnqueueAsync(cluster, jobs);
+            foreach (int node in new[] { 1, 2, 3 }) Run.Signal(cluster.ProcessOf(node), Run.SigKill);
+            await Run.UntilAsync("the cluster serves again", async () => (await cluster.CommandAsync("queues")).Code == 0);
+            Assert.Equal(jobs, await cluster.CountAsync("kept", "ready"));
+            Assert.Equal(0, await cluster.StopAsync(Run.SigTerm));
+            foreach (int node in new[] { 1, 2, 3 }) (await cluster.CommandAsync("check", Path.Combine(cluster.Data, $"node{node}"))).Ok();
+            await cluster.StartAsync();
+            Assert.Equal(jobs, await cluster.CountAsync("kept", "ready"));
+            await FindsDamageAsync(cluster);
+        }
+        finally
+        {
+            await cluster.DisposeAsync();
+        }
+    }
+
+    [Fact]
+    public async Task ALoadGoesOnAtTheNextLeader()
+    {
+        var cluster = new LocalCluster { Restarts = false };
+        await cluster.InitializeAsync();
+        try
+        {
+            Task<Run.Result> load = cluster.CommandAsync("bench", "enqueue", "--queue", "load", "--jobs", "6000", "--rate", "1500", "--connections", "4", "--json");
+            await Run.UntilAsync("some jobs are in", async () => await cluster.CountAsync("load", "ready") > 100);
+            Run.Signal(cluster.ProcessOf(await cluster.LeaderAsync()), Run.SigKill);
+            JsonElement report = JsonDocument.Parse((await load).Output).RootElement;
+            Assert.InRange(report.GetProperty("unknown").GetInt64(), 0, 8); // what was under way, and what a process took in while it ended
+            Assert.Equal(6000, report.GetProperty("jobs").GetInt64() + report.GetProperty("unknown").GetInt64());
+        }
+        finally
+        {
+            await cluster.DisposeAsync();
+        }
+    }
+
+    [Theory]
+    [InlineData(Run.SigTerm)]
+    [InlineData(Run.SigKill)]
+    public async Task DevStartsANodeAgainHoweverItEnded(int signal)
+    {
+        var cluster = new LocalCluster();
+        await cluster.InitializeAsync();
+        try
+        {
+            int before = cluster.ProcessOf(2);
+            Run.Signal(before, signal);
+            await Run.UntilAsync("node 2 has another process", () => Task.FromResult(cluster.ProcessOf(2) != before));
+            await Run.UntilAsync("and is ready", async () => (await cluster.CommandAsync("health", $"{cluster.Http(2)}")).Code == 0);
+        }
+        finally
+        {
+            await cluster.DisposeAsync();
+        }
+    }
+
+    [Fact]
+    public async Task NodesDoNotOutliveTheirParent()
+    {
+        var cluster = new LocalCluster();
+        await cluster.InitializeAsync();
+        try
+        {
+            int[] nodes = [cluster.ProcessOf(1), cluster.ProcessOf(2), cluster.ProcessOf(3)];
+            Assert.All(nodes, node => Assert.True(Run.IsAlive(node)));
+            await cluster.StopAsync(Run.SigKill);
+            await Run.UntilAsync("the nodes have ended", () => Task.FromResult(!nodes.Any(Run.IsAlive)));
+        }
+        finally
+        {
+            await cluster.DisposeAsync();
+        }
+    }
+
+    /// <summary>A node that needs a damaged page ends, and begins anew in the same process, which mends it: nobody else starts it.</summary>
+    [Fact]
+    public async Task ADamagedPageIsMendedThoughNobodyStartsTheNode()
+    {
+        const long Jobs = 40_000;
+        var cluster = new LocalCluster { Restarts = false, Settings = new Dictionary<string, string> { ["RaftQueue__MemoryBudgetMiB"] = "16" } };
+        await cluster.InitializeAsync();
+        try
+        {
+            (await cluster.CommandAsync("bench", "enqueue", "--queue", "load", "--jobs", $"{Jobs}", "--batch", "500", "--payload-bytes", "1000", "--delay-over", "30d")).Ok();
+            int node = (await cluster.LeaderAsync() % 3) + 1;
+            int process = cluster.ProcessOf(node);
+            string shard = Path.Combine(cluster.Data, $"node{node}", "shard-0");
+            DamagePages(Path.Combine(shard, "checkpoint"));
+            long jobs = Jobs;
+            await Run.UntilAsync("the node has begun anew", async () =>
+            {
+                (await cluster.CommandAsync("bench", "enqueue", "--queue", "load", "--jobs", "2000", "--batch", "500", "--payload-bytes", "1000", "--delay-over", "30d")).Ok();
+                jobs += 2000;
+                return HasBegunAnew(process);
+            });
+            using var http = new HttpClient { BaseAddress = cluster.Http(node) };
+            await Run.UntilAsync("the node has the whole state", async () =>
+            {
+                try
+                {
+                    using HttpResponseMessage queue = await http.GetAsync(new Uri("v1/queues/load?consistency=stale", UriKind.Relative));
+                    if (!queue.IsSuccessStatusCode) return false;
+                    JsonElement found = JsonDocument.Parse(await queue.Content.ReadAsStringAsync()).RootElement;
+                    return found.GetProperty("counts").GetProperty("scheduled").GetInt64() == jobs;
+                }
+                catch (HttpRequestException exception) when (exception.HttpRequestError == HttpRequestError.ConnectionError)
+                {
+                    return false; // it does not listen yet
+                }
+            });
+
+            // Where the log reached back far enough the state came from there, and the damage stands until the next checkpoint.
+            await Run.UntilAsync("the damage is off the disk", () => Task.FromResult(!File.Exists(Path.Combine(shard, "damaged"))));
+            Assert.Equal(0, await cluster.StopAsync());
+            (await Run.ToEndAsync("check", Path.Combine(cluster.Data, $"node{node}"))).Ok();
+        }
+        finally
+        {
+            await cluster.DisposeAsync();
+        }
+    }
+
+    /// <summary>Started as a backup, it has the identity of a node that has run on since.</summary>
+    [Fact]
+    public async Task ACopyOfADataDirectoryIsRefusedWhileTheOriginalRuns()
+    {
+        var cluster = new LocalCluster { Restarts = false };
+        using var scratch = new Scratch();
+        await cluster.InitializeAsync();
+        try
+        {
+            int jobs = await EnqueueAsync(cluster, 0);
+            int node = await cluster.LeaderAsync();
+            string original = Path.Combine(cluster.Data, $"node{node}");
+            await CopyAsync(original, scratch.Path("copy"), cluster.ProcessOf(node));
+            jobs = await EnqueueAsync(cluster, jobs);
+
+            int port = Scratch.FreePorts(2);
+            Run.Result copy = await Run.ToEndAsync(
+                "serve", "--config", $"{original}.json", $"--RaftQueue:DataDirectory={scratch.Path("copy")}",
+                $"--RaftQueue:Http=http://127.0.0.1:{port}", $"--RaftQueue:Peer=127.0.0.1:{port + 1}");
+            Assert.Equal(2, copy.Code);
+            Assert.StartsWith($"raftqueue: node {node} runs already, at 127.0.0.1:", Assert.Single(copy.ErrorLines), StringComparison.Ordinal);
+            Assert.True(Run.IsAlive(cluster.ProcessOf(node)));
+            jobs = await EnqueueAsync(cluster, jobs);
+            Assert.Equal(jobs, await cluster.CountAsync("kept", "ready"));
+        }
+        finally
+        {
+            await cluster.DisposeAsync();
+        }
+    }
+
+    /// <summary>All files as they are at one moment. (The framework's own copying respects the lock on the directory.)</summary>
+    private static async Task CopyAsync(string directory, string to, int ofProcess)
+    {
+        Run.Signal(ofProcess, Run.SigStop);
+        try
+        {
+            using var copying = Process.Start("cp", ["-r", directory, to]);
+            Assert.Equal(0, await Run.ExitAsync(copying));
+        }
+        finally
+        {
+            Run.Signal(ofProcess, Run.SigCont);
+        }
+    }
+
+    private static bool HasBegunAnew(int process)
+    {
+        try
+        {
+            return File.ReadAllText($"/proc/{process}/environ").Contains("RAFTQUEUE_STARTED_AGAIN=", StringComparison.Ordinal);
+        }
+        catch (IOException exception) when (exception.Message.Contains("No such process", StringComparison.Ordinal))
+        {
+            return false; // just between the two programs
+        }
+    }
+
+    /// <summary>One byte of every page that stands in the file.</summary>
+    private static void DamagePages(string path)
+    {
+        using FileStream file = File.Open(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
+        for (long at = 2 * 4096 + 2000; at < file.Length; at += 4096)
+        {
+            file.Position = at;
+            int value = file.ReadByte();
+            file.Position = at;
+            file.WriteByte((byte)(value ^ 255));
+        }
+    }
+
+    private static async Task<int> EnqueueAsync(LocalCluster cluster, int before)
+    {
+        string lines = string.Concat(Enumerable.Range(before + 1, 1500).Select(i => $"{i}\n"));
+        (await cluster.CommandWithInputAsync(lines, "enqueue", "kept", "-")).Ok();
+        return before + 1500;
+    }
+
+    private static async Task KillAsync(LocalCluster cluster, int node)
+    {
+        int process = cluster.ProcessOf(node);
+        Run.Signal(process, Run.SigKill);
+        await Run.UntilAsync($"node {node} is started again", () => Task.FromResult(cluster.ProcessOf(node) != process));
+    }
+
+    /// <summary>One flipped bit in the middle of the log is found, and its place is named.</summary>
+    private static async Task FindsDamageAsync(LocalCluster cluster)
+    {
+        await cluster.StopAsync();
+        string directory = Path.Combine(cluster.Data, "node1");
+        string segment = Directory.GetFiles(Path.Combine(directory, "wal")).Order(StringComparer.Ordinal).First();
+        await using (FileStream file = File.Open(segment, FileMode.Open, FileAccess.ReadWrite))
+        {
+            file.Position = 3 * 4096 + 100;
+            int value = file.ReadByte();
+            file.Position--;
+            file.WriteByte((byte)(value ^ 1));
+        }
+
+        Run.Result check = await Run.ToEndAsync("check", directory);
+        Assert.Equal(1, check.Code);
+        Assert.Contains(Path.GetFileName(segment), check.Output, StringComparison.Ordinal);
+    }
+}

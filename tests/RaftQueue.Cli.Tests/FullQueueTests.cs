@@ -1,0 +1,59 @@
+using System.Net;
+using System.Text;
+
+namespace RaftQueue.Cli.Tests;
+
+/// <summary>Enqueues that wait for room in a full queue, at three real nodes.</summary>
+[Trait("Category", "Long")]
+public sealed class FullQueueTests(LocalCluster cluster) : IClassFixture<LocalCluster>
+{
+    private static readonly HttpClient Client = new() { Timeout = Run.Patience };
+
+    [Fact]
+    public async Task TheCommandWaitsAsLongAsItIsTold()
+    {
+        await FillAsync("told");
+        Run.Result refused = await cluster.CommandAsync("enqueue", "told", "2", "--wait", "100ms");
+        Assert.Equal(1, refused.Code);
+        Assert.Contains("queue_full", refused.Error, StringComparison.Ordinal);
+        Task<Run.Result> waiting = cluster.CommandAsync("enqueue", "told", "3", "--wait", "1m");
+        await WorkOffAsync("told");
+        (await waiting).Ok();
+    }
+
+    /// <summary>Requests wait through two nodes when the third one, which leads, dies.</summary>
+    [Fact]
+    public async Task AWaitOutlivesTheLeader()
+    {
+        await FillAsync("outlived");
+        int leader = await cluster.LeaderAsync();
+        Task<HttpStatusCode>[] waiting = [.. new[] { 1, 2 }.Select(next => PostAsync(((leader - 1 + next) % 3) + 1, "outlived"))];
+        Run.Signal(cluster.ProcessOf(leader), Run.SigKill);
+        await Run.UntilAsync("another one leads", async () => await cluster.LeaderAsync() != leader);
+        Assert.DoesNotContain(waiting, answer => answer.IsCompleted);
+        await Run.UntilAsync("all have got in", async () =>
+        {
+            await WorkOffAsync("outlived");
+            return waiting.All(answer => answer.IsCompleted);
+        });
+        foreach (Task<HttpStatusCode> answer in waiting) Assert.Equal(HttpStatusCode.Created, await answer);
+        await Run.UntilAsync("the dead node is back", async () => (await cluster.CommandAsync("health", cluster.Http(leader).ToString())).Code == 0);
+    }
+
+    private async Task FillAsync(string queue)
+    {
+        using var settings = new StringContent("""{"maxJobs":1,"onFull":"wait"}""", Encoding.UTF8, "application/json");
+        using HttpResponseMessage put = await Client.PutAsync(new Uri(cluster.Http(1), $"/v1/queues/{queue}"), settings);
+        Assert.Equal(HttpStatusCode.Created, put.StatusCode);
+        (await cluster.CommandAsync("enqueue", queue, "1")).Ok();
+    }
+
+    private async Task<HttpStatusCode> PostAsync(int node, string queue)
+    {
+        using var body = new StringContent("{}", Encoding.UTF8, "application/json");
+        using HttpResponseMessage reply = await Client.PostAsync(new Uri(cluster.Http(node), $"/v1/queues/{queue}/jobs?waitMs=60000"), body);
+        return reply.StatusCode;
+    }
+
+    private async Task WorkOffAsync(string queue) => (await cluster.CommandAsync("work", queue, "--drain", "--", "true")).Ok();
+}

@@ -1,0 +1,77 @@
+using System.CommandLine;
+using System.Text.RegularExpressions;
+using RaftQueue.Commands;
+using RaftQueue.Help;
+
+namespace RaftQueue.Cli.Tests;
+
+/// <summary>What somebody finds who does not know the command line yet.</summary>
+public sealed partial class HelpTests
+{
+    public static TheoryData<string> Commands()
+    {
+        var names = new TheoryData<string>();
+        Add(RaftQueueCommand.Build([]), "raftqueue");
+        return names;
+
+        void Add(Command command, string name)
+        {
+            names.Add(name);
+            foreach (Command child in command.Subcommands.Where(child => !child.Hidden)) Add(child, $"{name} {child.Name}");
+        }
+    }
+
+    /// <summary>They are understood; whether the jobs and files in them exist is another matter.</summary>
+    [Theory]
+    [MemberData(nameof(Commands))]
+    public void EveryCommandHasTwoExamplesThatAreRight(string command)
+    {
+        IReadOnlyList<string> examples = Examples.Of(command);
+        Assert.InRange(examples.Count, 2, 3);
+        foreach (string example in examples)
+        {
+            string line = example[example.IndexOf("raftqueue", StringComparison.Ordinal)..].Split(" -- ")[0].Split(" | ")[0].Split(" > ")[0].TrimEnd(')');
+            Assert.StartsWith(command, line, StringComparison.Ordinal);
+            string[] words = [.. Word().Matches(line).Skip(1).Select(word => word.Value.Trim('\'', '"'))];
+            if (words[0] != "serve") Assert.Empty(RaftQueueCommand.Build([]).Parse(words).Errors);
+        }
+    }
+
+    [Theory]
+    [InlineData("job change", "<ID> [<PAYLOAD>] [options]")]
+    [InlineData("jobs retry", "[<QUEUE>] [options]")]
+    public async Task UsageHasEachArgumentOnce(string command, string rest) =>
+        Assert.Contains($"Usage:\n  raftqueue {command} {rest}\n", (await Run.ToEndAsync(["help", .. command.Split(' ')])).Ok(), StringComparison.Ordinal);
+
+    [Fact]
+    public async Task TheHelpPageOfWorkShowsWhereTheCommandGoes()
+    {
+        string page = (await Run.ToEndAsync("help", "work")).Ok();
+        Assert.Equal(page, (await Run.ToEndAsync("work", "--help")).Ok());
+        Assert.Contains("raftqueue work <QUEUE>... [options] -- COMMAND", page, StringComparison.Ordinal);
+        Assert.Contains("Examples:\n  raftqueue work ", page, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("'raftqueue' has no 'quues'. Did you mean 'queues'?", "quues")]
+    [InlineData("'raftqueue jobs' has no '--sate'. Did you mean '--state'?", "jobs q --sate dead")]
+    [InlineData("there is no option --onec.", "work q --onec")]
+    [InlineData("'raftqueue' has no 'nonsense'.", "nonsense")]
+    public async Task AWrongWordIsNamedWithTheRightOne(string said, string arguments)
+    {
+        Run.Result result = await Run.ToEndAsync(arguments.Split(' '));
+        Assert.Equal(2, result.Code);
+        Assert.Equal($"raftqueue: {said}", result.ErrorLines[0]);
+    }
+
+    [Fact]
+    public async Task WithoutACommandTheHelpPageIsShown()
+    {
+        Run.Result result = await Run.ToEndAsync();
+        Assert.Equal(2, result.Code);
+        Assert.Contains("Examples:", result.Error, StringComparison.Ordinal);
+    }
+
+    [GeneratedRegex("""'[^']*'|"[^"]*"|[^ ]+""", RegexOptions.None, matchTimeoutMilliseconds: 1000)]
+    private static partial Regex Word();
+}

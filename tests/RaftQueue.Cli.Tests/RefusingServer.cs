@@ -1,0 +1,52 @@
+using System.Net;
+using System.Text;
+
+namespace RaftQueue.Cli.Tests;
+
+/// <summary>Tells of a cluster that it leads alone, and answers everything else with 429.</summary>
+internal sealed class RefusingServer : IDisposable
+{
+    private readonly HttpListener _listener = new();
+    private readonly Task _serving;
+
+    public RefusingServer()
+    {
+        _listener.Prefixes.Add(Address);
+        _listener.Start();
+        _serving = ServeAsync();
+    }
+
+    public string Address { get; } = $"http://127.0.0.1:{Scratch.FreePorts(1)}/";
+
+    public void Dispose()
+    {
+        _listener.Close();
+        _serving.GetAwaiter().GetResult();
+    }
+
+    private async Task ServeAsync()
+    {
+        while (true)
+        {
+            HttpListenerContext context;
+            try
+            {
+                context = await _listener.GetContextAsync();
+            }
+            catch (Exception exception) when (exception is HttpListenerException or ObjectDisposedException)
+            {
+                return; // closed
+            }
+
+            bool asksForCluster = context.Request.Url!.AbsolutePath == "/v1/cluster";
+            byte[] body = Encoding.UTF8.GetBytes(asksForCluster
+                ? $$"""{"clusterId":"c","shards":[{"leader":1,"members":[{"id":1,"http":"{{Address}}"}]}]}"""
+                : """{"status":429}""");
+            await context.Request.InputStream.CopyToAsync(Stream.Null);
+            context.Response.StatusCode = asksForCluster ? 200 : 429;
+            context.Response.ContentLength64 = body.Length;
+            await context.Response.OutputStream.WriteAsync(body);
+            context.Response.Close();
+        }
+    }
+}

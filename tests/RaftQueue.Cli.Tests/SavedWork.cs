@@ -1,0 +1,76 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using RaftQueue.Client;
+
+namespace RaftQueue.Cli.Tests;
+
+/// <summary>Some of everything that a backup has to bring back: jobs in all states, one of them leased, a queue with settings, a schedule, keys.</summary>
+internal sealed class SavedWork
+{
+    private const string Queue = "saved";
+    private static readonly string[] s_paths = [$"v1/jobs?queue={Queue}", $"v1/queues/{Queue}", "v1/schedules/saved"];
+
+    private readonly Dictionary<string, string> _shown = [];
+    private EnqueuedJob _unique = null!;
+    private EnqueuedJob _keyed = null!;
+    private Job _held = null!;
+    private string _lastEvent = "";
+
+    public static async Task<SavedWork> MakeAsync(RaftQueueClient client)
+    {
+        var work = new SavedWork();
+        await client.ChangeQueueAsync(Queue, new QueueSettings { MaxJobs = 1000, Defaults = new JobDefaults { Lease = TimeSpan.FromMinutes(1) } });
+        await client.PutScheduleAsync("saved", new NewSchedule(Queue) { Cron = "0 5 1 1 *", TimeZone = "Europe/Berlin" });
+        for (int i = 0; i < 3; i++) await client.EnqueueAsync(Queue, Job($"{i}"));
+        IReadOnlyList<Job> leased = await client.LeaseAsync(new LeaseRequest([Queue]) { MaxJobs = 2 });
+        await client.AckAsync(leased[0].Lease!.Token!, JsonText.FromString("done"));
+        await client.NackAsync(new Nack(leased[1].Lease!.Token!, "broken") { Dead = true });
+        await client.CancelAsync((await client.EnqueueAsync(Queue, Job("3"))).Id);
+        work._unique = await client.EnqueueAsync(Queue, UniqueJob);
+        work._keyed = await client.EnqueueAsync(Queue, Job("4"), idempotencyKey: "once");
+        await client.EnqueueAsync("held", Job("5") with { Retry = new RetryOptions { Base = TimeSpan.FromMilliseconds(1), Jitter = 0 } });
+        work._held = Assert.Single(await client.LeaseAsync(new LeaseRequest(["held"]) { Lease = TimeSpan.FromHours(12) }));
+        foreach (string path in s_paths) work._shown.Add(path, await ShowAsync(client, path));
+        return work;
+    }
+
+    /// <summary>Somebody watches on after the backup was taken.</summary>
+    public async Task WatchAsync(RaftQueueClient client)
+    {
+        await using IAsyncEnumerator<JobEvent> events = client.WatchAsync("watched").GetAsyncEnumerator();
+        Task<bool> next = events.MoveNextAsync().AsTask();
+        while (!next.IsCompleted) await client.EnqueueAsync("watched", new NewJob());
+        Assert.True(await next);
+        _lastEvent = events.Current.Id;
+    }
+
+    /// <summary>All of it is there as it was, but that the lease has run out, and no number is given out again.</summary>
+    public async Task AssertIsInAsync(RaftQueueClient copy)
+    {
+        await using IAsyncEnumerator<JobEvent> events = copy.WatchAsync("watched", _lastEvent).GetAsyncEnumerator();
+        Assert.True(await events.MoveNextAsync() && events.Current.IsGap);
+        Job? held = await copy.GetJobAsync(_held.Id);
+        Assert.True(held!.Version > _held.Version + 1_000_000);
+        foreach (string path in s_paths) Assert.Equal(_shown[path], await ShowAsync(copy, path));
+        Job again = Assert.Single(await copy.LeaseAsync(new LeaseRequest(["held"]) { Wait = TimeSpan.FromSeconds(30) }));
+        Assert.Equal((_held.Id, 2), (again.Id, again.Attempt));
+        Assert.True(again.Lease!.Fence > _held.Lease!.Fence + 1_000_000);
+        EnqueuedJob duplicate = await copy.EnqueueAsync(Queue, UniqueJob);
+        Assert.Equal((_unique.Id, true), (duplicate.Id, duplicate.Duplicate));
+        Assert.Equal(_keyed.Id, (await copy.EnqueueAsync(Queue, Job("4"), idempotencyKey: "once")).Id);
+    }
+
+    private static NewJob UniqueJob => Job("6") with { Delay = TimeSpan.FromHours(1), Unique = new UniqueOptions("k") };
+
+    private static NewJob Job(string payload) => new() { Payload = JsonText.Parse(payload), Tags = ["kept"] };
+
+    /// <summary>Without what passes with the time.</summary>
+    private static async Task<string> ShowAsync(RaftQueueClient client, string path)
+    {
+        using JsonDocument answer = await client.GetJsonAsync(path);
+        JsonObject shown = JsonObject.Create(answer.RootElement)!;
+        shown.Remove("oldestReadyAgeMs");
+        foreach (JsonNode? job in shown["jobs"]?.AsArray() ?? []) job!.AsObject().Remove("version");
+        return shown.ToJsonString();
+    }
+}

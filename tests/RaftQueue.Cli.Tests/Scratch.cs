@@ -1,0 +1,59 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+
+namespace RaftQueue.Cli.Tests;
+
+/// <summary>A directory and ports that nobody else uses.</summary>
+internal sealed class Scratch : IDisposable
+{
+    private const int BlockSize = 8;
+
+    /// <summary>Open until the process ends.</summary>
+    private static readonly ConcurrentBag<TcpListener> Reservations = [];
+
+    public string Directory { get; } = System.IO.Directory.CreateTempSubdirectory("raftqueue-test-").FullName;
+
+    public void Dispose() => System.IO.Directory.Delete(Directory, recursive: true);
+
+    public string Path(string name) => System.IO.Path.Combine(Directory, name);
+
+    /// <summary>
+    /// Reserves up to seven consecutive ports and returns the first. They are below the range that outgoing connections use, and
+    /// a listener on the port before them keeps every other test, in any process, from reserving the same block.
+    /// </summary>
+    public static int FreePorts(int count)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(count, BlockSize);
+        for (int attempt = 0; attempt < 200; attempt++)
+        {
+            int block = Random.Shared.Next(15_000 / BlockSize, 31_000 / BlockSize) * BlockSize;
+            if (TryListen(block) is not { } reservation) continue;
+            Reservations.Add(reservation);
+            if (Enumerable.Range(block + 1, count).All(IsFree)) return block + 1;
+        }
+
+        throw new InvalidOperationException($"No {count} free ports in a row.");
+    }
+
+    private static bool IsFree(int port)
+    {
+        using TcpListener? listener = TryListen(port);
+        return listener is not null;
+    }
+
+    private static TcpListener? TryListen(int port)
+    {
+        var listener = new TcpListener(IPAddress.Loopback, port);
+        try
+        {
+            listener.Start();
+            return listener;
+        }
+        catch (SocketException)
+        {
+            listener.Dispose();
+            return null;
+        }
+    }
+}

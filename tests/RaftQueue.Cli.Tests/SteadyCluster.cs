@@ -1,0 +1,10 @@
+namespace RaftQueue.Cli.Tests;
+
+/// <summary>
+/// A cluster for tests whose requests are not retried. With the default election timeout of 300 ms, a busy machine causes leader
+/// changes, which leave the outcome of requests in flight unknown.
+/// </summary>
+public sealed class SteadyCluster : LocalCluster
+{
+    public SteadyCluster() => Settings = new Dictionary<string, string> { ["RaftQueue__ElectionTimeoutMs"] = "10000" };
+}

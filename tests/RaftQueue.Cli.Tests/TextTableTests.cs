@@ -1,0 +1,21 @@
+using RaftQueue.Output;
+
+namespace RaftQueue.Cli.Tests;
+
+/// <summary>Tables are as wide as they must be, and no wider than the terminal.</summary>
+public sealed class TextTableTests
+{
+    [Theory]
+    [InlineData(1000, "ID          ERROR\n0123456789  a long story\nab\n")]
+    [InlineData(22, "ID          ERROR\n0123456789  a long st…\nab\n")]
+    [InlineData(5, "ID          ERROR\n0123456789  a long …\nab\n")]
+    public void TheFirstColumnStaysAndTheWidestIsCut(int width, string expected)
+    {
+        var table = new TextTable("ID", "NEVER", "ERROR");
+        table.Add("0123456789", "", "a long story");
+        table.Add("ab", "", "");
+        using var writer = new StringWriter { NewLine = "\n" };
+        table.Write(writer, width);
+        Assert.Equal(expected, writer.ToString());
+    }
+}

@@ -1,0 +1,188 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Text.Json;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Cli.Tests;
+
+/// <summary>What `raftqueue work` makes of commands that print too much, leave something behind, or run when it is stopped.</summary>
+public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster>, IDisposable
+{
+    private readonly Scratch _scratch = new();
+
+    public void Dispose() => _scratch.Dispose();
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task ACommandThatPrintsTooMuchHasSucceeded()
+    {
+        string id = await EnqueueAsync("much");
+        Run.Result work = await cluster.CommandAsync("work", "much", "--once", "--", "sh", "-c", "yes | head -c 3000000");
+        Assert.Equal($"{id} succeeded", work.Ok());
+        Assert.Contains(id, Assert.Single(work.ErrorLines, line => line.StartsWith("raftqueue: ", StringComparison.Ordinal)), StringComparison.Ordinal);
+        JsonElement result = (await cluster.JsonAsync("job", id)).GetProperty("result");
+        Assert.InRange(result.GetRawText().Length, (1 << 20) - 10, 1 << 20);
+        Assert.StartsWith("y\ny\n", result.GetString(), StringComparison.Ordinal);
+    }
+
+    /// <summary>Each line's end takes two bytes in JSON.</summary>
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task AResultThatIsTooLongAsJsonIsCutToo()
+    {
+        string id = await EnqueueAsync("lines");
+        (await cluster.CommandAsync("work", "lines", "--once", "--", "sh", "-c", "yes | head -c 1000000")).Ok();
+        Assert.StartsWith("y\ny\n", (await cluster.JsonAsync("job", id)).GetProperty("result").GetString(), StringComparison.Ordinal);
+    }
+
+    /// <param name="isPortable">The worker does without Linux's own calls, as on Windows and macOS.</param>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Trait("Category", "Long")]
+    public async Task WhatACommandStartedEndsWithIt(bool isPortable)
+    {
+        string id = await EnqueueAsync("stopped");
+        var environment = new Dictionary<string, string>(cluster.Environment);
+        if (isPortable) environment[Platform.PortableVariable] = "1";
+        using Process work = Run.Start(environment, "work", "stopped", "--", "sh", "-c", Leaving("wait"));
+        int left = await LeftAsync();
+        await StopAsync(work);
+        Run.Signal(work.Id, Run.SigTerm);
+        Assert.Equal(0, await Run.ExitAsync(work));
+        Assert.False(Run.IsAlive(left));
+        await IsHandedBackAsync(id);
+    }
+
+    /// <summary>The job runs again, and this must not go on beside it.</summary>
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task WhatAFailedCommandStartedEndsToo()
+    {
+        await EnqueueAsync("failed");
+        Assert.Equal(1, (await cluster.CommandAsync("work", "failed", "--once", "--", "sh", "-c", Leaving("exit 1"))).Code);
+        Assert.False(Run.IsAlive(await LeftAsync()));
+    }
+
+    [Fact]
+    public async Task ACommandWritesWhatIsToFollow()
+    {
+        await EnqueueAsync("paid");
+        const string Script = """printf '{"queue":"packed",\n "payload":{"order" : 7},"delayMs":60000}' >> "$RAFTQUEUE_THEN"; exit """;
+        Assert.Equal(1, (await cluster.CommandAsync("work", "paid", "--once", "--", "sh", "-c", Script + "1")).Code);
+        Assert.Equal("", (await cluster.CommandAsync("jobs", "packed", "--json")).Ok());
+        await EnqueueAsync("paid");
+        (await cluster.CommandAsync("work", "paid", "--once", "--", "sh", "-c", Script + "0")).Ok();
+        Assert.Contains("\"state\":\"scheduled\"", (await cluster.CommandAsync("jobs", "packed", "--json")).Ok(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("succeeds", 1, 0, "shipped")]
+    [InlineData("retries", 2, 1, null)]
+    [InlineData("dies", 1, 1, "apologized")]
+    public async Task TheExitCodeAndTheAttemptSelectTheFollowUps(string queue, int maxAttempts, int exitCode, string? followUp)
+    {
+        (await cluster.CommandAsync("enqueue", queue, "1", "--max-attempts", $"{maxAttempts}")).Ok();
+        string script = $$"""
+            echo '{"queue":"after-{{queue}}","type":"shipped"}' >> "$RAFTQUEUE_THEN"
+            echo '{"queue":"after-{{queue}}","type":"apologized"}' >> "$RAFTQUEUE_THEN_IF_DEAD"
+            exit {{exitCode}}
+            """;
+        Assert.Equal(exitCode, (await cluster.CommandAsync("work", queue, "--once", "--", "sh", "-c", script)).Code);
+        string[] jobs = (await cluster.CommandAsync("jobs", $"after-{queue}", "--json")).Ok()
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        if (followUp is null) Assert.Empty(jobs);
+        else Assert.Contains($"\"type\":\"{followUp}\"", Assert.Single(jobs), StringComparison.Ordinal);
+    }
+
+    /// <summary>Neither the worker's last lease request nor what it was granted in the moment of the stop keeps a job from the others.</summary>
+    [Fact]
+    public async Task AWorkerThatStopsLeavesNoJobBehind()
+    {
+        string first = await EnqueueAsync("deployed");
+        using Process work = Run.Start(cluster.Environment, "work", "deployed", "--concurrency", "50", "--", "true");
+        Assert.Equal($"{first} succeeded", await work.StandardOutput.ReadLineAsync().WaitAsync(Run.Patience));
+        Task<string> said = work.StandardOutput.ReadToEndAsync();
+        string lines = string.Concat(Enumerable.Range(1, 50).Select(i => $"{i}\n"));
+        Task<Run.Result> enqueuing = cluster.CommandWithInputAsync(lines, "enqueue", "deployed", "-", "--max-attempts", "1");
+        Run.Signal(work.Id, Run.SigTerm);
+        Assert.Equal(0, await Run.ExitAsync(work));
+        (await enqueuing).Ok();
+        int succeeded = (await said).Split('\n').Count(line => line.EndsWith("succeeded", StringComparison.Ordinal));
+        Assert.Equal(50 - succeeded, await cluster.CountAsync("deployed", "ready"));
+    }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task ACommandHasSomeTimeToFinishAfterAStop()
+    {
+        string done = await EnqueueAsync("grace");
+        string slow = await EnqueueAsync("grace");
+        string script = $"""echo $$ >> {_scratch.Path("left")}; test "$RAFTQUEUE_JOB_ID" = {slow} && exec sleep 1000; while ! test -e {_scratch.Path("go")}; do sleep 0.05; done""";
+        using Process work = Run.Start(cluster.Environment, "work", "grace", "--concurrency", "2", "--grace", "3s", "--", "sh", "-c", script);
+        await Run.UntilAsync("both run", () => Task.FromResult(File.Exists(_scratch.Path("left")) && File.ReadAllLines(_scratch.Path("left")).Length == 2));
+        await StopAsync(work);
+        await File.WriteAllTextAsync(_scratch.Path("go"), "");
+        Assert.Equal(0, await Run.ExitAsync(work));
+        Assert.Equal("succeeded", (await cluster.JsonAsync("job", done)).GetProperty("state").GetString());
+        await IsHandedBackAsync(slow);
+    }
+
+    [Fact]
+    public async Task WithoutSetsidNothingIsRun()
+    {
+        string id = await EnqueueAsync("nothing");
+        var environment = new Dictionary<string, string>(cluster.Environment) { ["PATH"] = _scratch.Directory };
+        Run.Result work = await Run.ToEndAsync(environment, input: null, "work", "nothing", "--once", "--", "/bin/true");
+        Assert.Equal(1, work.Code);
+        Assert.Contains("setsid", Assert.Single(work.ErrorLines), StringComparison.Ordinal);
+        await IsHandedBackAsync(id);
+    }
+
+    /// <summary>It opens the whole cluster, and the command may be anything.</summary>
+    [Fact]
+    public async Task ACommandDoesNotSeeTheToken()
+    {
+        string id = (await cluster.CommandAsync("enqueue", "environment", "1")).Ok();
+        var environment = new Dictionary<string, string>(cluster.Environment) { ["RAFTQUEUE_TOKEN"] = "0123456789abcdef", ["RaftQueue__ClusterSecret"] = "fedcba9876543210" };
+        (await Run.ToEndAsync(environment, null, "work", "environment", "--once", "--", "sh", "-c", "echo \"token: $RAFTQUEUE_TOKEN$RaftQueue__ClusterSecret, server: $RAFTQUEUE_SERVER\"")).Ok();
+        string result = (await cluster.JsonAsync("job", id)).GetProperty("result").GetString()!;
+        Assert.Equal($"token: , server: {environment["RAFTQUEUE_SERVER"]}\n", result);
+    }
+
+    [Fact]
+    public async Task WhatACommandSaysToItsStandardErrorIsSeen()
+    {
+        await EnqueueAsync("talks");
+        Run.Result work = await cluster.CommandAsync("work", "talks", "--once", "--", "sh", "-c", "echo from the command >&2");
+        Assert.Equal(0, work.Code);
+        Assert.Contains("from the command", work.ErrorLines);
+    }
+
+    /// <summary>A script that leaves a process behind and writes down which; `timeout` gives it a process group of its own.</summary>
+    private string Leaving(string end) => $"timeout 1000 sleep 1000 >/dev/null 2>&1 & echo $! > {_scratch.Path("left")}; {end}";
+
+    private async Task<int> LeftAsync()
+    {
+        string text = "";
+        await Run.UntilAsync("the command runs", async () =>
+            File.Exists(_scratch.Path("left")) && (text = await File.ReadAllTextAsync(_scratch.Path("left"))).EndsWith('\n'));
+        return int.Parse(text, CultureInfo.InvariantCulture);
+    }
+
+    /// <summary>Returns when the worker has said that it stops.</summary>
+    private static async Task StopAsync(Process work)
+    {
+        Run.Signal(work.Id, Run.SigTerm);
+        Assert.Contains("stopping", await work.StandardError.ReadLineAsync().WaitAsync(Run.Patience), StringComparison.Ordinal);
+    }
+
+    private async Task<string> EnqueueAsync(string queue) => (await cluster.CommandAsync("enqueue", queue, "1")).Ok();
+
+    private async Task IsHandedBackAsync(string id)
+    {
+        JsonElement job = await cluster.JsonAsync("job", id);
+        Assert.Equal("ready", job.GetProperty("state").GetString());
+        Assert.Equal(0, job.GetProperty("attempt").GetInt32());
+    }
+}

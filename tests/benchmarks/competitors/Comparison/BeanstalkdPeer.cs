@@ -1,0 +1,91 @@
+using System.Globalization;
+using System.Net.Sockets;
+using System.Text;
+using System.Threading.Channels;
+
+namespace RaftQueue.Competitors;
+
+/// <summary>A tube, by beanstalkd's text protocol. Commands that go together are sent at once, and then their answers are read.</summary>
+internal sealed class BeanstalkdPeer : IPeer
+{
+    private const int Connections = 50;
+    private static readonly string Put = $"put 0 0 30 {IPeer.Payload.Length}\r\n{IPeer.Payload}";
+
+    private readonly Channel<Connection> _free = Channel.CreateUnbounded<Connection>();
+    private readonly List<Connection> _all = [];
+
+    /// <param name="address">Host and port.</param>
+    /// <param name="tube">Is made where there is none.</param>
+    public static async Task<IPeer> OpenAsync(string address, string tube)
+    {
+        string[] place = address.Split(':');
+        var peer = new BeanstalkdPeer();
+        for (int i = 0; i < Connections; i++)
+        {
+            var client = new TcpClient { NoDelay = true };
+            await client.ConnectAsync(place[0], int.Parse(place[1], CultureInfo.InvariantCulture));
+            var connection = new Connection(client);
+            await connection.AskAsync($"use {tube}", $"watch {tube}", "ignore default");
+            peer._all.Add(connection);
+            peer._free.Writer.TryWrite(connection);
+        }
+
+        return peer;
+    }
+
+    public async Task<string> EnqueueAsync() => IdOf((await AskAsync(connection => connection.AskAsync(Put)))[0]);
+
+    public Task EnqueueBatchAsync(int jobs) => AskAsync(connection => connection.AskAsync([.. Enumerable.Repeat(Put, jobs)]));
+
+    /// <summary>Only the connection that has reserved a job can delete it.</summary>
+    public async Task<IReadOnlyList<string>> FinishAsync(int most) => await AskAsync(async connection =>
+    {
+        string[] reserved = await connection.AskAsync(["reserve-with-timeout 1", .. Enumerable.Repeat("reserve-with-timeout 0", most - 1)]);
+        string[] ids = [.. reserved.Where(answer => answer != "TIMED_OUT").Select(IdOf)];
+        await connection.AskAsync([.. ids.Select(id => $"delete {id}")]);
+        return ids;
+    });
+
+    public ValueTask DisposeAsync()
+    {
+        foreach (Connection connection in _all) connection.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    /// <summary>Of <c>INSERTED id</c> and <c>RESERVED id bytes</c>.</summary>
+    private static string IdOf(string answer) => answer.Split(' ')[1];
+
+    private async Task<string[]> AskAsync(Func<Connection, Task<string[]>> ask)
+    {
+        Connection connection = await _free.Reader.ReadAsync();
+        string[] answers = await ask(connection);
+        _free.Writer.TryWrite(connection);
+        return answers;
+    }
+
+    private sealed class Connection(TcpClient client) : IDisposable
+    {
+        private static readonly string[] Good = ["INSERTED", "RESERVED", "TIMED_OUT", "DELETED", "USING", "WATCHING"];
+
+        private readonly StreamReader _answers = new(client.GetStream(), Encoding.ASCII);
+
+        /// <summary>Gives the first lines of the answers, in the order of the commands.</summary>
+        /// <exception cref="IOException">A command was refused.</exception>
+        public async Task<string[]> AskAsync(params string[] commands)
+        {
+            await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(string.Concat(commands.Select(command => $"{command}\r\n"))));
+            string[] answers = new string[commands.Length];
+            for (int i = 0; i < answers.Length; i++)
+            {
+                answers[i] = await _answers.ReadLineAsync() ?? "nothing";
+                string word = answers[i].Split(' ')[0];
+                if (!Good.Contains(word)) throw new IOException($"beanstalkd answered {answers[i]} to {commands[i]}");
+                if (word == "RESERVED") await _answers.ReadLineAsync(); // the payload
+            }
+
+            return answers;
+        }
+
+        public void Dispose() => client.Dispose();
+    }
+}

@@ -1,0 +1,144 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using RaftQueue.Benchmarks;
+
+namespace RaftQueue.Competitors;
+
+/// <summary>The rows of the table: how each is measured, and how all are printed.</summary>
+internal static class Comparison
+{
+    private const int Callers = 1000;
+    private const int BatchCallers = 8;
+    private const int Batch = 100;
+
+    private static readonly Dictionary<string, Func<string, string, Task<IPeer>>> Peers = new()
+    {
+        ["raftqueue"] = RaftQueuePeer.OpenAsync,
+        ["rabbitmq"] = RabbitMqPeer.OpenAsync,
+        ["redis"] = RedisPeer.OpenAsync,
+        ["postgresql"] = PostgreSqlPeer.OpenAsync,
+        ["beanstalkd"] = BeanstalkdPeer.OpenAsync,
+        ["dotnext"] = RaftQueuePeer.OpenAsync,
+    };
+
+    private static readonly Row[] Rows =
+    [
+        new("enqueue, lease, ack: one job a call, 1,000 calls open", CycleAsync),
+        new("enqueue: one job a call, 1,000 calls open", (peer, length) => CallRate.MeasureAsync(Callers, length, async () =>
+        {
+            await peer.EnqueueAsync();
+            return 1;
+        })),
+        new("enqueue in batches of 100", (peer, length) => CallRate.MeasureAsync(BatchCallers, length, async () =>
+        {
+            await peer.EnqueueBatchAsync(Batch);
+            return Batch;
+        })),
+        new("enqueue, lease, ack in batches of 100", (peer, length) => CallRate.MeasureAsync(BatchCallers, length, async () =>
+        {
+            await peer.EnqueueBatchAsync(Batch);
+            return (await peer.FinishAsync(Batch)).Count;
+        })),
+        new("one enqueue at a time, median", MedianAsync, IsTime: true),
+    ];
+
+    /// <summary>Measures RaftQueue and a peer in turns, and adds a line for each row to a file.</summary>
+    /// <param name="peer">One of <see cref="Peers"/>.</param>
+    /// <param name="address">Where it is; what it looks like is the peer's affair.</param>
+    /// <param name="name">For the table.</param>
+    /// <param name="servers">RaftQueue's nodes.</param>
+    /// <param name="rounds">Of each row, after those that warm up.</param>
+    /// <param name="length">Of a round.</param>
+    /// <param name="results">The file.</param>
+    public static async Task MeasureAsync(string peer, string address, string name, string servers, int rounds, TimeSpan length, string results)
+    {
+        for (int row = 0; row < Rows.Length; row++)
+        {
+            await using IPeer ours = await Peers["raftqueue"](servers, $"row{row}");
+            await using IPeer theirs = await Peers[peer](address, $"row{row}");
+            // The first row does nearly all that the others do, so less is left to warm up for them.
+            int warmUpRounds = row == 0 ? CallRate.WarmUpRounds : 3;
+            (double one, double other) = await CallRate.CompareAsync(warmUpRounds, rounds, () => Rows[row].MeasureAsync(ours, length), () => Rows[row].MeasureAsync(theirs, length));
+            Console.WriteLine($"        {Rows[row].Name}: RaftQueue {Rows[row].Text(one)}, {name} {Rows[row].Text(other)}");
+            File.AppendAllLines(results, [$"{name}\t{row}\t{one:R}\t{other:R}"]);
+        }
+    }
+
+    /// <summary>Prints what <see cref="MeasureAsync"/> has left in a file as a table in Markdown.</summary>
+    public static void Print(string results)
+    {
+        List<Result> all = [.. File.ReadLines(results).Select(line => line.Split('\t'))
+            .Select(parts => new Result(parts[0], Rows[int.Parse(parts[1])], double.Parse(parts[2]), double.Parse(parts[3])))];
+        List<string> names = [.. all.Select(result => result.Peer).Distinct()];
+        Console.WriteLine();
+        Console.WriteLine($"| | RaftQueue, three nodes | {string.Join(" | ", names)} |");
+        Console.WriteLine($"| --- | --- |{string.Concat(names.Select(_ => " --- |"))}");
+        foreach (IGrouping<Row, Result> row in all.GroupBy(result => result.Row))
+        {
+            string ours = row.Key.Text(CallRate.Median(row.Select(result => result.Ours)));
+            IEnumerable<string> theirs = names.Select(name => row.SingleOrDefault(result => result.Peer == name))
+                .Select(result => result is null ? "" : $"{row.Key.Text(result.Theirs)} ({Rounded(result.TimesAsFast, 2):0.##})");
+            Console.WriteLine($"| {row.Key.Name} | {ours} | {string.Join(" | ", theirs)} |");
+        }
+
+        Console.WriteLine();
+        Console.WriteLine("In brackets: how many times as fast RaftQueue was in the same turns. Its own column is the median of all turns.");
+        Console.WriteLine("Three nodes confirm a job when a majority has it on disk. One node has no replicas.");
+        foreach (IGrouping<string, Result> peer in all.Where(result => result.TimesAsFast < 1).GroupBy(result => result.Peer))
+        {
+            Console.WriteLine($"{peer.Key}: faster than RaftQueue at {string.Join("; ", peer.Select(result => $"\"{result.Row.Name}\""))}.");
+        }
+    }
+
+    /// <summary>Each call enqueues a job, and returns when a worker has finished it and the server knows.</summary>
+    private static async Task<double> CycleAsync(IPeer peer, TimeSpan length)
+    {
+        using var stop = new CancellationTokenSource();
+        var finished = new ConcurrentDictionary<string, TaskCompletionSource>();
+        TaskCompletionSource Completion(string id) => finished.GetOrAdd(id, _ => new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        Task working = peer.WorkAsync(id => Completion(id).TrySetResult(), stop.Token);
+        Task<double> measuring = CallRate.MeasureAsync(Callers, length, async () =>
+        {
+            string id = await peer.EnqueueAsync();
+            await Completion(id).Task; // it may be finished before its caller knows its id
+            finished.TryRemove(id, out _);
+            return 1;
+        });
+        if (await Task.WhenAny(measuring, working) == working) await working; // why there are no workers any more
+        await stop.CancelAsync();
+        await working;
+        return await measuring;
+    }
+
+    private static async Task<double> MedianAsync(IPeer peer, TimeSpan length)
+    {
+        var times = new List<double>();
+        await CallRate.MeasureAsync(1, length, async () =>
+        {
+            long start = Stopwatch.GetTimestamp();
+            await peer.EnqueueAsync();
+            times.Add(Stopwatch.GetElapsedTime(start).TotalMilliseconds);
+            return 1;
+        });
+        return CallRate.Median(times);
+    }
+
+    private static double Rounded(double figure, int digits)
+    {
+        double unit = Math.Pow(10, Math.Floor(Math.Log10(figure)) + 1 - digits);
+        return Math.Round(figure / unit) * unit;
+    }
+
+    /// <param name="Name">For the table.</param>
+    /// <param name="MeasureAsync">Gives jobs a second, or milliseconds.</param>
+    /// <param name="IsTime">Whether it is milliseconds.</param>
+    private sealed record Row(string Name, Func<IPeer, TimeSpan, Task<double>> MeasureAsync, bool IsTime = false)
+    {
+        public string Text(double figure) => IsTime ? $"{figure:0.00} ms" : $"{Rounded(figure, 3):N0} /s";
+    }
+
+    private sealed record Result(string Peer, Row Row, double Ours, double Theirs)
+    {
+        public double TimesAsFast => Row.IsTime ? Theirs / Ours : Ours / Theirs;
+    }
+}

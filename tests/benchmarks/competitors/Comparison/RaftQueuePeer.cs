@@ -1,0 +1,42 @@
+using RaftQueue.Client;
+
+namespace RaftQueue.Competitors;
+
+/// <summary>RaftQueue, or another system with its interface. All calls go to the leader, as they do with RabbitMQ.</summary>
+internal sealed class RaftQueuePeer(RaftQueueClient client, string queue) : IPeer
+{
+    private static readonly NewJob Job = new() { Payload = JsonText.FromString(IPeer.Payload), Keep = TimeSpan.FromSeconds(1) };
+
+    /// <param name="servers">The nodes' addresses, with commas between them.</param>
+    /// <param name="queue">Is made by the first job.</param>
+    public static async Task<IPeer> OpenAsync(string servers, string queue)
+    {
+        using var any = new RaftQueueClient([.. servers.Split(',').Select(server => new Uri(server))]);
+        ShardInfo shard = (await any.GetClusterAsync()).Shards[0];
+        string leader = shard.Members.Single(member => member.Id == shard.Leader).Http!;
+        return new RaftQueuePeer(new RaftQueueClient(new Uri(leader)), queue);
+    }
+
+    public async Task<string> EnqueueAsync() => (await client.EnqueueAsync(queue, Job)).Id;
+
+    public Task EnqueueBatchAsync(int jobs) => client.EnqueueBatchAsync(queue, [.. Enumerable.Repeat(Job, jobs)]);
+
+    public async Task<IReadOnlyList<string>> FinishAsync(int most)
+    {
+        IReadOnlyList<Job> jobs = await client.LeaseAsync(new LeaseRequest([queue]) { MaxJobs = most });
+        if (jobs.Count > 0) await client.AckAsync([.. jobs.Select(job => new Ack(job.Lease!.Token!))]);
+        return [.. jobs.Select(job => job.Id)];
+    }
+
+    public Task WorkAsync(Action<string> finished, CancellationToken stop)
+    {
+        var options = new WorkerOptions { Queues = [queue], Concurrency = 1000, OnFinished = (run, _, _) => finished(run.Job.Id) };
+        return new Worker(client, options, (_, _) => Task.FromResult(JobOutcome.Done())).RunAsync(stop);
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        client.Dispose();
+        return ValueTask.CompletedTask;
+    }
+}

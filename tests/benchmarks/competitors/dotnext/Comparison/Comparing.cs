@@ -1,0 +1,133 @@
+using System.Globalization;
+using System.Reflection;
+using DotNext.Net.Cluster.Consensus.Raft;
+using RaftQueue.Harness;
+
+namespace RaftQueue.PeerOnDotNext.Comparison;
+
+/// <summary>Does everything to both, one after the other, and prints what came of it side by side.</summary>
+/// <param name="program">The built command raftqueue.</param>
+/// <param name="directory">For data and logs of all nodes.</param>
+/// <param name="port">The first of 200.</param>
+/// <param name="rounds">Of each fault.</param>
+/// <param name="asItComes">DotNext without the cure of <see cref="Node.FlushedLog"/>.</param>
+internal sealed class Comparing(string program, string directory, int port, int rounds, bool asItComes)
+{
+    private const int PortsOfACluster = 100;
+    private const int SpeedRounds = 3;
+    private const int MostMoments = 2;
+
+    private readonly Contestant[] _both =
+    [
+        Contestant.OurCore(program),
+        Contestant.OnDotNext($"DotNext {DotNextVersion}{(asItComes ? " as it comes" : "")}", asItComes),
+    ];
+
+    private readonly Verdict _verdict = new();
+    private readonly List<string[]> _rows = [];
+    private readonly List<string> _findings = [];
+
+    public static string DotNextVersion =>
+        typeof(RaftCluster).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[0];
+
+    public int Run()
+    {
+        AddRow("", [.. _both.Select(one => one.Name)]);
+        CompareTwoCopies();
+        Compare(Fault.AllKilled, "all nodes killed at once");
+        Compare(Fault.LeaderKilled, "leader killed");
+        Compare(Fault.LeaderFrozen, "leader frozen");
+        CompareSpeeds();
+        int width = _rows.Max(row => row[0].Length);
+        int next = _rows.Max(row => row[1].Length);
+        Console.WriteLine();
+        foreach (string[] row in _rows) Console.WriteLine($"{row[0].PadRight(width)}  {row[1].PadRight(next)}  {row[2]}".TrimEnd());
+        Console.WriteLine();
+        foreach (string finding in _findings) Console.WriteLine(finding);
+        Console.WriteLine($"{_verdict.Passed} passed, {_verdict.Failed} failed");
+        return _verdict.Failed == 0 && _verdict.Passed > 0 ? 0 : 1;
+    }
+
+    private void CompareTwoCopies()
+    {
+        var texts = new List<string>();
+        foreach (Contestant one in _both)
+        {
+            Console.Error.WriteLine($"five nodes: {one.Name}");
+            (int confirmed, int lost, string? trouble) = TryMoments(one);
+            texts.Add($"{lost} of {confirmed}");
+            if (trouble is not null) _findings.Add($"{one.Name}, five nodes: {trouble}");
+            if (one == _both[0]) _verdict.Check($"five nodes: {one.Name} lost a confirmed write, or did not recover", lost == 0 && trouble is null);
+        }
+
+        AddRow("five nodes, two lost: confirmed writes lost", texts);
+    }
+
+    /// <summary>The moment is short, and may be over before the write comes: until something is lost it is tried again.</summary>
+    private (int Confirmed, int Lost, string? Trouble) TryMoments(Contestant one)
+    {
+        int confirmed = 0;
+        try
+        {
+            for (int moment = 0; moment < MostMoments; moment++)
+            {
+                (bool isConfirmed, bool isLost) = new TwoCopies(one, Plan($"{one.Name} five {moment}")).Run();
+                if (isConfirmed) confirmed++;
+                if (isLost) return (confirmed, 1, null);
+            }
+
+            return (confirmed, 0, null);
+        }
+        catch (IOException exception)
+        {
+            return (confirmed, 0, exception.Message);
+        }
+    }
+
+    private void Compare(Fault fault, string name)
+    {
+        var results = new List<FaultResult>();
+        foreach (Contestant one in _both)
+        {
+            Console.Error.WriteLine($"{name}: {one.Name}");
+            FaultResult result = new FaultTrial(one, fault, Plan($"{one.Name} {fault}")).Run(rounds);
+            results.Add(result);
+            _findings.AddRange(result.Findings.Select(finding => $"{one.Name}, {name}: {finding}"));
+        }
+
+        AddRow($"{name}: confirmed jobs lost", results.Select(result => $"{(result.Lost is { } lost ? Text(lost) : "?")} of {Text(result.Confirmed)}"));
+        AddRow("  next confirmed write: median / max", results.Select(result => result.Next.Count == 0
+            ? "none"
+            : $"{Text(Figures.Median(result.Next.Select(time => time.TotalMilliseconds)))} / {Text(result.Next.Max().TotalMilliseconds)} ms of {result.Next.Count}"));
+        _verdict.Check($"{name}: {_both[0].Name} lost something, or told something wrong", results[0] is { Lost: 0, Confirmed: > 0, Findings.Count: 0 });
+        _verdict.Check($"{name}: {_both[1].Name} was not tried", results[1].Confirmed > 0);
+    }
+
+    private void CompareSpeeds()
+    {
+        Cluster[] clusters = [.. _both.Select((one, at) => one.NewCluster(Plan($"{one.Name} speed") with { Port = port + (at * PortsOfACluster) }))];
+        Console.Error.WriteLine("speeds");
+        try
+        {
+            foreach (Cluster cluster in clusters) cluster.Start();
+            var speeds = new Speeds(program, clusters);
+            IReadOnlyList<Speed> one = speeds.Measure(connections: 1, batch: 1, SpeedRounds);
+            AddRow("one writer: p50 / p99", one.Select(speed => string.Create(CultureInfo.InvariantCulture, $"{speed.P50Ms:0.0} / {speed.P99Ms:0.0} ms")));
+            IReadOnlyList<Speed> many = speeds.Measure(connections: 64, batch: 1, SpeedRounds);
+            AddRow("64 writers, one job a request", many.Select(speed => $"{Text(speed.JobsPerSecond)} jobs/s"));
+            IReadOnlyList<Speed> batches = speeds.Measure(connections: 64, batch: 100, SpeedRounds);
+            AddRow("64 writers, 100 jobs a request", batches.Select(speed => $"{Text(speed.JobsPerSecond)} jobs/s"));
+            _verdict.Check("a speed was not measured", one.Concat(many).Concat(batches).All(speed => speed.JobsPerSecond > 0));
+        }
+        finally
+        {
+            foreach (Cluster cluster in clusters) cluster.Dispose();
+        }
+    }
+
+    private ClusterPlan Plan(string name) => new(Path.Combine(directory, name), port);
+
+    private void AddRow(string what, IEnumerable<string> texts) => _rows.Add([what, .. texts]);
+
+    private static string Text(double number) => number.ToString("N0", CultureInfo.InvariantCulture);
+}

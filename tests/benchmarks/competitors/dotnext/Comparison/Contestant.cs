@@ -1,0 +1,45 @@
+using RaftQueue.PeerOnDotNext.Node;
+using RaftQueue.Harness;
+
+namespace RaftQueue.PeerOnDotNext.Comparison;
+
+/// <summary>One of the two that are compared: makes clusters of it.</summary>
+/// <param name="Name">For the table.</param>
+/// <param name="NewCluster">New nodes, which are not started yet.</param>
+internal sealed record Contestant(string Name, Func<ClusterPlan, Cluster> NewCluster)
+{
+    private const int ElectionMs = 150; // what DotNext recommends
+    private const int SlowElectionMs = 4_000;
+
+    /// <summary>The program as users have it, with its own settings.</summary>
+    public static Contestant OurCore(string program) =>
+        new("RaftQueue", plan => new Cluster(program, plan.Directory, plan.Places, settings: ""));
+
+    /// <param name="name">For the table.</param>
+    /// <param name="asItComes">Without the cure of <see cref="FlushedLog"/>.</param>
+    public static Contestant OnDotNext(string name, bool asItComes) => new(name, plan =>
+    {
+        Directory.CreateDirectory(plan.Directory);
+        return new Cluster([.. Enumerable.Range(1, plan.Nodes).Select(id => new DotNextNode(plan, id, asItComes))]);
+    });
+
+    /// <summary>This program as one node.</summary>
+    private sealed class DotNextNode(ClusterPlan plan, int id, bool asItComes)
+        : ProcessNode(Environment.ProcessPath!, plan.Directory, id, plan.Places, settings: "")
+    {
+        protected override IReadOnlyList<string> Command()
+        {
+            var settings = new PeerSettings(
+                DataDirectory,
+                Id,
+                plan.Nodes,
+                plan.Places[0].HttpPort,
+                plan.Places[0].PeerPort,
+                plan.SlowHeartbeats ? SlowElectionMs : ElectionMs,
+                plan.SlowHeartbeats ? 0.9 : 0.5,
+                plan.SnapshotEvery,
+                asItComes);
+            return [Environment.ProcessPath!, "node", .. settings.ToArguments()];
+        }
+    }
+}

@@ -1,0 +1,99 @@
+using System.Diagnostics;
+using RaftQueue.Checkers;
+using RaftQueue.Consensus;
+using RaftQueue.Jobs;
+using RaftQueue.Harness;
+
+namespace RaftQueue.PeerOnDotNext.Comparison;
+
+/// <summary>Some rounds of one fault under load; afterwards every node is asked for every job, and the simulator's judges look at all that was told.</summary>
+internal sealed class FaultTrial(Contestant contestant, Fault fault, ClusterPlan plan)
+{
+    private static readonly TimeSpan LeadIn = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan Frozen = TimeSpan.FromSeconds(1);
+
+    /// <summary>On a busy machine there are fewer rounds rather than a longer run.</summary>
+    private static readonly TimeSpan MostTime = TimeSpan.FromSeconds(12);
+
+    private readonly List<TimeSpan> _next = [];
+
+    public FaultResult Run(int rounds)
+    {
+        using Cluster cluster = contestant.NewCluster(plan);
+        SharedHistory? calls = null;
+        try
+        {
+            cluster.Start();
+            using (var load = new Load(cluster.All))
+            {
+                calls = load.Calls;
+                long start = Stopwatch.GetTimestamp();
+                for (int round = 0; round < rounds && Stopwatch.GetElapsedTime(start) < MostTime; round++) MakeFault(cluster, load);
+            }
+
+            return Judge(cluster, calls);
+        }
+        catch (IOException exception)
+        {
+            // That a cluster does not recover is a result as well.
+            return new FaultResult(fault, calls is null ? 0 : Confirmed(calls).Count, Lost: null, _next, [exception.Message]);
+        }
+    }
+
+    private void MakeFault(Cluster cluster, Load load)
+    {
+        Waiting.Until(() => load.NextWriteAfter(0) is not null, "no write was confirmed");
+        Thread.Sleep(LeadIn);
+        ClusterNode leader = Waiting.ForLeader(cluster, cluster.All);
+        long from = load.Calls.NowNs();
+        switch (fault)
+        {
+            case Fault.LeaderKilled:
+                leader.Send(Signals.Kill);
+                leader.WaitForEnd();
+                AwaitWrite(load, from);
+                Cluster.Start(leader, Waiting.Patience);
+                break;
+            case Fault.AllKilled:
+                cluster.KillAll();
+                from = load.Calls.NowNs();
+                foreach (ClusterNode node in cluster.All) node.Start();
+                AwaitWrite(load, from);
+                break;
+            case Fault.LeaderFrozen:
+                leader.Send(Signals.Stop);
+                AwaitWrite(load, from);
+                Thread.Sleep(Frozen);
+                leader.Send(Signals.Continue);
+                break;
+        }
+    }
+
+    private void AwaitWrite(Load load, long from)
+    {
+        Waiting.Until(() => load.NextWriteAfter(from) is not null, "no write was confirmed after the fault");
+        _next.Add(load.NextWriteAfter(from)!.Value);
+    }
+
+    private FaultResult Judge(Cluster cluster, SharedHistory calls)
+    {
+        bool same = Waiting.ForSameState(cluster.All);
+        IReadOnlySet<JobId> jobs = JudgedHistory.JobsOf(calls.Calls());
+        var found = new IReadOnlyDictionary<JobId, JobSnapshot>[cluster.All.Count];
+        Parallel.For(0, found.Length, at =>
+        {
+            using var caller = new HistoryCaller(client: 100 + at, calls, Waiting.Patience);
+            found[at] = caller.ReadAll(cluster.All[at], jobs);
+        });
+        var byNode = cluster.All.Zip(found).ToDictionary(pair => pair.First.Id, pair => pair.Second);
+        // Jobs are left in the queue, so it is not asked whether all work got done (P11).
+        List<string> findings = [.. JudgedHistory.Judge(new History(calls.Calls()), byNode, healedNs: null, new Dictionary<int, IReadOnlyList<LogEntry>>())
+            .Where(one => one is { Finding: not null, Property: not "P11" }).Select(one => one.Finding!)];
+        if (!same) findings.Add("the nodes' states stayed different");
+        List<JobId> confirmed = Confirmed(calls);
+        return new FaultResult(fault, confirmed.Count, confirmed.Count(job => found.Any(node => !node.ContainsKey(job))), _next, findings);
+    }
+
+    private static List<JobId> Confirmed(SharedHistory calls) =>
+        [.. new History(calls.Calls()).Ok(OperationKind.Enqueue).Select(call => call.Jobs[0].Job!.Value with { Slot = 0 })];
+}

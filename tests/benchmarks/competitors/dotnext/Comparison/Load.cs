@@ -1,0 +1,77 @@
+using System.Globalization;
+using RaftQueue.Checkers;
+using RaftQueue.Harness;
+
+namespace RaftQueue.PeerOnDotNext.Comparison;
+
+/// <summary>At each node some clients that enqueue jobs and one that takes and finishes some, until it is stopped.</summary>
+internal sealed class Load : IDisposable
+{
+    private const string Queue = "load";
+    private const int WritersANode = 4;
+    private const int MostThinkMs = 5;
+    private const int LeaseMs = 1_000;
+    private const int MostJobs = 4;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
+
+    private readonly Thread[] _threads;
+    private volatile bool _stopping;
+    private int _clients;
+    private int _jobs;
+
+    public Load(IReadOnlyList<ClusterNode> nodes)
+    {
+        IEnumerable<ClusterNode> writing = Enumerable.Repeat(nodes, WritersANode).SelectMany(all => all);
+        _threads = [.. writing.Select(node => Begin(node, Enqueue)), .. nodes.Select(node => Begin(node, Work))];
+    }
+
+    public SharedHistory Calls { get; } = new();
+
+    /// <summary>How long it took from a moment on until an enqueue was confirmed that had been sent after it; null when there is none yet.</summary>
+    public TimeSpan? NextWriteAfter(long ns)
+    {
+        long next = Calls.Calls().Where(call => call.InvokedNs >= ns && call is { Kind: OperationKind.Enqueue, End: OperationEnd.Applied })
+            .Select(call => call.ReturnedNs).DefaultIfEmpty(long.MaxValue).Min();
+        return next == long.MaxValue ? null : TimeSpan.FromMicroseconds((next - ns) / 1_000.0);
+    }
+
+    public void Dispose()
+    {
+        _stopping = true;
+        foreach (Thread thread in _threads) thread.Join();
+    }
+
+    private Thread Begin(ClusterNode node, Action<HistoryCaller, ClusterNode, Random> step)
+    {
+        int number = Interlocked.Increment(ref _clients);
+        var thread = new Thread(() =>
+        {
+            using var caller = new HistoryCaller(number, Calls, Patience);
+            var random = new Random(number);
+            while (!_stopping)
+            {
+                step(caller, node, random);
+                Thread.Sleep(random.Next(MostThinkMs));
+            }
+        })
+        { IsBackground = true };
+        thread.Start();
+        return thread;
+    }
+
+    private void Enqueue(HistoryCaller caller, ClusterNode node, Random random)
+    {
+        string payload = string.Create(CultureInfo.InvariantCulture, $"\"job {Interlocked.Increment(ref _jobs)}\"");
+        caller.Enqueue(node, Queue, new AskedJob { Payload = payload }, key: null);
+    }
+
+    /// <summary>One job in ten is forgotten, and comes again when its lease is over.</summary>
+    private static void Work(HistoryCaller caller, ClusterNode node, Random random)
+    {
+        foreach (Grant grant in caller.Lease(node, Queue, MostJobs, LeaseMs, waitMs: 0).Grants)
+        {
+            if (random.Next(10) > 0) caller.OnLease(node, OperationKind.Ack, grant, delayMs: null);
+        }
+    }
+}

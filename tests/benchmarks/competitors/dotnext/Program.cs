@@ -1,0 +1,47 @@
+using System.Globalization;
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+using RaftQueue.PeerOnDotNext.Comparison;
+using RaftQueue.PeerOnDotNext.Node;
+using RaftQueue.Harness;
+
+// Compares, or is one node on DotNext, which the comparison starts.
+// Usage: RaftQueue.PeerOnDotNext RAFTQUEUE DIRECTORY PORT ROUNDS AS-IT-COMES
+// For ../compare.sh it is three nodes on DotNext, until it is ended: RaftQueue.PeerOnDotNext cluster DIRECTORY PORT
+if (args is ["cluster", var directory, var first])
+{
+    string name = $"DotNext {Comparing.DotNextVersion}";
+    using Cluster cluster = Contestant.OnDotNext(name, asItComes: false).NewCluster(new ClusterPlan(directory, int.Parse(first, CultureInfo.InvariantCulture)));
+    cluster.Start();
+    var ended = new TaskCompletionSource();
+    using var signal = PosixSignalRegistration.Create(PosixSignal.SIGTERM, context =>
+    {
+        context.Cancel = true;
+        ended.TrySetResult();
+    });
+    Console.WriteLine($"{name} is ready");
+    await ended.Task;
+    return 0;
+}
+
+if (args[0] != "node")
+{
+    try
+    {
+        (int port, int rounds) = (int.Parse(args[2], CultureInfo.InvariantCulture), int.Parse(args[3], CultureInfo.InvariantCulture));
+        return new Comparing(args[0], args[1], port, rounds, asItComes: bool.Parse(args[4])).Run();
+    }
+    catch (Exception exception) when (exception is IOException or SocketException)
+    {
+        Console.WriteLine($"FAILED: {exception.Message}");
+        Console.WriteLine("0 passed, 1 failed");
+        return 1;
+    }
+}
+
+var settings = PeerSettings.Parse(args[1..]);
+Peer peer = await Peer.OpenAsync(settings);
+await new PeerHttp(peer, settings).StartAsync();
+await peer.JoinAsync();
+await Console.In.ReadToEndAsync(); // until who started this has ended
+return 0;

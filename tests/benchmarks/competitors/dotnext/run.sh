@@ -1,0 +1,50 @@
+#!/usr/bin/env bash
+# Why is RaftQueue not built on DotNext.Net.Cluster? RaftQueue, and RaftQueue's own job store on DotNext, get the same load and the same faults in
+# turn, and are judged alike. Prints one table; README.md says what it means. What is checked is RaftQueue, and that everything was tried.
+#
+#   tests/benchmarks/competitors/dotnext/run.sh [--version 6.12.2] [--as-it-comes] [--rounds 5] [--port 21000]
+#
+# --version takes another release of DotNext.Net.Cluster. --as-it-comes leaves out the lines that make its followers flush before they acknowledge.
+# --rounds is how often each fault is made, on a busy machine less often. Uses 200 ports from --port on, on 127.0.0.1.
+# Takes up to 5 minutes, and ends with one line "N passed, N failed".
+set -uom pipefail # m: all nodes are in the comparison's process group, and end with it
+case "${1:-}" in -h | --help) sed -n '2,/^set /s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
+cd "$(dirname "$0")" || exit 1
+export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
+
+version=""
+as_it_comes=false
+rounds=5
+port=21000
+while [ $# -gt 0 ]; do
+  case "$1" in
+    --version) version="$2"; shift ;;
+    --as-it-comes) as_it_comes=true ;;
+    --rounds) rounds="$2"; shift ;;
+    --port) port="$2"; shift ;;
+    *) echo "unknown option $1; see --help" >&2 && exit 2 ;;
+  esac
+  shift
+done
+
+work="$(mktemp -d)"
+comparison=""
+clean_up() {
+  trap '' INT TERM
+  [ -z "$comparison" ] || kill -9 -- "-$comparison" 2>/dev/null
+  rm -rf "$work"
+}
+trap clean_up EXIT
+trap 'exit 130' INT
+trap 'exit 143' TERM
+
+echo "building"
+if ! { dotnet publish -c Release -v q -nologo -o "$work/program" ${version:+"-p:DotNextVersion=$version"} \
+  && dotnet publish ../../../../src/RaftQueue -c Release -v q -nologo -o "$work/raftqueue"; } >"$work/build" 2>&1; then
+  tail -20 "$work/build"
+  echo "0 passed, 1 failed"
+  exit 1
+fi
+"$work/program/RaftQueue.PeerOnDotNext" "$work/raftqueue/raftqueue" "$work" "$port" "$rounds" "$as_it_comes" &
+comparison=$!
+wait "$comparison"

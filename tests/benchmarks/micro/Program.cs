@@ -1,0 +1,25 @@
+using System.Globalization;
+using RaftQueue.Benchmarks;
+
+// Measures the .NET client on a cluster that runs:
+//   dotnet run -c Release --project tests/benchmarks/micro -- client http://127.0.0.1:8001,http://127.0.0.1:8002
+// Measures the state of one shard on a real disk, without log and network:
+//   dotnet run -c Release --project tests/benchmarks/micro -- state DIR JOBS BUDGET_MIB
+//   dotnet run -c Release --project tests/benchmarks/micro -- freeze DIR PAGES BUDGET_MIB
+if (args is ["client", var servers])
+{
+    await ClientBenchmark.ShareAsync([.. servers.Split(',').Select(server => new Uri(server))]).ConfigureAwait(false);
+    return 0;
+}
+
+if (args is not [var what, var directory, var count, var budget])
+{
+    Console.Error.WriteLine("usage: client SERVERS, or state|freeze DIRECTORY COUNT BUDGET_MIB");
+    return 2;
+}
+
+long number = long.Parse(count, CultureInfo.InvariantCulture);
+int pages = int.Parse(budget, CultureInfo.InvariantCulture) * 256;
+if (what == "freeze") FreezeBenchmark.Run(directory, (int)number, pages);
+else StateBenchmark.Run(directory, number, pages);
+return 0;

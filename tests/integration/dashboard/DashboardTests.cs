@@ -1,0 +1,137 @@
+using System.Text.Json;
+using Deque.AxeCore.Commons;
+using Deque.AxeCore.Playwright;
+using Microsoft.Playwright;
+using RaftQueue.Cli.Tests;
+using static Microsoft.Playwright.Assertions;
+
+namespace RaftQueue.Dashboard.Tests;
+
+/// <summary>What people do with the dashboard, in a browser on a cluster of three nodes.</summary>
+[Trait("Category", "Long")]
+[Collection(InChromium.Name)]
+public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IClassFixture<LocalCluster>
+{
+    [Fact]
+    public async Task WhatRunsTonightStandsInOrderOfTime()
+    {
+        await cluster.PutAsync("v1/schedules/early", """{"cron":"0 5 * * *","timeZone":"Europe/Berlin","queue":"reports"}""");
+        await cluster.PutAsync("v1/schedules/night", """{"cron":"0 3 * * *","timeZone":"Europe/Berlin","queue":"reports"}""");
+        await cluster.PutAsync("v1/schedules/often", """{"everyMs":60000,"queue":"reports"}""");
+        await chromium.VisitAsync(cluster.Http(1), "schedules", async page =>
+        {
+            ILocator runs = page.GetByRole(AriaRole.List).Filter(new() { HasText = "into reports" }).GetByRole(AriaRole.Listitem);
+            await Expect(runs.Filter(new() { HasText = "03:00" })).ToContainTextAsync("night");
+            await Expect(runs.Filter(new() { HasText = "05:00" })).ToContainTextAsync("early");
+            await Expect(runs.Filter(new() { HasText = "often" })).ToHaveCountAsync(1);
+            IReadOnlyList<string> texts = await runs.AllInnerTextsAsync();
+            int[] hours = [.. texts.Where(text => !text.Contains("often", StringComparison.Ordinal)).Select(text => text.StartsWith("Today", StringComparison.Ordinal) ? 0 : 1)];
+            Assert.Equal(hours.Order(), hours);
+            await page.GetByRole(AriaRole.Button, new() { Name = "Pause night" }).ClickAsync();
+            await Expect(runs.Filter(new() { HasText = "night" })).ToHaveCountAsync(0);
+        });
+    }
+
+    [Fact]
+    public async Task AScheduleIsMadeAndWhatIsWrongStandsAtItsField() => await chromium.VisitAsync(cluster.Http(2), "schedules", async page =>
+    {
+        await page.GetByRole(AriaRole.Button, new() { Name = "New schedule" }).ClickAsync();
+        ILocator form = page.GetByRole(AriaRole.Dialog);
+        await form.GetByLabel("Name").FillAsync("cleanup");
+        await form.GetByLabel("Queue").FillAsync("chores");
+        await form.GetByLabel("Job type").FillAsync("Sweep");
+        await form.GetByLabel("Cron expression").FillAsync("0 25 * * *");
+        await form.GetByLabel("Payload").FillAsync("""{"id":12345678901234567890}""");
+        await form.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
+        await Expect(form.GetByLabel("Cron expression")).ToHaveAccessibleDescriptionAsync("25 is no hour: 0 to 23.");
+        await form.GetByLabel("Cron expression").FillAsync("0 23 * * *");
+        await form.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
+        await Expect(form).ToHaveCountAsync(0);
+        await page.GetByRole(AriaRole.Button, new() { Name = "Run now: cleanup" }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "cleanup" }).GetByRole(AriaRole.Link, new() { Name = "ready" })).ToBeVisibleAsync();
+        JsonElement job = await cluster.JsonAsync("jobs", "chores");
+        Assert.Equal("""{"id":12345678901234567890}""", job.GetProperty("payload").GetRawText());
+        Assert.Equal("Sweep", job.GetProperty("type").GetString());
+    });
+
+    [Fact]
+    public async Task AWorkerStandsWithItsJobs()
+    {
+        (await cluster.CommandAsync("enqueue", "slow", "1", "--type", "Convert")).Ok();
+        await cluster.PostAsync("v1/leases", """{"queues":["slow"],"leaseMs":600000,"worker":"host-7"}""");
+        await chromium.VisitAsync(cluster.Http(1), "workers", async page =>
+        {
+            ILocator worker = page.GetByRole(AriaRole.Rowgroup).Filter(new() { HasText = "host-7" });
+            await Expect(worker.GetByRole(AriaRole.Link, new() { Name = "Convert" })).ToBeVisibleAsync();
+            await Expect(worker).ToContainTextAsync("in 9 min");
+        });
+    }
+
+    [Fact]
+    public async Task AWorkerThatWaitsIsThereAndIsOneLineWithItsJobs()
+    {
+        Task waiting = cluster.PostAsync("v1/leases", """{"queues":["later"],"waitMs":60000,"worker":"host-8"}""");
+        await chromium.VisitAsync(cluster.Http(2), "workers", async page =>
+        {
+            ILocator worker = page.GetByRole(AriaRole.Rowgroup).Filter(new() { HasText = "host-8" });
+            await Expect(worker.GetByRole(AriaRole.Row).Filter(new() { HasText = "Waits for one" })).ToContainTextAsync("later");
+            (await cluster.CommandAsync("enqueue", "sooner", "1", "--type", "Paint")).Ok();
+            await cluster.PostAsync("v1/leases", """{"queues":["sooner"],"leaseMs":600000,"worker":"host-8"}""");
+            await Expect(worker).ToContainTextAsync("1 job, waits for more");
+            await Expect(worker.GetByRole(AriaRole.Link, new() { Name = "Paint" })).ToBeVisibleAsync();
+            (await cluster.CommandAsync("enqueue", "later", "1")).Ok();
+            await waiting;
+            await Expect(worker).ToContainTextAsync("2 jobs");
+            await Expect(worker).Not.ToContainTextAsync("waits for more");
+        });
+    }
+
+    [Fact]
+    public async Task TheChartBeginsWithWhatWasBeforeThePageWasOpened()
+    {
+        (await cluster.CommandAsync("enqueue", "drawn", "1")).Ok();
+        using var http = new HttpClient();
+        await Run.UntilAsync("the node has counted the job", async () =>
+        {
+            JsonElement known = JsonDocument.Parse(await http.GetStringAsync(new Uri(cluster.Http(3), "v1/throughput"))).RootElement;
+            return known.GetProperty("enqueued").EnumerateArray().Any(count => count.GetInt32() > 0);
+        });
+        await chromium.VisitAsync(cluster.Http(3), "overview", page =>
+            Expect(page.GetByRole(AriaRole.Img, new() { Name = "Jobs a second, last" })).ToBeVisibleAsync());
+    }
+
+    [Theory]
+    [InlineData("overview")]
+    [InlineData("queues")]
+    [InlineData("queues/mail")]
+    [InlineData("jobs")]
+    [InlineData("jobs?state=dead")]
+    [InlineData("schedules")]
+    [InlineData("workers")]
+    [InlineData("cluster")]
+    public async Task EveryoneCanUseIt(string view)
+    {
+        (await cluster.CommandAsync("enqueue", "mail", "1")).Ok();
+        await cluster.PutAsync("v1/schedules/weekly", """{"cron":"0 0 * * 1","queue":"mail"}""");
+        await chromium.VisitAsync(cluster.Http(1), view, async page =>
+        {
+            await Expect(page.GetByText("Asking the")).ToHaveCountAsync(0);
+            await Expect(page.GetByText("Counting…")).ToHaveCountAsync(0);
+            foreach (ColorScheme colours in new[] { ColorScheme.Light, ColorScheme.Dark })
+            {
+                // Without motion the new colours are there at once.
+                await page.EmulateMediaAsync(new() { ColorScheme = colours, ReducedMotion = ReducedMotion.Reduce });
+                AxeResult result = await page.RunAxe();
+                Assert.True(result.Violations.Length == 0, string.Join('\n', result.Violations.Select(wrong => $"{colours}: {wrong.Help}: {wrong.Nodes[0].Html}")));
+            }
+
+            // More than once, because what draws itself anew may be a moment late.
+            for (int turn = 0; turn < 10; turn++)
+            {
+                await page.SetViewportSizeAsync(1280, 800);
+                await page.SetViewportSizeAsync(390, 800);
+                Assert.True(await page.EvaluateAsync<bool>("document.documentElement.scrollWidth <= innerWidth"), "The page is wider than a phone.");
+            }
+        });
+    }
+}

@@ -1,0 +1,177 @@
+using System.Text.Json;
+using Microsoft.Playwright;
+using RaftQueue.Cli.Tests;
+using static Microsoft.Playwright.Assertions;
+
+namespace RaftQueue.Dashboard.Tests;
+
+/// <summary>Why jobs died, and how they and their queues are steered.</summary>
+[Trait("Category", "Long")]
+[Collection(InChromium.Name)]
+public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassFixture<LocalCluster>
+{
+    [Fact]
+    public async Task DeadJobsSayWhyTheyDiedAndAreRetried()
+    {
+        for (int job = 0; job < 3; job++) await DieAsync("CardDeclined: the bank said no");
+        await chromium.VisitAsync(cluster.Http(1), "overview", async page =>
+        {
+            await page.GetByRole(AriaRole.Link, new() { Name = "Dead" }).ClickAsync();
+            ILocator jobs = page.GetByRole(AriaRole.Row).Filter(new() { HasText = "CardDeclined" });
+            await Expect(jobs).ToHaveCountAsync(3);
+
+            await jobs.First.GetByRole(AriaRole.Link, new() { Name = "ChargeCard" }).ClickAsync();
+            await Expect(page.GetByText("CardDeclined: the bank said no").First).ToBeVisibleAsync();
+            await Expect(page.GetByText("host-7").First).ToBeVisibleAsync();
+            await page.GetByRole(AriaRole.Button, new() { Name = "Retry", Exact = true }).ClickAsync();
+            await Run.UntilAsync("one job is ready", async () => await cluster.CountAsync("billing", "ready") == 1);
+
+            await page.GoBackAsync();
+            await Expect(jobs).ToHaveCountAsync(2);
+            await page.GetByRole(AriaRole.Button, new() { Name = "Retry all" }).ClickAsync();
+            await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Retry" }).ClickAsync();
+            await Expect(jobs).ToHaveCountAsync(0);
+            Assert.Equal(3, await cluster.CountAsync("billing", "ready"));
+        });
+    }
+
+    [Fact]
+    public async Task TheJobsThatDiedOfOneReasonAreRetriedTogether()
+    {
+        foreach (string error in new[] { "GatewayTimeout after 30 s", "CardExpired", "GatewayTimeout after 31 s" }) await DieAsync(error, "cards");
+        await chromium.VisitAsync(cluster.Http(1), "jobs?state=dead&queue=cards", async page =>
+        {
+            ILocator reason = page.GetByRole(AriaRole.Listitem).Filter(new() { HasText = "GatewayTimeout" });
+            await Expect(reason).ToContainTextAsync("GatewayTimeout after # s");
+            await Expect(reason).ToContainTextAsync("2 jobs");
+            await reason.GetByRole(AriaRole.Button, new() { Name = "Retry these" }).ClickAsync();
+            await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Retry them" }).ClickAsync();
+            await Expect(reason).ToContainTextAsync("2 retried");
+            await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "GatewayTimeout" })).ToHaveCountAsync(0);
+            Assert.Equal(2, await cluster.CountAsync("cards", "ready"));
+            Assert.Equal(1, await cluster.CountAsync("cards", "dead"));
+        });
+    }
+
+    [Fact]
+    public async Task ADeadJobIsGivenAnotherPayloadAndRetried()
+    {
+        await DieAsync("NoSuchCurrency", "invoices");
+        string id = (await cluster.JsonAsync("jobs", "invoices")).GetProperty("id").GetString()!;
+        await chromium.VisitAsync(cluster.Http(1), $"jobs/{id}", async page =>
+        {
+            await page.GetByRole(AriaRole.Button, new() { Name = "Edit and retry" }).ClickAsync();
+            ILocator payload = page.GetByLabel("Payload");
+            ILocator save = page.GetByRole(AriaRole.Button, new() { Name = "Save and retry" });
+            await payload.FillAsync("""{"currency":EUR}""");
+            await save.ClickAsync();
+            await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("This is not JSON");
+
+            (await cluster.CommandAsync("job", "change", id, "--priority", "3")).Ok();
+            await payload.FillAsync("""{ "currency": "E U R",  "id": 12345678901234567890, "amount": 1.0 }""");
+            await save.ClickAsync();
+            await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("The job has changed since you began");
+            Assert.Equal(1, await cluster.CountAsync("invoices", "dead"));
+            await save.ClickAsync();
+            await Expect(save).ToHaveCountAsync(0);
+            JsonElement job = await cluster.JsonAsync("job", id);
+            Assert.Equal("ready", job.GetProperty("state").GetString());
+            Assert.Equal("""{"currency":"E U R","id":12345678901234567890,"amount":1.0}""", job.GetProperty("payload").GetRawText());
+        });
+    }
+
+    [Fact]
+    public async Task WhatFailsAtTheMomentIsSeenAtOnceAndCancelledAlone()
+    {
+        await cluster.PostAsync("v1/queues/flaky/jobs", """{"jobs":[{"type":"Sync"},{"type":"Later","delayMs":600000}]}""");
+        string token = (await LeaseAsync("flaky"))[0].GetProperty("lease").GetProperty("token").GetString()!;
+        await cluster.PostAsync("v1/leases/nack", JsonSerializer.Serialize(new { nacks = new[] { new { token, error = "ServerBusy", delayMs = 600_000 } } }));
+        await chromium.VisitAsync(cluster.Http(1), "queues/flaky", async page =>
+        {
+            await page.GetByRole(AriaRole.Link, new() { Name = "Retrying 1" }).ClickAsync();
+            await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "Sync" })).ToContainTextAsync("ServerBusy");
+            await Expect(page.GetByText("Later")).ToHaveCountAsync(0);
+            await page.GetByRole(AriaRole.Button, new() { Name = "Cancel all" }).ClickAsync();
+            ILocator dialog = page.GetByRole(AriaRole.Dialog);
+            await Expect(dialog).ToContainTextAsync("Cancel 1 retrying job in flaky?");
+            await dialog.GetByRole(AriaRole.Button, new() { Name = "Cancel them" }).ClickAsync();
+            await Expect(page.GetByText("No retrying jobs in flaky.")).ToBeVisibleAsync();
+            Assert.Equal((1, 1), (await cluster.CountAsync("flaky", "cancelled"), await cluster.CountAsync("flaky", "scheduled")));
+        });
+    }
+
+    [Fact]
+    public async Task ASecondClickDoesNotRetryTheNextJob()
+    {
+        for (int job = 0; job < 3; job++) await DieAsync("RefundRefused", "refunds");
+        await chromium.VisitAsync(cluster.Http(1), "jobs?state=dead&queue=refunds", async page =>
+        {
+            ILocator rows = page.GetByRole(AriaRole.Row).Filter(new() { HasText = "RefundRefused" });
+            await rows.First.GetByRole(AriaRole.Button, new() { Name = "Retry" }).ClickAsync();
+            await Expect(page.GetByText("The list has changed.")).ToBeVisibleAsync(); // without the job that was retried
+            await Expect(rows.First).ToContainTextAsync("Retried");
+            await Expect(rows).ToHaveCountAsync(3);
+            await page.Mouse.MoveAsync(0, 0);
+            await Expect(rows).ToHaveCountAsync(2);
+            Assert.Equal(1, await cluster.CountAsync("refunds", "ready"));
+        });
+    }
+
+    [Fact]
+    public async Task AReadyJobSaysWhyItWaits()
+    {
+        await cluster.PostAsync("v1/queues/letters/jobs", "{}");
+        await cluster.PostAsync("v1/queues/letters/pause", "{}");
+        await chromium.VisitAsync(cluster.Http(3), "jobs?queue=letters", page => Expect(page.GetByRole(AriaRole.Table)).ToContainTextAsync("queue paused"));
+    }
+
+    [Fact]
+    public async Task AReadyJobSaysWhichLimitHoldsItBack()
+    {
+        (await cluster.CommandAsync("limits", "set", "bank", "--concurrency", "0")).Ok();
+        string id = (await cluster.CommandAsync("enqueue", "transfers", "1", "--limit", "bank")).Ok();
+        await chromium.VisitAsync(cluster.Http(1), $"jobs/{id}", page => Expect(page.GetByText("The limit bank holds it back.")).ToBeVisibleAsync());
+    }
+
+    [Fact]
+    public async Task AQueueGetsADeadLetterQueueAndLetsEnqueuesWait()
+    {
+        await cluster.PostAsync("v1/queues/parcels/jobs", "{}");
+        await chromium.VisitAsync(cluster.Http(1), "queues/parcels", async page =>
+        {
+            await page.GetByRole(AriaRole.Button, new() { Name = "Limits" }).ClickAsync();
+            await page.GetByLabel("Unfinished jobs").FillAsync("50");
+            await page.GetByLabel("When it is full").SelectOptionAsync("wait for room");
+            await page.GetByLabel("Dead letter queue").FillAsync("lost-parcels");
+            await page.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
+            await Expect(page.GetByText("At most 50 unfinished jobs. Further ones wait for room.")).ToBeVisibleAsync();
+            await Expect(page.GetByText("Jobs that die go on to lost-parcels.")).ToBeVisibleAsync();
+        });
+    }
+
+    [Fact]
+    public async Task APausedQueueGivesOutNothingUntilItIsResumed()
+    {
+        (await cluster.CommandAsync("enqueue", "mail", "1")).Ok();
+        await chromium.VisitAsync(cluster.Http(2), "queues", async page =>
+        {
+            await page.GetByRole(AriaRole.Button, new() { Name = "Pause mail" }).ClickAsync();
+            await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "mail" })).ToContainTextAsync("paused");
+            Assert.Equal(0, (await LeaseAsync("mail")).GetArrayLength());
+            await page.GetByRole(AriaRole.Button, new() { Name = "Resume mail" }).ClickAsync();
+            await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Pause mail" })).ToBeVisibleAsync();
+            Assert.Equal(1, (await LeaseAsync("mail")).GetArrayLength());
+        });
+    }
+
+    /// <summary>A job whose only attempt fails.</summary>
+    private async Task DieAsync(string error, string queue = "billing")
+    {
+        await cluster.PostAsync($"v1/queues/{queue}/jobs", """{"type":"ChargeCard","payload":{"customerId":17},"maxAttempts":1}""");
+        string token = (await LeaseAsync(queue))[0].GetProperty("lease").GetProperty("token").GetString()!;
+        await cluster.PostAsync("v1/leases/nack", JsonSerializer.Serialize(new { nacks = new[] { new { token, error } } }));
+    }
+
+    private async Task<JsonElement> LeaseAsync(string queue) =>
+        (await cluster.PostAsync("v1/leases", JsonSerializer.Serialize(new { queues = new[] { queue }, worker = "host-7" }))).GetProperty("jobs");
+}

@@ -1,0 +1,84 @@
+using System.Collections.Concurrent;
+using Microsoft.Playwright;
+using RaftQueue.Cli.Tests;
+using static Microsoft.Playwright.Assertions;
+
+namespace RaftQueue.Dashboard.Tests;
+
+/// <summary>What the dashboard tells when nodes die, and that it goes on.</summary>
+[Trait("Category", "Long")]
+[Collection(InChromium.Name)]
+public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
+{
+    private const string Token = "0123456789abcdef";
+
+    private readonly LocalCluster _cluster = new() { Restarts = false, Token = Token };
+
+    public Task InitializeAsync() => _cluster.InitializeAsync();
+
+    public Task DisposeAsync() => _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task TheLeaderIsShownAndANodeThatDiedAndALostMajority()
+    {
+        int leader = await _cluster.LeaderAsync();
+        int[] others = [.. new[] { 1, 2, 3 }.Where(node => node != leader)];
+        await chromium.VisitAsync(_cluster.Http(others[0]), "cluster", async page =>
+        {
+            await SignInAsync(page, Token);
+            ILocator Node(int id) => page.GetByRole(AriaRole.Listitem).Filter(new() { HasText = $"Node {id}" });
+            await Expect(Node(leader)).ToContainTextAsync("leader");
+            await Expect(page.GetByText("All nodes answer.")).ToBeVisibleAsync();
+
+            // Only the leader knows how far the others are.
+            await page.GetByRole(AriaRole.Link, new() { Name = $"see it at node {leader}" }).ClickAsync();
+            await Expect(page).ToHaveURLAsync(new Uri(_cluster.Http(leader), "#/cluster").AbsoluteUri);
+            await Expect(Node(others[0])).ToContainTextAsync("Up to date");
+
+            Run.Signal(_cluster.ProcessOf(others[1]), Run.SigKill);
+            await Expect(Node(others[1])).ToContainTextAsync("does not answer");
+            await Expect(page.GetByText($"Start node {others[1]} again")).ToBeVisibleAsync();
+            Run.Signal(_cluster.ProcessOf(others[0]), Run.SigKill);
+            await Expect(page.GetByText("The majority is lost")).ToBeVisibleAsync();
+        });
+    }
+
+    /// <summary>The page is asked for the token once, for all nodes and tabs, and it stands in no address and nowhere that a script can read.</summary>
+    [Fact]
+    public async Task ThePageGoesOnAtAnotherNodeAndKeepsNoToken()
+    {
+        int leader = await _cluster.LeaderAsync();
+        await chromium.VisitAsync(_cluster.Http(leader), "schedules", async page =>
+        {
+            var addresses = new ConcurrentQueue<string>();
+            page.Context.Request += (_, request) => addresses.Enqueue(request.Url);
+            page.FrameNavigated += (_, frame) => addresses.Enqueue(frame.Url);
+            await SignInAsync(page, "wrong");
+            await Expect(page.GetByRole(AriaRole.Dialog)).ToContainTextAsync("The cluster does not know this token.");
+            await SignInAsync(page, Token);
+            await Expect(page.GetByText("No schedule yet.")).ToBeVisibleAsync();
+
+            IPage tab = await page.Context.NewPageAsync();
+            await tab.GotoAsync(page.Url);
+            await Expect(tab.GetByText("No schedule yet.")).ToBeVisibleAsync();
+            await tab.CloseAsync();
+
+            Run.Signal(_cluster.ProcessOf(leader), Run.SigKill);
+            await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync($"Node {leader} does not answer.");
+            await Expect(page).Not.ToHaveURLAsync(new Uri(_cluster.Http(leader), "#/schedules").AbsoluteUri);
+            await Expect(page.GetByText("No schedule yet.")).ToBeVisibleAsync();
+            await Expect(page.GetByText($"Node {leader} does not answer. See what to do")).ToBeVisibleAsync();
+            Assert.EndsWith("/#/schedules", page.Url, StringComparison.Ordinal);
+            Assert.DoesNotContain(addresses, address => address.Contains(Token, StringComparison.Ordinal));
+            Assert.Equal("", await page.EvaluateAsync<string>("document.cookie + Object.values(sessionStorage) + Object.values(localStorage)"));
+        });
+    }
+
+    private static async Task SignInAsync(IPage page, string token)
+    {
+        ILocator dialog = page.GetByRole(AriaRole.Dialog);
+        await dialog.GetByLabel("Token").FillAsync(token);
+        await dialog.GetByRole(AriaRole.Button).ClickAsync();
+        if (token == Token) await Expect(dialog).ToHaveCountAsync(0);
+    }
+}

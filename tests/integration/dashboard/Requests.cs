@@ -1,0 +1,23 @@
+using System.Net.Http.Headers;
+using System.Text.Json;
+using RaftQueue.Cli.Tests;
+
+namespace RaftQueue.Dashboard.Tests;
+
+/// <summary>What a test prepares over HTTP.</summary>
+internal static class Requests
+{
+    public static Task<JsonElement> PostAsync(this LocalCluster cluster, string path, string json) => SendAsync(cluster, HttpMethod.Post, path, json);
+
+    public static Task<JsonElement> PutAsync(this LocalCluster cluster, string path, string json) => SendAsync(cluster, HttpMethod.Put, path, json);
+
+    private static async Task<JsonElement> SendAsync(LocalCluster cluster, HttpMethod method, string path, string json)
+    {
+        using var http = new HttpClient { BaseAddress = cluster.Http(1) };
+        using var request = new HttpRequestMessage(method, path) { Content = new StringContent(json, new MediaTypeHeaderValue("application/json")) };
+        using HttpResponseMessage reply = await http.SendAsync(request);
+        string answer = await reply.Content.ReadAsStringAsync();
+        Assert.True(reply.IsSuccessStatusCode, answer);
+        return JsonDocument.Parse(answer).RootElement;
+    }
+}

@@ -1,0 +1,202 @@
+#!/usr/bin/env bash
+# `raftqueue import` brings the jobs of five other queues, as their own libraries write them, into a cluster of three: all kinds, in order, none twice. Then each library goes on
+# writing while imports are killed with -9 and started again, and in the end every job is in exactly one place. Resque is in no package of Debian: its lines are written by hand.
+# Usage: run.sh [--jobs N]. Needs redis-server, ruby-sidekiq, python3-celery and python3-rq of Debian, node and npm. Ends with "N passed, N failed".
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/scripts/suite.sh
+many=500
+[ "${1:-}" != --jobs ] || many="$2"
+suite="$PWD/tests/integration/import"
+port="${RAFTQUEUE_IMPORT_PORT:-18901}"
+redis_port=$((port + 9))
+rq="$scratch/bin/raftqueue"
+sources=(sidekiq resque celery rq bullmq)
+export RAFTQUEUE_SERVER="http://127.0.0.1:$port" PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$suite" NODE_NO_WARNINGS=1
+running=()
+
+clean_up() {
+  [ "${#running[@]}" -eq 0 ] || kill "${running[@]}" 2>/dev/null
+  wait
+}
+
+tell_more() { tail -n 5 "$scratch"/*-import.log; }
+
+start() { # start NAME COMMAND…
+  local name="$1"
+  shift
+  "$@" >"$scratch/$name.log" 2>&1 &
+  running+=($!)
+}
+
+address() { # address SOURCE: each has a database of its own
+  local i
+  for i in "${!sources[@]}"; do [ "${sources[i]}" != "$1" ] || echo "redis://127.0.0.1:$redis_port/$i"; done
+}
+
+redis() { redis-cli -u "$(address "$1")" "${@:2}"; } # redis SOURCE COMMAND…
+
+resque_jobs() { # resque_jobs some | many N: two of each number, which nothing tells apart
+  local type
+  if [ "$1" = some ]; then
+    for type in first second third; do echo "RPUSH resque:queue:resque '{\"class\":\"$type\",\"args\":[]}'"; done
+    echo "RPUSH resque:failed '{\"payload\":{\"class\":\"dead\",\"args\":[]},\"exception\":\"IOError\",\"error\":\"no such host\",\"queue\":\"resque-broken\"}'"
+    echo "RPUSH resque:queue:resque 'no job'"
+    echo "SADD resque:queues resque"
+    echo "SADD resque:workers host:1:resque-broken"
+  else
+    echo "SADD resque:queues resque-many"
+    seq "$2" | awk '{ print "RPUSH resque:queue:resque-many \x27{\"class\":\"many\",\"args\":[" int(($1 + 1) / 2) "]}\x27" }'
+  fi | redis resque
+}
+
+write() { # write SOURCE some | write SOURCE many N: jobs, by its own library
+  local source="$1"
+  shift
+  export REDIS_URL
+  REDIS_URL="$(address "$source")"
+  case "$source" in
+    sidekiq) ruby "$suite/sidekiq_jobs.rb" "$@" ;;
+    resque) resque_jobs "$@" ;;
+    bullmq) node "$scratch/bullmq/jobs.cjs" "$@" ;;
+    *) /usr/bin/python3 "$suite/${source}_jobs.py" "$@" ;;
+  esac
+}
+
+work() { # work SOURCE: a worker of its own for the jobs that fail
+  export REDIS_URL
+  REDIS_URL="$(address "$1")"
+  case "$1" in
+    sidekiq) exec sidekiq -r "$suite/sidekiq_jobs.rb" -q sidekiq-broken -c 1 ;;
+    resque) exec sleep 600 ;;
+    celery) exec /usr/bin/python3 -m celery -A celery_jobs worker -Q celery-broken -c 1 ;;
+    rq) exec rq worker -u "$REDIS_URL" rq-broken ;;
+    bullmq) exec node "$scratch/bullmq/jobs.cjs" work ;;
+  esac
+}
+
+import() { "$rq" import "$1" "$(address "$1")" "${@:2}" >"$scratch/$1-import.log" 2>&1; } # import SOURCE OPTION…
+
+failed_once() { # failed_once SOURCE: the jobs that fail have done so
+  case "$1" in
+    sidekiq) [ "$(redis "$1" zcard retry)$(redis "$1" zcard dead)" = 11 ] ;;
+    resque) true ;;
+    celery) redis "$1" hvals unacked | grep -q '"retries": 1' ;;
+    rq) [ "$(redis "$1" zcard rq:scheduled:rq-broken)$(redis "$1" zcard rq:failed:rq-broken)" = 11 ] ;;
+    bullmq) [ "$(redis "$1" zcard bull:bullmq-broken:delayed)$(redis "$1" zcard bull:bullmq-broken:failed)" = 11 ] ;;
+  esac
+}
+
+refuses() { ! import "$1" --delete && grep -q "still at work" "$scratch/$1-import.log"; } # refuses SOURCE: a worker lives
+
+has() { # has QUEUE JOBS: their types and states, in the order in which they were enqueued
+  "$rq" jobs "$1" --json | sed -E 's/.*"type":"([^"]*\.)?([^"]*)".*"state":"([a-z]*)".*/\L\2 \3/' | paste -sd, >"$scratch/output"
+  [ "$(<"$scratch/output")" = "$2" ] || { echo "        $1 has $(<"$scratch/output")"; return 1; }
+}
+
+arrived() { # arrived SOURCE: all kinds, in order, once
+  case "$1" in
+    resque) has "$1" "first ready,second ready,third ready" && has "$1-broken" "dead dead" ;;
+    celery) has "$1" "first ready,second ready,third ready,later scheduled" && has "$1-broken" "again scheduled" ;;
+    *) has "$1" "first ready,second ready,third ready,later scheduled" && has "$1-broken" "again scheduled,dead dead" ;;
+  esac
+}
+
+copies() { # copies SOURCE: what cannot be moved is named, and makes the exit code 1. Resque's jobs have no ids, so that they can only be moved: there the second half is forbidden
+  if [ "$1" = resque ]; then
+    redis resque acl setuser reader on nopass "~*" "&*" +@all -lrem >"$scratch/output"
+    ! "$rq" import resque "redis://reader:any@127.0.0.1:$redis_port/1" --delete >"$scratch/$1-import.log" 2>&1 && grep -q EXECABORT "$scratch/$1-import.log"
+  else
+    ! import "$1" && grep -q "not moved" "$scratch/$1-import.log"
+  fi
+}
+
+moves() { ! import "$1" --delete && grep -q "HERE BEFORE" "$scratch/$1-import.log" && grep -q "not moved" "$scratch/$1-import.log"; } # moves SOURCE: the cluster knows the jobs, and they go from Redis
+
+only_the_rest_stays() { # only_the_rest_stays SOURCE: what was named as not moved, and nothing else
+  import "$1" --dry-run --json
+  grep -q '"count":[1-9]' "$scratch/$1-import.log" && ! grep -qE '"(waiting|scheduled|retrying|dead|schedules)":[1-9]' "$scratch/$1-import.log"
+}
+
+try_all_kinds() { # try_all_kinds SOURCE
+  check "$1: a worker that lives is respected" refuses "$1"
+  kill "$2" && wait "$2"
+  redis "$1" del resque:workers >"$scratch/output"
+  check "$1: jobs come, and Redis keeps them" copies "$1"
+  check "$1: the same jobs are moved, and the rest is named" moves "$1"
+  check "$1: all kinds came, in order and once" arrived "$1"
+  check "$1: Redis has only the rest" only_the_rest_stays "$1"
+}
+
+killed_again_and_again() { # killed_again_and_again SOURCE: while its library writes; in the end once more to the end
+  local rounds=0 killed=0 writer
+  write "$1" many "$many" >"$scratch/$1-many.log" 2>&1 &
+  writer=$!
+  while kill -0 "$writer" 2>/dev/null || [ "$rounds" -lt 3 ]; do
+    timeout -s KILL "$((RANDOM % 2)).$((RANDOM % 10))" \
+      "$rq" import "$1" "$(address "$1")" --queue "$1-many" --delete >"$scratch/$1-killed.log" 2>&1
+    [ $? -ne 137 ] || killed=$((killed + 1))
+    rounds=$((rounds + 1))
+  done
+  wait "$writer" && import "$1" --queue "$1-many" --delete && echo "        $1: $killed of $rounds imports were killed"
+}
+
+each_is_there_once() { # each_is_there_once SOURCE: and no longer in Redis. Of Resque's numbers there are two each
+  local times=1
+  [ "$1" != resque ] || times=2
+  import "$1" --queue "$1-many" --dry-run --json && ! grep -qE '":[1-9]' "$scratch/$1-import.log" || return 1
+  "$rq" jobs "$1-many" --json --limit "$((many * 2))" | sed -E 's/.*"payload(Base64)?":("[^"]*"|[^,]*),.*/\2/' | sort | uniq -c | awk -v times="$times" '$1 != times { wrong++ } { all += $1 } END { print all, wrong + 0 }' >"$scratch/output"
+  [ "$(<"$scratch/output")" = "$many 0" ] || { echo "        jobs, and numbers that are there more or less often: $(<"$scratch/output")"; return 1; }
+}
+
+classes_go_on() { # with the program of the guide: a job that came from Redis, and one that never was there
+  export GREETED="$scratch/greeted"
+  awk '/^```/ { take = ($0 == "```ruby") && !take; next } take' docs/guides/migrating-from-sidekiq.md | sed "s/127.0.0.1:8001/127.0.0.1:$port/" >"$scratch/raftqueue.rb"
+  write sidekiq greet Ada >"$scratch/greet.log" 2>&1 && import sidekiq --queue greetings --delete || return 1
+  ruby -r "$scratch/raftqueue.rb" "$suite/sidekiq_jobs.rb" greet Grace >"$scratch/greet.log" 2>&1 || return 1
+  start ruby ruby -r "$scratch/raftqueue.rb" -r "$suite/sidekiq_jobs.rb" -e 'RaftQueue.work("greetings")'
+  await 20 has_lines "$scratch/greeted" "Ada Grace"
+}
+
+has_lines() { [ "$(paste -sd' ' "$1" 2>/dev/null)" = "$2" ]; } # has_lines FILE LINES
+
+cp -r "$suite/bullmq" "$scratch/bullmq"
+npm ci --prefix "$scratch/bullmq" --no-audit --no-fund --ignore-scripts >"$scratch/npm.log" 2>&1 &
+npm=$!
+publish "$scratch/bin"
+wait "$npm" || give_up "npm installs BullMQ" "$scratch/npm.log"
+start redis redis-server --bind 127.0.0.1 --port "$redis_port" --save "" --dir "$scratch"
+start dev "$rq" dev --port "$port" --data "$scratch/data"
+await 60 grep -qs "nodes ready" "$scratch/dev.log" || give_up "three nodes start" "$scratch/dev.log"
+
+without_redis() { # the nodes do not load what only an import needs
+  local node nodes
+  nodes="$(sed -n 's/^node [0-9]*  process \([0-9]*\)$/\1/p' "$scratch/dev.log")"
+  for node in $nodes; do ! grep -E "$scratch/bin/(StackExchange|RaftQueue.Import|Microsoft.Extensions)" "/proc/$node/maps" || return 1; done
+  [ -n "$nodes" ]
+}
+check "nodes load nothing that only an import needs" without_redis
+
+workers=()
+for source in "${sources[@]}"; do
+  (write "$source" some && work "$source") >"$scratch/$source.log" 2>&1 &
+  workers+=($!)
+done
+running+=("${workers[@]}")
+for i in "${!sources[@]}"; do
+  await 60 failed_once "${sources[i]}" || give_up "${sources[i]} has jobs of all kinds" "$scratch/${sources[i]}.log"
+  try_all_kinds "${sources[i]}" "${workers[i]}"
+done
+
+check "classes of Sidekiq do their jobs without it" classes_go_on
+
+imports=()
+for source in "${sources[@]}"; do
+  killed_again_and_again "$source" >"$scratch/$source-rounds" 2>"$scratch/$source-rounds.log" &
+  imports+=($!)
+done
+wait "${imports[@]}"
+for source in "${sources[@]}"; do
+  cat "$scratch/$source-rounds"
+  check "$source: $many jobs are there once, though imports were killed" each_is_there_once "$source"
+done
+finish

@@ -1,6 +1,6 @@
-# Builds the program and the image around it; needs nothing but Docker.
-# SDK is any image with the .NET 10 SDK, or one that brings a finished `dotnet publish src/RaftQueue -c Release -o /out` along
-# (and at least a shell). BASE is any image with the ASP.NET Core 10 runtime.
+# Builds RaftQueue and its container image. Requires only Docker.
+# SDK is any image with the .NET 10 SDK, or an image that has a shell and already contains the output of
+# `dotnet publish src/RaftQueue -c Release -o /out`. BASE is any image with the ASP.NET Core 10 runtime.
 ARG SDK=mcr.microsoft.com/dotnet/sdk:10.0
 ARG BASE=mcr.microsoft.com/dotnet/aspnet:10.0
 
@@ -12,7 +12,7 @@ RUN test -x /out/raftqueue || dotnet publish src/RaftQueue -c Release -o /out
 FROM ${BASE}
 COPY --from=build /out/ /opt/raftqueue/
 
-# 1654 is the user "app" of Microsoft's images; a number needs no such user to exist.
+# 1654 is the "app" user in Microsoft's images. A numeric ID also works in images that do not define that user.
 RUN mkdir -p /var/lib/raftqueue /run/raftqueue && chown 1654:1654 /var/lib/raftqueue /run/raftqueue
 USER 1654:1654
 VOLUME /var/lib/raftqueue

@@ -1,9 +1,10 @@
-# A cluster on one machine, built on the way; needs nothing but Docker:
+# Builds the image and runs a three-node cluster on one machine. Requires only Docker:
 #   docker compose -f docker-compose.cluster.yml up --build -d
-# Five nodes instead of three:
+# To run five nodes instead:
 #   RAFTQUEUE_SET=5-nodes docker compose -f docker-compose.cluster.yml --profile five up --build -d
-# The nodes answer at http://127.0.0.1:8001, :8002, … (RAFTQUEUE_PORTS=1800 makes them 18001, 18002, …).
-# Anybody who reaches the clients' network may do anything: the settings say AllowAnonymous. To ask for a token instead, set it before 'up':
+# The nodes listen on http://127.0.0.1:8001, :8002, … (RAFTQUEUE_PORTS=1800 changes the ports to 18001, 18002, …).
+# The configuration sets AllowAnonymous, so any client that can reach the clients network has full access.
+# To require a token, set it before running 'up':
 #   export RaftQueue__AdminToken=$(openssl rand -hex 32)
 
 x-node: &node
@@ -13,7 +14,8 @@ x-node: &node
     args:
       SDK: ${RAFTQUEUE_SDK:-mcr.microsoft.com/dotnet/sdk:10.0}
       BASE: ${RAFTQUEUE_BASE:-mcr.microsoft.com/dotnet/aspnet:10.0}
-  # A node that stops by itself (a failed fsync, a state that is in doubt) is to be started again; one that was stopped or killed by hand is not.
+  # Restart a node that exits on its own (after a failed fsync or a state divergence), but not one that was stopped or
+  # killed manually.
   restart: on-failure
   stop_grace_period: 20s
   read_only: true
@@ -22,7 +24,8 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
   environment:
     - RaftQueue__AdminToken
-  # The node that comes first makes a random ClusterSecret, by which they all know each other; it stays in the volume 'secret'.
+  # The first node to start generates a random ClusterSecret, with which the nodes authenticate each other.
+  # It is stored in the 'secret' volume.
   entrypoint:
     - sh
     - -c
@@ -122,9 +125,9 @@ services:
         aliases: [node5.raft]
 
 networks:
-  # Clients and the published ports.
+  # The network for clients and the published ports.
   clients: {}
-  # The nodes among themselves; nothing else is on it and it leads nowhere.
+  # An isolated network that carries only traffic between the nodes.
   raft:
     internal: true
 

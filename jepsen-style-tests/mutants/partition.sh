@@ -1,29 +1,30 @@
 #!/usr/bin/env bash
-# Would the partition suite notice a mistake? Runs it on nodes that have one, and passes when its judge names the property that this breaks.
-# Ends with "N passed, N failed". With the name of any mistake (jepsen-style-tests/mutants/Mutant.cs) and options of the partition suite it
-# only runs that, so that you see what is found:
+# Checks that the partition suite detects bugs: runs it against nodes with an active mutant, and passes if the checkers report the
+# property that the mutant violates. Ends with "N passed, N failed". Given the name of any mutant (see Mutant.cs) and options for
+# the partition suite, it runs only that mutant and shows the suite's output:
 #
-#   jepsen-style-tests/mutants/partition.sh [MISTAKE [--seconds 60 …]]
+#   jepsen-style-tests/mutants/partition.sh [MUTANT [--seconds 60 …]]
 cd "$(dirname "$0")/../.." || exit 1
 . tests/scripts/suite.sh
 
-run() { # run MISTAKE OPTION…
-  RAFTQUEUE_MUTANT="$1" jepsen-style-tests/faults/partition/run.sh --program out/mutants/src/RaftQueue/bin/Mutants/net10.0/raftqueue "${@:2}"
+run() { # run MUTANT OPTION…
+  RAFTQUEUE_MUTANT="$1" jepsen-style-tests/faults/partition/run.sh \
+    --program out/mutants/src/RaftQueue/bin/Mutants/net10.0/raftqueue "${@:2}"
 }
 
-finds() { # finds PROPERTY MISTAKE
+detects() { # detects PROPERTY MUTANT
   run "$2" --schedule "after 1s cut leader for 4s; after 6s cut leader for 2s; after 4s cut leader for 2s" >"$scratch/run" 2>&1
   grep -m 1 "^FAILED: $1:" "$scratch/run" | cut -c 9-400
 }
 
-tell_more() { tail -20 "$scratch/run"; }
+on_failure() { tail -20 "$scratch/run"; }
 
-jepsen-style-tests/mutants/build.sh src/RaftQueue >"$scratch/build" 2>&1 || give_up "nodes with mistakes are built" "$scratch/build"
+jepsen-style-tests/mutants/build.sh src/RaftQueue >"$scratch/build" 2>&1 || abort "the mutant build succeeds" "$scratch/build"
 if [ $# -gt 0 ]; then
   rm -rf "$scratch"
   run "$@"
   exit
 fi
-check "a leader that is cut off goes on answering reads: a stale read is found" finds P6 CutOffLeaderReads
-check "a leader that is cut off goes on giving leases: two at once are found" finds P2 CutOffLeaderCommits
+check "a stale read is detected when a partitioned leader keeps serving reads" detects P6 CutOffLeaderReads
+check "two concurrent leases are detected when a partitioned leader keeps granting leases" detects P2 CutOffLeaderCommits
 finish

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Plants the likeliest mistakes one by one in a test build of its own and proves that the simulation catches each, says by which
-# property and after how many runs, and that a failure shrinks to a handful of faults. Ends with one line "N passed, N failed".
+# Activates the mutants one at a time in a separate build and checks that the simulation catches each. Reports the violated
+# property and the number of runs needed, and checks that a failure shrinks to a few faults. Ends with "N passed, N failed".
 set -uo pipefail
 cd "$(dirname "$0")/../.."
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1

@@ -1,12 +1,14 @@
 #!/bin/sh
-# A step in the life of an order, for each of which there is a queue. Three terminals, and an order:
+# Runs one step of an order workflow that has a queue for each step. Start three workers in separate terminals, then
+# enqueue an order:
 #
 #   raftqueue work payments -- samples/orders/step.sh parcels
 #   raftqueue work parcels -- samples/orders/step.sh shipments
 #   raftqueue work shipments -- samples/orders/step.sh delivered
 #   raftqueue enqueue payments '{"order":7}'
 #
-# Kill the workers whenever you like: the next step is there if and only if this one is done, and once.
+# You can kill the workers at any time. The next step is enqueued exactly once, if and only if this step completes.
 order="$(cat)"
-echo "$RAFTQUEUE_QUEUE: $order" # here the work is done; it may be done again, so give others RAFTQUEUE_JOB_ID as the idempotency key
+# Do the real work here. It may run more than once, so pass RAFTQUEUE_JOB_ID to other services as an idempotency key.
+echo "$RAFTQUEUE_QUEUE: $order"
 echo "{\"queue\":\"$1\",\"payload\":$order}" >"$RAFTQUEUE_THEN"

@@ -1,5 +1,5 @@
-# Sourced after script.sh: PostgreSQL or MariaDB of Debian as a server of the script's own, on loopback, with its data under $scratch. A script that calls
-# start_database ends $database_pid in its clean_up.
+# Source this after suite.sh. Runs a private instance of Debian's PostgreSQL or MariaDB on loopback, with its data under $scratch.
+# A script that calls start_database must stop $database_pid in its clean_up.
 database_pid=""
 
 launch_database() { # launch_database postgres|mysql PORT
@@ -9,27 +9,36 @@ launch_database() { # launch_database postgres|mysql PORT
     local bin
     bin="$(ls -d /usr/lib/postgresql/*/bin | tail -1)"
     [ -e "$data/PG_VERSION" ] || "${as[@]}" "$bin/initdb" -D "$data" -A trust -U shop >"$scratch/initdb.log" 2>&1
-    "${as[@]}" "$bin/postgres" -D "$data" -p "$2" -c listen_addresses=127.0.0.1 -c unix_socket_directories= >>"$scratch/postgres.log" 2>&1 &
+    "${as[@]}" "$bin/postgres" -D "$data" -p "$2" -c listen_addresses=127.0.0.1 -c unix_socket_directories= \
+      >>"$scratch/postgres.log" 2>&1 &
   else
-    [ -e "$data/mysql" ] || "${as[@]}" mariadb-install-db --no-defaults --datadir="$data" --auth-root-authentication-method=normal >"$scratch/initdb.log" 2>&1
-    "${as[@]}" mariadbd --no-defaults --datadir="$data" --port="$2" --bind-address=127.0.0.1 --socket="$data/socket" >>"$scratch/mysql.log" 2>&1 &
+    [ -e "$data/mysql" ] || "${as[@]}" mariadb-install-db --no-defaults --datadir="$data" \
+      --auth-root-authentication-method=normal >"$scratch/initdb.log" 2>&1
+    "${as[@]}" mariadbd --no-defaults --datadir="$data" --port="$2" --bind-address=127.0.0.1 --socket="$data/socket" \
+      >>"$scratch/mysql.log" 2>&1 &
   fi
   database_pid=$!
 }
 
 sql() { # sql postgres|mysql PORT STATEMENTS
-  if [ "$1" = postgres ]; then psql -qAt -v ON_ERROR_STOP=1 "postgres://shop@127.0.0.1:$2/postgres" -c "$3"; else mariadb --no-defaults -N -h 127.0.0.1 -P "$2" -u root -D test -e "$3"; fi
+  if [ "$1" = postgres ]; then
+    psql -qAt -v ON_ERROR_STOP=1 "postgres://shop@127.0.0.1:$2/postgres" -c "$3"
+  else
+    mariadb --no-defaults -N -h 127.0.0.1 -P "$2" -u root -D test -e "$3"
+  fi
 }
 
-answers() { # answers postgres|mysql PORT: one that could not start yet, because a killed one still holds its files, is launched again
+# Relaunches the server if it has exited, which happens while a killed predecessor still holds the data files.
+database_responds() { # database_responds postgres|mysql PORT
   kill -0 "$database_pid" 2>/dev/null || launch_database "$@"
   sql "$@" "select 1" >"$scratch/sql.log" 2>&1
 }
 
-start_database() { # start_database postgres|mysql PORT: makes it first, if there is none; there is a user without a password and an empty database
+# On first use, initializes the data directory with an empty database and a user without a password.
+start_database() { # start_database postgres|mysql PORT
   chmod 711 "$scratch"
   mkdir -p "$scratch/$1"
   [ "$(id -u)" -ne 0 ] || chown "$1" "$scratch/$1"
   launch_database "$@"
-  await 60 answers "$@"
+  await 60 database_responds "$@"
 }

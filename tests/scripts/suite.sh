@@ -1,5 +1,5 @@
-# Sourced by the scripts that start the program for real, from the repository's root: counts checks and ends with "N passed, N failed".
-# A script may define clean_up (ends what it started, whatever happened) and tell_more (after a failed check).
+# Shared by the suites that run the real program; source it from the repository root. Counts checks and prints the total.
+# A suite may define clean_up, which stops what the suite started, and on_failure, which prints diagnostics after a failed check.
 set -uo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 scratch="$(mktemp -d)"
@@ -8,7 +8,7 @@ failed=0
 
 clean_up() { :; }
 
-tell_more() { :; }
+on_failure() { :; }
 
 check() { # check NAME COMMAND…
   local name="$1"
@@ -19,7 +19,7 @@ check() { # check NAME COMMAND…
   else
     failed=$((failed + 1))
     echo "FAILED  $name"
-    tell_more
+    on_failure
   fi
 }
 
@@ -40,14 +40,14 @@ finish() {
   exit $?
 }
 
-give_up() { # give_up WHAT-WAS-TO-HAPPEN [FILE-THAT-SAYS-MORE]
+abort() { # abort CHECK-NAME [LOG-FILE]: counts a failed check and ends the suite
   echo "FAILED  $1"
   failed=$((failed + 1))
   [ ! -f "${2:-}" ] || tail -20 "$2"
   finish
 }
 
-await() { # await SECONDS COMMAND…: until it holds
+await() { # await SECONDS COMMAND…: retries the command until it succeeds or the timeout expires
   local end=$((SECONDS + $1))
   shift
   until "$@"; do
@@ -56,14 +56,15 @@ await() { # await SECONDS COMMAND…: until it holds
   done
 }
 
-publish() { # publish DIRECTORY: the program, as it is shipped; .ci/run has it already
+publish() { # publish DIRECTORY: publishes the program as it is shipped, or copies the one that .ci/run has published
   if [ -n "${RAFTQUEUE_PUBLISHED:-}" ]; then
     mkdir -p "$1" && cp -r "$RAFTQUEUE_PUBLISHED/." "$1"
     return
   fi
-  dotnet publish src/RaftQueue -c Release -v q -nologo -o "$1" >"$scratch/publish.log" 2>&1 || give_up "the program is published" "$scratch/publish.log"
+  dotnet publish src/RaftQueue -c Release -v q -nologo -o "$1" >"$scratch/publish.log" 2>&1 ||
+    abort "the program is published" "$scratch/publish.log"
 }
 
-end_process() { # end_process PID: asks it to end, and waits
+stop_process() { # stop_process PID: sends SIGTERM and waits for the process to exit
   kill "$1" 2>/dev/null && wait "$1" 2>/dev/null
 }

@@ -1,6 +1,6 @@
-# Sourced from the repository's root by the scripts that start docker-compose.cluster.yml: an engine where none runs, and an image with the
-# program of the directory $publish, built without the internet where there is no base image. Logs go to $scratch. Whoever calls make_image
-# calls remove_containers at the end.
+# Shared by suites that start docker-compose.cluster.yml; source it from the repository root. Starts a Docker engine if none is
+# running and builds an image of the program in the directory $publish. A missing base image is built locally instead of pulled.
+# Logs are written to $scratch. A suite that calls build_image must call remove_containers before it exits.
 export DOCKER_BUILDKIT=0 COMPOSE_DOCKER_CLI_BUILD=0 COMPOSE_FILE="$PWD/docker-compose.cluster.yml"
 export COMPOSE_PROJECT_NAME="raftqueue-test-$$" RAFTQUEUE_IMAGE="raftqueue-test:$$" RAFTQUEUE_PORTS="${RAFTQUEUE_PORTS:-1880}"
 BASE_TAG="raftqueue-base:bookworm-10.0"
@@ -14,7 +14,7 @@ compose() { $compose "$@"; }
 start_docker() {
   docker info >/dev/null 2>&1 && return 0
   { iptables-save -t filter && iptables-save -t nat; } >"$scratch/iptables"
-  setsid dockerd >"$scratch/dockerd.log" 2>&1 & # Ctrl-C is not for the engine: the containers are removed first
+  setsid dockerd >"$scratch/dockerd.log" 2>&1 & # setsid shields the engine from Ctrl-C, so the containers can be removed first
   docker_pid=$!
   for _ in $(seq 150); do
     docker info >/dev/null 2>&1 && return 0
@@ -30,38 +30,38 @@ build_base() {
   [ "$RAFTQUEUE_BASE" = "$BASE_TAG" ] || return 1
   local root="$scratch/base" dotnet
   dotnet="$(dirname "$(readlink -f "$(command -v dotnet)")")"
-  debootstrap --variant=minbase --include=ca-certificates,libicu72,libssl3,zlib1g,libstdc++6,tzdata bookworm "$root" >"$scratch/debootstrap.log" 2>&1 \
-    || { tail -5 "$scratch/debootstrap.log"; return 1; }
+  debootstrap --variant=minbase --include=ca-certificates,libicu72,libssl3,zlib1g,libstdc++6,tzdata bookworm "$root" \
+    >"$scratch/debootstrap.log" 2>&1 || { tail -5 "$scratch/debootstrap.log"; return 1; }
   mkdir -p "$root/usr/share/dotnet"
   cp -r "$dotnet/host" "$dotnet/shared" "$root/usr/share/dotnet/"
   tar -C "$root" -c . | docker import - "$BASE_TAG" >/dev/null
 }
 
-build_published() { # the Dockerfile's build stage without an SDK image: the program is there already
+build_published() { # replaces the SDK image of the Dockerfile's build stage with an image of the published program
   mkdir -p "$scratch/published"
   cp -r "$publish" "$scratch/published/out"
   printf 'FROM %s\nCOPY out /out\n' "$RAFTQUEUE_BASE" >"$scratch/published/Dockerfile"
   docker build -q -t "$RAFTQUEUE_SDK" "$scratch/published" >"$scratch/published.log" 2>&1
 }
 
-make_image() {
-  start_docker || give_up "dockerd starts"
-  build_base || give_up "the base image is built"
-  build_published || give_up "the published program is put into an image" "$scratch/published.log"
-  compose build node1 >"$scratch/build.log" 2>&1 || give_up "the image is built" "$scratch/build.log"
+build_image() {
+  start_docker || abort "dockerd starts"
+  build_base || abort "the base image is built"
+  build_published || abort "the published program is put into an image" "$scratch/published.log"
+  compose build node1 >"$scratch/build.log" 2>&1 || abort "the image is built" "$scratch/build.log"
 }
 
 remove_containers() {
   local published image
   COMPOSE_PROFILES=five compose down -v --remove-orphans -t 5 >"$scratch/down.log" 2>&1
   published="$(docker image ls -q "$RAFTQUEUE_SDK" 2>/dev/null)"
-  for image in $(docker image ls -qf dangling=true 2>/dev/null); do # the build stage leaves one without a name
+  for image in $(docker image ls -qf dangling=true 2>/dev/null); do # the build stage leaves an untagged image
     [ -z "$published" ] || ! docker history -q "$image" | grep -q "$published" || docker image rm "$image" >/dev/null
   done
   docker image rm -f "$RAFTQUEUE_IMAGE" "$RAFTQUEUE_SDK" >/dev/null 2>&1
   [ -n "$docker_pid" ] || return 0
   { kill "$docker_pid" && wait "$docker_pid"; } 2>/dev/null
-  # The engine leaves its rules and a bridge behind.
+  # The engine does not remove its iptables rules and its bridge.
   iptables-restore <"$scratch/iptables"
   ip link delete docker0 2>/dev/null
 }

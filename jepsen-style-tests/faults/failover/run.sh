@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# A real cluster of three processes loses its leader, by kill -9, by SIGTERM and frozen by SIGSTOP, again and again: how long until enqueues are
-# confirmed again, until the node is back, and what a million waiting jobs weigh. Times are printed, not judged; a confirmed job
-# that is missing afterwards is a failure. Then clients do a bit of everything at all nodes while nodes are killed and paused, or have no
-# room for new work, and the history of their calls, the jobs of every node and the nodes' logs are judged by ../Checkers, as in the simulator.
-# Options: --trials N (20), --waiting N (1000000), --faults N (20) of the judged run, 0 of any leaves that part out; --seed N, --port N.
-# In CI, without options, a short run. Ends with one line "N passed, N failed".
+# Repeatedly removes the leader of a real three-process cluster with kill -9, SIGTERM or SIGSTOP. Measures how long it takes until
+# enqueues are confirmed again and until the node is back, and the cost of a million waiting jobs. Times are printed but not
+# checked; a missing confirmed job is a failure. Then clients run a mixed load against all nodes while nodes are killed, paused
+# or out of capacity for new work. The simulator's checkers (../../Checkers) check the history and every node's jobs and log.
+#
+# Options: --trials N (20), --waiting N (1000000), --faults N (20) for the checked run; 0 skips that part.
+# Also --seed N and --port N. In CI, the default is a short run. Ends with "N passed, N failed".
 set -uo pipefail
 cd "$(dirname "$0")"
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1

@@ -1,5 +1,5 @@
 /* LD_PRELOAD shim: the FAILSYNC_AT-th call of FAILSYNC_CALL (fdatasync or fsync) fails with errno FAILSYNC_ERRNO.
-   Calls after the failed one are counted on stderr, so that a retry is seen. */
+   Every later call is logged to stderr, so that the suite can detect a retry. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-static int number_of(const char *name, int otherwise)
+static int env_int(const char *name, int fallback)
 {
     const char *value = getenv(name);
-    return value ? atoi(value) : otherwise;
+    return value ? atoi(value) : fallback;
 }
 
 static int call(const char *name, int descriptor)
@@ -20,10 +20,10 @@ static int call(const char *name, int descriptor)
     int (*real)(int) = (int (*)(int))dlsym(RTLD_NEXT, name);
     const char *wanted = getenv("FAILSYNC_CALL");
     if (failed) fprintf(stderr, "synced after the failure: %s\n", name);
-    if (wanted && strcmp(wanted, name) == 0 && ++calls == number_of("FAILSYNC_AT", 0))
+    if (wanted && strcmp(wanted, name) == 0 && ++calls == env_int("FAILSYNC_AT", 0))
     {
         failed = 1;
-        errno = number_of("FAILSYNC_ERRNO", EIO);
+        errno = env_int("FAILSYNC_ERRNO", EIO);
         return -1;
     }
 

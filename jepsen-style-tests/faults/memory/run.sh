@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# Real clusters of three processes with a small memory budget. First ordinary heavy work, with one shard and with 16: the most memory that a
-# node took must be within its budget and what docs/operations/configuration.md grants beside it. Then a hostile crowd of thousands of connections: the nodes
-# must live, serve well-behaved clients meanwhile, stop in order and have every job that was confirmed.
-# Options: --port N, --seconds N (10, of each load), --budget N (64, in MiB). Ends with one line "N passed, N failed".
+# Runs real three-process clusters with a small memory budget. First comes a heavy but ordinary load, with 1 shard and with 16:
+# each node's peak memory must stay within its budget plus the overhead documented in docs/operations/configuration.md. Then
+# thousands of hostile connections attack the nodes, which must survive, keep serving well-behaved clients, shut down cleanly and
+# retain every confirmed job.
+#
+# Options: --port N, --seconds N (10 per load), --budget N (64 MiB). Ends with "N passed, N failed".
 set -uo pipefail
 cd "$(dirname "$0")"
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1

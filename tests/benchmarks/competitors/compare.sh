@@ -1,13 +1,15 @@
 #!/usr/bin/env bash
-# How fast is RaftQueue beside other queues? It and each of them are measured in turns, on this machine, through their .NET clients and with the same jobs
-# of 100 bytes. A job counts when it is on disk; RabbitMQ alone does not confirm acks. Prints one table.
+# Compares the throughput of RaftQueue with other queues and prints one table. RaftQueue and each peer are measured alternately on
+# this machine, through their .NET clients and with the same 100-byte jobs. A job counts once it is on disk; RabbitMQ is the only
+# peer that does not confirm acks.
 #
 #   tests/benchmarks/competitors/compare.sh [--only rabbitmq,redis,postgresql,beanstalkd,dotnext] [--rounds 3] [--seconds 3]
 #
-# Needs Debian's packages rabbitmq-server, redis-server, postgresql and beanstalkd, or those of the peers that --only names; it installs nothing.
-# A newer RabbitMQ than Debian's is taken from the directory RABBITMQ_BIN, a newer Redis from PATH.
-# dotnext is RaftQueue's own job store on the Raft of DotNext (dotnext/README.md). Comparison has the rows, and how each peer is used.
-# Each row is measured --rounds times for --seconds, after rounds that warm up: five minutes a peer. Uses ports 25600 to 26800 on 127.0.0.1.
+# Needs the Debian packages rabbitmq-server, redis-server, postgresql and beanstalkd, or only those selected with --only. It
+# installs nothing. To use newer versions, set RABBITMQ_BIN to RabbitMQ's directory, or put Redis on the PATH.
+# dotnext is RaftQueue's job store on DotNext's Raft (see dotnext/README.md). The Comparison project defines the rows and how each
+# peer is used. After warm-up rounds, each row is measured --rounds times for --seconds, which takes five minutes per peer.
+# Uses ports 25600 to 26800 on 127.0.0.1.
 peers=rabbitmq,redis,postgresql,beanstalkd,dotnext
 rounds=3
 seconds=3
@@ -24,13 +26,13 @@ done
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/scripts/databases.sh
-port=25600      # RaftQueue's, and the next two
-peer_port=25700 # the peer's
+port=25600      # RaftQueue uses this port and the next two
+peer_port=25700 # the peer's first port
 rabbitmq="${RABBITMQ_BIN:-/usr/lib/rabbitmq/bin}"
 pids=()
 
-clean_up() { # the last one first: a database waits for its clients
-  for ((i = ${#pids[@]} - 1; i >= 0; i--)); do end_process "${pids[i]}"; done
+clean_up() { # stops processes in reverse order, because a database waits for its clients
+  for ((i = ${#pids[@]} - 1; i >= 0; i--)); do stop_process "${pids[i]}"; done
   pids=()
 }
 trap clean_up EXIT
@@ -40,29 +42,32 @@ listens() { (exec 3<>"/dev/tcp/127.0.0.1/$peer_port") 2>/dev/null; }
 start_raftqueue() {
   "$scratch/raftqueue/raftqueue" dev --port "$port" --data "$scratch/data-$1" >"$scratch/raftqueue.log" 2>&1 &
   pids+=($!)
-  await 60 grep -qs "nodes ready" "$scratch/raftqueue.log" || give_up "three nodes start" "$scratch/raftqueue.log"
+  await 60 grep -qs "nodes ready" "$scratch/raftqueue.log" || abort "three nodes start" "$scratch/raftqueue.log"
 }
 
-# Each of these sets label and address.
+# Each of the following functions starts a peer and sets $label and $address.
 
 start_rabbitmq() {
   local log="$scratch/rabbitmq.log" common settings node step
-  # Schedulers that spin while they wait would take the cores from the other nodes.
-  common=(HOME="$scratch" ERL_EPMD_PORT=$((peer_port + 10)) RABBITMQ_NODE_IP_ADDRESS=127.0.0.1 RABBITMQ_CONFIG_FILE="$scratch/none" RABBITMQ_ENABLED_PLUGINS_FILE="$scratch/plugins"
+  # Busy waiting is disabled, because spinning schedulers would take the cores from the other nodes.
+  common=(HOME="$scratch" ERL_EPMD_PORT=$((peer_port + 10)) RABBITMQ_NODE_IP_ADDRESS=127.0.0.1
+    RABBITMQ_CONFIG_FILE="$scratch/none" RABBITMQ_ENABLED_PLUGINS_FILE="$scratch/plugins"
     RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="+sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_interface {127,0,0,1}")
   echo "[]." >"$scratch/plugins"
-  epmd -address 127.0.0.1 -port $((peer_port + 10)) >"$log" 2>&1 & # the nodes would leave one behind
+  epmd -address 127.0.0.1 -port $((peer_port + 10)) >"$log" 2>&1 & # an epmd started by the nodes would outlive them
   pids+=($!)
   for node in 0 1 2; do
-    settings=("${common[@]}" RABBITMQ_NODENAME="compare$node@localhost" RABBITMQ_NODE_PORT=$((peer_port + node)) RABBITMQ_DIST_PORT=$((peer_port + 1000 + node))
-      RABBITMQ_MNESIA_BASE="$scratch/rabbitmq$node" RABBITMQ_LOG_BASE="$scratch/rabbitmq$node" RABBITMQ_PID_FILE="$scratch/rabbitmq$node.pid")
+    settings=("${common[@]}" RABBITMQ_NODENAME="compare$node@localhost" RABBITMQ_NODE_PORT=$((peer_port + node))
+      RABBITMQ_DIST_PORT=$((peer_port + 1000 + node)) RABBITMQ_MNESIA_BASE="$scratch/rabbitmq$node"
+      RABBITMQ_LOG_BASE="$scratch/rabbitmq$node" RABBITMQ_PID_FILE="$scratch/rabbitmq$node.pid")
     env "${settings[@]}" "$rabbitmq/rabbitmq-server" >>"$log" 2>&1 &
     pids+=($!)
-    env "${settings[@]}" "$rabbitmq/rabbitmqctl" wait "$scratch/rabbitmq$node.pid" --timeout 120 >>"$log" 2>&1 || give_up "RabbitMQ's node $node starts" "$log"
+    env "${settings[@]}" "$rabbitmq/rabbitmqctl" wait "$scratch/rabbitmq$node.pid" --timeout 120 >>"$log" 2>&1 ||
+      abort "RabbitMQ's node $node starts" "$log"
     [ "$node" -gt 0 ] || continue
     for step in stop_app "join_cluster compare0@localhost" start_app; do
       # shellcheck disable=SC2086
-      env "${settings[@]}" "$rabbitmq/rabbitmqctl" $step >>"$log" 2>&1 || give_up "RabbitMQ's node $node joins" "$log"
+      env "${settings[@]}" "$rabbitmq/rabbitmqctl" $step >>"$log" 2>&1 || abort "RabbitMQ's node $node joins" "$log"
     done
   done
   label="RabbitMQ $(env "${settings[@]}" "$rabbitmq/rabbitmqctl" version), three nodes"
@@ -71,15 +76,16 @@ start_rabbitmq() {
 
 start_redis() {
   mkdir "$scratch/redis"
-  redis-server --bind 127.0.0.1 --port "$peer_port" --dir "$scratch/redis" --appendonly yes --appendfsync always --save "" >"$scratch/redis.log" 2>&1 &
+  redis-server --bind 127.0.0.1 --port "$peer_port" --dir "$scratch/redis" --appendonly yes --appendfsync always --save "" \
+    >"$scratch/redis.log" 2>&1 &
   pids+=($!)
-  await 30 listens || give_up "Redis starts" "$scratch/redis.log"
+  await 30 listens || abort "Redis starts" "$scratch/redis.log"
   label="Redis $(redis-server --version | sed 's/.* v=\([^ ]*\).*/\1/'), one node"
   address="127.0.0.1:$peer_port"
 }
 
 start_postgresql() {
-  start_database postgres "$peer_port" || give_up "PostgreSQL starts" "$scratch/postgres.log"
+  start_database postgres "$peer_port" || abort "PostgreSQL starts" "$scratch/postgres.log"
   pids+=("$database_pid")
   label="PostgreSQL $(sql postgres "$peer_port" "show server_version" | cut -d' ' -f1), one node"
   address="Host=127.0.0.1;Port=$peer_port;Username=shop;Database=postgres"
@@ -89,22 +95,25 @@ start_beanstalkd() {
   mkdir "$scratch/beanstalkd"
   beanstalkd -l 127.0.0.1 -p "$peer_port" -b "$scratch/beanstalkd" -f0 >"$scratch/beanstalkd.log" 2>&1 &
   pids+=($!)
-  await 30 listens || give_up "beanstalkd starts" "$scratch/beanstalkd.log"
+  await 30 listens || abort "beanstalkd starts" "$scratch/beanstalkd.log"
   label="$(beanstalkd -v), one node"
   address="127.0.0.1:$peer_port"
 }
 
 start_dotnext() {
-  dotnet publish tests/benchmarks/competitors/dotnext -c Release -v q -nologo -o "$scratch/dotnext" >"$scratch/publish.log" 2>&1 || give_up "the nodes on DotNext are published" "$scratch/publish.log"
+  dotnet publish tests/benchmarks/competitors/dotnext -c Release -v q -nologo -o "$scratch/dotnext" \
+    >"$scratch/publish.log" 2>&1 ||
+    abort "the nodes on DotNext are published" "$scratch/publish.log"
   "$scratch/dotnext/RaftQueue.PeerOnDotNext" cluster "$scratch/dotnext-data" "$peer_port" >"$scratch/dotnext.log" 2>&1 &
   pids+=($!)
-  await 60 grep -qs "is ready" "$scratch/dotnext.log" || give_up "three nodes on DotNext start" "$scratch/dotnext.log"
+  await 60 grep -qs "is ready" "$scratch/dotnext.log" || abort "three nodes on DotNext start" "$scratch/dotnext.log"
   label="$(sed -n 's/ is ready//p' "$scratch/dotnext.log"), three nodes"
   address="http://127.0.0.1:$peer_port"
 }
 
 measure() { # measure PEER
-  "$scratch/comparison/RaftQueue.Competitors" measure "$1" "$address" "$label" "http://127.0.0.1:$port" "$rounds" "$seconds" "$scratch/results" &
+  "$scratch/comparison/RaftQueue.Competitors" measure "$1" "$address" "$label" "http://127.0.0.1:$port" \
+    "$rounds" "$seconds" "$scratch/results" &
   pids+=($!)
   wait $!
   local code=$?
@@ -119,15 +128,16 @@ for peer in ${peers//,/ }; do
     redis) need=redis-server:redis-server ;;
     postgresql) need=pg_createcluster:postgresql ;;
     beanstalkd) need=beanstalkd:beanstalkd ;;
-    dotnext) continue ;; # is built here
-    *) give_up "there is a peer called $peer" ;;
+    dotnext) continue ;; # built by this script
+    *) abort "$peer is a known peer" ;;
   esac
   command -v "${need%:*}" >/dev/null || missing="$missing ${need#*:}"
 done
-[ -z "$missing" ] || give_up "all peers are installed: apt-get install$missing"
+[ -z "$missing" ] || abort "all peers are installed: apt-get install$missing"
 
 publish "$scratch/raftqueue"
-dotnet publish tests/benchmarks/competitors/Comparison -c Release -v q -nologo -o "$scratch/comparison" >"$scratch/publish.log" 2>&1 || give_up "the comparison is published" "$scratch/publish.log"
+dotnet publish tests/benchmarks/competitors/Comparison -c Release -v q -nologo -o "$scratch/comparison" \
+  >"$scratch/publish.log" 2>&1 || abort "the comparison is published" "$scratch/publish.log"
 for peer in ${peers//,/ }; do
   start_raftqueue "$peer"
   "start_$peer"

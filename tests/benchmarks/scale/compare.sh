@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# What a scheduled job of 100 bytes weighs in a Redis sorted set and in a PostgreSQL table with an index on its time, with the
-# programs that Debian's packages redis-server and postgresql install. Usage: compare.sh [JOBS, default 1000000].
-# Redis: ZADD scheduled TIME PAYLOAD; the growth of used_memory. PostgreSQL: (id, queue, run_at, attempt, payload); heap and indexes
-# after VACUUM FULL would flatter it, so they are measured as COPY leaves them.
+# Measures the size of a scheduled 100-byte job in a Redis sorted set and in a PostgreSQL table indexed by due time.
+# Usage: compare.sh [JOBS], by default 1000000. Needs the Debian packages redis-server and postgresql.
+# Redis: the growth of used_memory after ZADD scheduled TIME PAYLOAD. PostgreSQL: the heap and indexes of a table (id, queue,
+# run_at, attempt, payload) as COPY leaves them, because VACUUM FULL would make them unrealistically small.
 set -euo pipefail
 jobs="${1:-1000000}"
 work="$(mktemp -d)"
@@ -18,7 +18,7 @@ stop() {
 trap stop EXIT
 chmod 711 "$work"
 
-# Times over 30 days from a fixed congruential generator, payloads all different and 100 bytes long.
+# Prints due times spread over 30 days by a fixed linear congruential generator, each with a distinct 100-byte payload.
 rows() {
   awk -v jobs="$jobs" 'BEGIN { x = 1; for (i = 1; i <= jobs; i++) { x = (x * 69069 + 1) % 4294967296; printf "%.0f %s%0100d\n", 1700000000000 + x % 2592000000, "", i } }'
 }
@@ -32,7 +32,7 @@ rows | awk '{ printf "ZADD scheduled %s %s\n", $1, $2 }' | redis-cli -s "$work/r
 stored="$(redis-cli -s "$work/redis.sock" zcard scheduled)"
 after="$(memory)"
 [ "$stored" -eq "$jobs" ] || { echo "Redis stored $stored of $jobs"; exit 1; }
-echo "Redis $(redis-server --version | sed 's/.* v=\([^ ]*\).*/\1/'), sorted set: $(((after - before) / jobs)) bytes of memory a job"
+echo "Redis $(redis-server --version | sed 's/.* v=\([^ ]*\).*/\1/'), sorted set: $(((after - before) / jobs)) bytes of memory per job"
 kill "$redis"; redis=""
 
 mkdir "$work/pg"
@@ -47,4 +47,4 @@ rows | awk '{ printf "1\t%s\t0\t%s\n", $1, $2 }' | sql -c "copy jobs (queue, run
 count="$(sql -c "select count(*) from jobs")"
 size="$(sql -c "select pg_total_relation_size('jobs')")"
 [ "$count" -eq "$jobs" ] || { echo "PostgreSQL stored $count of $jobs"; exit 1; }
-echo "PostgreSQL $(sql -c "show server_version"), table, primary key and index on (queue, run_at): $((size / jobs)) bytes on disk a job"
+echo "PostgreSQL $(sql -c "show server_version"), table, primary key and index on (queue, run_at): $((size / jobs)) bytes on disk per job"

@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
-# A real cluster of three processes full of scheduled jobs: what they weigh, what leasing and scheduling them again costs, a million
-# that fall due together, restarts with and without load, an empty node in place of a lost one, and a purge of them all; and a small
-# one under large requests. Times are printed, not judged; judged are the counts of jobs, resident memory against the budget, and the
-# directory before the purge. Options: --jobs N (1000000), --few N (100000), --budget MiB (1024), --rate N (10000), --seconds N (60),
-# --same-second N (1000000; 0 leaves that out), --port N.
-# --compare N first weighs N such jobs in Redis and PostgreSQL (compare.sh; Debian's redis-server and postgresql).
-# --keep DIR keeps what is printed, the nodes' logs and a sample of GET /v1/cluster a second (many/clusterN.jsonl) there; data is deleted.
-# In CI, without options, a short run. Ends with one line "N passed, N failed".
+# Fills a real three-process cluster with scheduled jobs and measures their size, the cost of leasing and rescheduling them, a
+# million jobs that become due together, restarts with and without load, replacing a lost node with an empty one, and purging all
+# jobs. Also runs a small cluster under large requests. Times are printed but not checked. The suite checks the job counts, the
+# resident memory against the budget, and the data directory before the purge.
+#
+# Options: --jobs N (1000000), --few N (100000), --budget MiB (1024), --rate N (10000), --seconds N (60),
+# --same-second N (1000000; 0 skips that part), --port N.
+# --compare N first measures the size of N such jobs in Redis and PostgreSQL (compare.sh; needs redis-server and postgresql).
+# --keep DIR saves the output, the nodes' logs and one sample of GET /v1/cluster per second (many/clusterN.jsonl), but no data.
+# In CI, the default is a short run. Ends with "N passed, N failed".
 set -uo pipefail
 cd "$(dirname "$0")"
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
@@ -31,7 +33,8 @@ else
   work="$(mktemp -d)"
   trap 'rm -rf "$work"' EXIT
 fi
-{ dotnet build -c Release -v q -nologo RaftQueue.Scale.csproj && dotnet publish -c Release -v q -nologo ../../../src/RaftQueue -o "$work/program"; } >"$work/build" 2>&1 \
+{ dotnet build -c Release -v q -nologo RaftQueue.Scale.csproj \
+  && dotnet publish -c Release -v q -nologo ../../../src/RaftQueue -o "$work/program"; } >"$work/build" 2>&1 \
   || { cat "$work/build"; echo "0 passed, 1 failed"; exit 1; }
 if [ -n "$compare" ]; then ./compare.sh "$compare" || { echo "0 passed, 1 failed"; exit 1; }; fi
 bin/Release/net10.0/RaftQueue.Scale "$work/program/raftqueue" "$work" ${options[@]+"${options[@]}"}

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# Frameworks, as everybody has them, live on a cluster of three as on SQS or Faktory: Celery of Debian, NestJS and faktory-worker of npm do their tasks, also
-# while the leader is killed with -9. Two of Amazon's SDKs, one for each protocol of SQS, try every action beside them.
-# Usage: run.sh. Needs python3-boto3, python3-celery and python3-pycurl of Debian, node and npm. Ends with "N passed, N failed".
+# Runs unmodified frameworks against a three-node cluster through its SQS and Faktory front ends. Celery (from Debian), NestJS and
+# faktory-worker (from npm) must run their tasks, even while the leader is killed with kill -9. In addition, two AWS SDKs, one for
+# each SQS protocol, exercise every action.
+#
+# Needs node, npm and the Debian packages python3-boto3, python3-celery and python3-pycurl. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 port="${RAFTQUEUE_FRAMEWORKS_PORT:-18301}"
@@ -10,7 +12,7 @@ rq="$scratch/bin/raftqueue"
 export NODE="127.0.0.1:$port" RUNS="$scratch/celery.runs" RAFTQUEUE_SERVER="http://127.0.0.1:$port" FAKTORY_PORT="$((port + 10))"
 export PYTHONDONTWRITEBYTECODE=1 NODE_NO_WARNINGS=1 AWS_ACCESS_KEY_ID=any AWS_SECRET_ACCESS_KEY=any
 touch "$RUNS" "$scratch/nest.runs" "$scratch/faktory.runs"
-python=(env -C "$suite/celery" /usr/bin/python3) # Debian's: another one does not find Debian's packages
+python=(env -C "$suite/celery" /usr/bin/python3) # only Debian's Python finds Debian's packages
 node=(env -C "$scratch/node" node)
 running=()
 
@@ -19,7 +21,7 @@ clean_up() {
   wait
 }
 
-tell_more() { tail -n 20 "$scratch"/*.log; }
+on_failure() { tail -n 20 "$scratch"/*.log; }
 
 start() { # start NAME COMMAND…
   local name="$1"
@@ -28,19 +30,20 @@ start() { # start NAME COMMAND…
   running+=($!)
 }
 
-ran() { [ "$(grep -cx -- "$3" "$scratch/$1.runs")" -eq "$2" ]; } # ran FRAMEWORK TIMES WHAT
+ran() { [ "$(grep -cx -- "$3" "$scratch/$1.runs")" -eq "$2" ]; } # ran FRAMEWORK TIMES LINE
 
-all_ran() { [ "$(grep -x "$2 [0-9]*" "$scratch/$1.runs" | sort -u | wc -l)" -eq "$3" ]; } # all_ran FRAMEWORK NAME COUNT: each at least once
+# all_ran FRAMEWORK NAME COUNT: each of the COUNT tasks ran at least once
+all_ran() { [ "$(grep -x "$2 [0-9]*" "$scratch/$1.runs" | sort -u | wc -l)" -eq "$3" ]; }
 
 ran_some() { grep -q "one of a hundred" "$scratch/$1.runs"; }
 
-# Node 2 leads by then. The clients ask node 1.
+# Node 2 is the leader when this is called. The clients are connected to node 1.
 kill_leader() {
   kill -0 "$celery_sends" && kill -0 "$nest_sends" && kill -0 "$faktory_sends" \
     && kill -9 "$(grep "^node 2  process [0-9]*$" "$scratch/dev.log" | tail -1 | awk '{ print $4 }')"
 }
 
-sdk() { # sdk NAME COMMAND…: one check for each line that it prints
+sdk() { # sdk NAME COMMAND…: counts one check for each line that the command prints
   local name="$1" outcome action
   shift
   "$@" >"$scratch/$name.log" 2>&1
@@ -52,37 +55,37 @@ cp -r "$suite/node" "$scratch/node"
 npm ci --prefix "$scratch/node" --no-audit --no-fund --ignore-scripts >"$scratch/npm.log" 2>&1 &
 npm=$!
 publish "$scratch/bin"
-wait "$npm" || give_up "npm installs its packages" "$scratch/npm.log"
+wait "$npm" || abort "npm installs its packages" "$scratch/npm.log"
 start dev "$rq" dev --port "$port" --faktory "$FAKTORY_PORT" --data "$scratch/data" --restart
-await 60 grep -qs "nodes ready" "$scratch/dev.log" || give_up "three nodes start" "$scratch/dev.log"
+await 60 grep -qs "nodes ready" "$scratch/dev.log" || abort "three nodes start" "$scratch/dev.log"
 
 start celery "${python[@]}" -m celery -A tasks worker --concurrency 2 --loglevel info
 celery=$!
 start nest "${node[@]}" nest.cjs work "$scratch/nest.runs"
 start faktory "${node[@]}" faktory.cjs work "$scratch/faktory.runs"
-await 60 grep -q " ready\.$" "$scratch/celery.log" || give_up "Celery's worker starts" "$scratch/celery.log"
-await 60 grep -q "^ready$" "$scratch/nest.log" || give_up "NestJS starts" "$scratch/nest.log"
-await 60 grep -q "^ready$" "$scratch/faktory.log" || give_up "faktory-worker starts" "$scratch/faktory.log"
+await 60 grep -q " ready\.$" "$scratch/celery.log" || abort "Celery's worker starts" "$scratch/celery.log"
+await 60 grep -q "^ready$" "$scratch/nest.log" || abort "NestJS starts" "$scratch/nest.log"
+await 60 grep -q "^ready$" "$scratch/faktory.log" || abort "faktory-worker starts" "$scratch/faktory.log"
 
 check "Celery publishes tasks of all kinds" "${python[@]}" send.py all-kinds
 check "Celery publishes fifty tasks" "${python[@]}" send.py "one of fifty" 50
 check "NestJS sends messages" "${node[@]}" nest.cjs send "one of ten" 10
-check "NestJS sends one that will fail" "${node[@]}" nest.cjs send "fails once" 1
-check "NestJS sends one with a delay" "${node[@]}" nest.cjs send delayed 1
-check "a client of Faktory pushes jobs" "${node[@]}" faktory.cjs send "one of ten" 10
-check "a client of Faktory pushes one for later" "${node[@]}" faktory.cjs send delayed 1
+check "NestJS sends a message that will fail" "${node[@]}" nest.cjs send "fails once" 1
+check "NestJS sends a delayed message" "${node[@]}" nest.cjs send delayed 1
+check "a Faktory client pushes jobs" "${node[@]}" faktory.cjs send "one of ten" 10
+check "a Faktory client pushes a delayed job" "${node[@]}" faktory.cjs send delayed 1
 sdk boto3 "${python[@]}" actions.py
 sdk client-sqs "${node[@]}" actions.cjs
 check "Celery: fifty tasks run" await 60 all_ran celery "one of fifty" 50
 check "Celery: a task that retries itself runs three times" await 60 ran celery 3 "is retried"
-check "Celery: a task waits for its time, longer than messages are hidden" await 60 ran celery 1 waits
+check "Celery: a task is delayed for longer than the visibility timeout" await 60 ran celery 1 waits
 check "NestJS: ten messages are handled" await 60 all_ran nest "one of ten" 10
-check "NestJS: a message comes again after its handler failed" await 60 all_ran nest "fails once" 1
+check "NestJS: a message is redelivered after its handler fails" await 60 all_ran nest "fails once" 1
 check "NestJS: a delayed message is handled" await 60 all_ran nest delayed 1
 check "faktory-worker: ten jobs run" await 60 all_ran faktory "one of ten" 10
-check "faktory-worker: the later one runs" await 60 all_ran faktory delayed 1
+check "faktory-worker: the delayed job runs" await 60 all_ran faktory delayed 1
 
-check "another node leads" "$rq" cluster leader 2
+check "leadership is transferred to node 2" "$rq" cluster leader 2
 "${python[@]}" send.py "one of a hundred" 100 >"$scratch/send-celery.log" 2>&1 &
 celery_sends=$!
 "${node[@]}" nest.cjs send "one of a hundred" 100 >"$scratch/send-nest.log" 2>&1 &
@@ -90,17 +93,17 @@ nest_sends=$!
 "${node[@]}" faktory.cjs send "one of a hundred" 100 >"$scratch/send-faktory.log" 2>&1 &
 faktory_sends=$!
 await 60 ran_some celery && await 60 ran_some nest && await 60 ran_some faktory
-check "the leader is killed while they publish" kill_leader
-check "Celery publishes a hundred tasks meanwhile" wait "$celery_sends"
-check "NestJS sends a hundred messages meanwhile" wait "$nest_sends"
-check "a client of Faktory pushes a hundred jobs meanwhile" wait "$faktory_sends"
-check "Celery: all of them run" await 60 all_ran celery "one of a hundred" 100
-check "NestJS: all of them are handled" await 60 all_ran nest "one of a hundred" 100
-check "faktory-worker: all of them run" await 60 all_ran faktory "one of a hundred" 100
+check "the leader is killed while the clients publish" kill_leader
+check "Celery publishes a hundred tasks during the failover" wait "$celery_sends"
+check "NestJS sends a hundred messages during the failover" wait "$nest_sends"
+check "a Faktory client pushes a hundred jobs during the failover" wait "$faktory_sends"
+check "Celery: all hundred tasks run" await 60 all_ran celery "one of a hundred" 100
+check "NestJS: all hundred messages are handled" await 60 all_ran nest "one of a hundred" 100
+check "faktory-worker: all hundred jobs run" await 60 all_ran faktory "one of a hundred" 100
 
 check "Celery: one task ran once" ran celery 1 once
-check "Celery: the task that waited ran once" ran celery 1 waits
+check "Celery: the delayed task ran once" ran celery 1 waits
 check "Celery: no task ran early" ran celery 0 early
 check "Celery: the task that failed ran once" ran celery 1 fails
-check "Celery stops when asked" end_process "$celery"
+check "Celery stops on SIGTERM" stop_process "$celery"
 finish

@@ -1,7 +1,10 @@
 #!/usr/bin/env bash
-# The guides do what they say: every command of every ```sh block of docs/README.md and docs/guides runs against a cluster, in order, and has to end well. Where
-# a remark "# => TEXT" follows it, TEXT has to be in what it prints. A ```python block that begins with "# NAME.py" is that file, in the directory of the commands.
-# Usage: run.sh [GUIDE...]. RAFTQUEUE_DATABASE is a PostgreSQL of its own. Needs postgresql, redis-server, python3-boto3, python3-celery and python3-pycurl of Debian. Ends with "N passed, N failed".
+# Runs every command in the ```sh blocks of docs/README.md and docs/guides against a cluster, in order, and checks that it
+# succeeds. If a command is followed by the comment "# => TEXT", its output must contain TEXT. A ```python block that begins with
+# "# NAME.py" is saved under that name in the commands' working directory. RAFTQUEUE_DATABASE points to a private PostgreSQL.
+#
+# Usage: run.sh [GUIDE...]. Needs the Debian packages postgresql, redis-server, python3-boto3, python3-celery and python3-pycurl.
+# Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/scripts/databases.sh
@@ -13,20 +16,24 @@ redis_pid=""
 clean_up() {
   local file
   for file in "$scratch"/files/*.pid; do [ ! -e "$file" ] || kill "$(cat "$file")"; done
-  [ -z "$database_pid" ] || end_process "$database_pid"
-  [ -z "$redis_pid" ] || end_process "$redis_pid"
-  [ -z "$dev_pid" ] || end_process "$dev_pid"
+  [ -z "$database_pid" ] || stop_process "$database_pid"
+  [ -z "$redis_pid" ] || stop_process "$redis_pid"
+  [ -z "$dev_pid" ] || stop_process "$dev_pid"
 }
 
-tell_more() { sed 's/^/        /' "$scratch/output" | head -20; }
+on_failure() { sed 's/^/        /' "$scratch/output" | head -20; }
 
 runs() { # runs COMMAND [EXPECTED]
-  env -C "$scratch/files" bash -c "set -o pipefail; $1" >"$scratch/output" 2>&1 </dev/null || { echo "        it ended with $?"; return 1; }
-  [ -z "${2:-}" ] || grep -qF -- "$2" "$scratch/output" || { echo "        '$2' is not in:"; return 1; }
+  env -C "$scratch/files" bash -c "set -o pipefail; $1" >"$scratch/output" 2>&1 </dev/null ||
+    { echo "        exit code $?"; return 1; }
+  [ -z "${2:-}" ] || grep -qF -- "$2" "$scratch/output" || { echo "        '$2' is missing from the output:"; return 1; }
 }
 
-# The commands of a guide, one a line; one that goes on after a backslash is joined.
-commands_of() { awk '/^```/ { inside = ($0 == "```sh") && !inside; next } inside' "$1" | sed -e ':a' -e '/\\$/N; s/\\\n//; ta' | grep -v '^ *\(#.*\)\?$'; }
+# Prints the commands of a guide, one per line. Lines continued with a backslash are joined.
+commands_of() {
+  awk '/^```/ { inside = ($0 == "```sh") && !inside; next } inside' "$1" | sed -e ':a' -e '/\\$/N; s/\\\n//; ta' |
+    grep -v '^ *\(#.*\)\?$'
+}
 
 save_files() { # save_files GUIDE
   sed "s/127\.0\.0\.1:8001/127.0.0.1:$port/" "$1" | awk -v to="$scratch/files/" '
@@ -36,21 +43,24 @@ save_files() { # save_files GUIDE
 }
 
 publish "$scratch/bin"
-ln -s /usr/bin/python3 "$scratch/bin/python3" # Debian's, which finds Debian's packages
+ln -s /usr/bin/python3 "$scratch/bin/python3" # only Debian's Python finds Debian's packages
 mkdir "$scratch/files"
-export PATH="$scratch/bin:$PATH" RAFTQUEUE_SERVER="http://127.0.0.1:$port,http://127.0.0.1:$((port + 1)),http://127.0.0.1:$((port + 2))"
+export PATH="$scratch/bin:$PATH"
+export RAFTQUEUE_SERVER="http://127.0.0.1:$port,http://127.0.0.1:$((port + 1)),http://127.0.0.1:$((port + 2))"
 raftqueue dev --port "$port" --faktory "$((port + 20))" --data "$scratch/data" >"$scratch/dev.log" 2>&1 &
 dev_pid=$!
-await 60 grep -qs "nodes ready" "$scratch/dev.log" || give_up "three nodes start" "$scratch/dev.log"
-start_database postgres $((port + 9)) || give_up "PostgreSQL starts" "$scratch/postgres.log"
-export AWS_ACCESS_KEY_ID=any AWS_SECRET_ACCESS_KEY=any # Celery asks for them
+await 60 grep -qs "nodes ready" "$scratch/dev.log" || abort "three nodes start" "$scratch/dev.log"
+start_database postgres $((port + 9)) || abort "PostgreSQL starts" "$scratch/postgres.log"
+export AWS_ACCESS_KEY_ID=any AWS_SECRET_ACCESS_KEY=any # Celery requires credentials
 export RAFTQUEUE_DATABASE="postgres://shop@127.0.0.1:$((port + 9))/postgres"
 
-# In it is a job of Sidekiq, which a guide moves.
+# Redis holds one Sidekiq job for the migration guide to import.
 redis-server --bind 127.0.0.1 --port "$redis_port" --save "" --dir "$scratch" >"$scratch/redis.log" 2>&1 &
 redis_pid=$!
-await 10 redis-cli -p "$redis_port" sadd queues mail >"$scratch/output" 2>&1 || give_up "a Redis starts" "$scratch/redis.log"
-redis-cli -p "$redis_port" lpush queue:mail '{"class":"Welcome","args":["ada@example.org"],"retry":true,"queue":"mail","jid":"b4a577edbccf1d805744efa9"}' >"$scratch/output"
+await 10 redis-cli -p "$redis_port" sadd queues mail >"$scratch/output" 2>&1 || abort "Redis starts" "$scratch/redis.log"
+redis-cli -p "$redis_port" lpush queue:mail \
+  '{"class":"Welcome","args":["ada@example.org"],"retry":true,"queue":"mail","jid":"b4a577edbccf1d805744efa9"}' \
+  >"$scratch/output"
 
 [ $# -gt 0 ] || set -- docs/README.md docs/guides/*.md
 for guide in "$@"; do

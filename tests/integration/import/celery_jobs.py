@@ -1,4 +1,7 @@
-"""Tasks as Celery writes them: "some" of each kind, "many" that count to N. Celery's worker loads it as well. REDIS_URL says where."""
+"""Writes Celery tasks to $REDIS_URL. "some" writes tasks of each kind, and "many N" writes N numbered tasks.
+
+The Celery worker also loads this module.
+"""
 import os
 import sys
 

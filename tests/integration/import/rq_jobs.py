@@ -1,4 +1,7 @@
-"""Jobs as RQ writes them: "some" of each kind, "many" that count to N. RQ's worker loads it as well. REDIS_URL says where."""
+"""Writes RQ jobs to $REDIS_URL. "some" writes jobs of each kind, and "many N" writes N numbered jobs.
+
+The RQ worker also loads this module.
+"""
 import datetime
 import os
 import sys

@@ -1,7 +1,10 @@
 #!/usr/bin/env bash
-# `raftqueue import` brings the jobs of five other queues, as their own libraries write them, into a cluster of three: all kinds, in order, none twice. Then each library goes on
-# writing while imports are killed with -9 and started again, and in the end every job is in exactly one place. Resque is in no package of Debian: its lines are written by hand.
-# Usage: run.sh [--jobs N]. Needs redis-server, ruby-sidekiq, python3-celery and python3-rq of Debian, node and npm. Ends with "N passed, N failed".
+# Checks that `raftqueue import` moves the jobs of five other queues, written by their own libraries, into a three-node cluster:
+# every kind of job, in order and without duplicates. Then each library keeps writing while imports are killed with kill -9 and
+# restarted, after which every job must be in exactly one place. Debian does not package Resque, so the script writes its jobs.
+#
+# Usage: run.sh [--jobs N]. Needs node, npm and the Debian packages redis-server, ruby-sidekiq, python3-celery and python3-rq.
+# Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 many=500
@@ -19,7 +22,7 @@ clean_up() {
   wait
 }
 
-tell_more() { tail -n 5 "$scratch"/*-import.log; }
+on_failure() { tail -n 5 "$scratch"/*-import.log; }
 
 start() { # start NAME COMMAND…
   local name="$1"
@@ -28,14 +31,14 @@ start() { # start NAME COMMAND…
   running+=($!)
 }
 
-address() { # address SOURCE: each has a database of its own
+address() { # address SOURCE: each source has its own Redis database
   local i
   for i in "${!sources[@]}"; do [ "${sources[i]}" != "$1" ] || echo "redis://127.0.0.1:$redis_port/$i"; done
 }
 
 redis() { redis-cli -u "$(address "$1")" "${@:2}"; } # redis SOURCE COMMAND…
 
-resque_jobs() { # resque_jobs some | many N: two of each number, which nothing tells apart
+resque_jobs() { # resque_jobs some | many N: "many" writes each number twice, as two identical jobs
   local type
   if [ "$1" = some ]; then
     for type in first second third; do echo "RPUSH resque:queue:resque '{\"class\":\"$type\",\"args\":[]}'"; done
@@ -49,7 +52,7 @@ resque_jobs() { # resque_jobs some | many N: two of each number, which nothing t
   fi | redis resque
 }
 
-write() { # write SOURCE some | write SOURCE many N: jobs, by its own library
+write() { # write SOURCE some | write SOURCE many N: writes jobs with the source's own library
   local source="$1"
   shift
   export REDIS_URL
@@ -62,7 +65,7 @@ write() { # write SOURCE some | write SOURCE many N: jobs, by its own library
   esac
 }
 
-work() { # work SOURCE: a worker of its own for the jobs that fail
+work() { # work SOURCE: runs the source's own worker on the jobs that fail
   export REDIS_URL
   REDIS_URL="$(address "$1")"
   case "$1" in
@@ -76,7 +79,7 @@ work() { # work SOURCE: a worker of its own for the jobs that fail
 
 import() { "$rq" import "$1" "$(address "$1")" "${@:2}" >"$scratch/$1-import.log" 2>&1; } # import SOURCE OPTION…
 
-failed_once() { # failed_once SOURCE: the jobs that fail have done so
+failed_once() { # failed_once SOURCE: succeeds once the failing jobs have failed
   case "$1" in
     sidekiq) [ "$(redis "$1" zcard retry)$(redis "$1" zcard dead)" = 11 ] ;;
     resque) true ;;
@@ -86,14 +89,14 @@ failed_once() { # failed_once SOURCE: the jobs that fail have done so
   esac
 }
 
-refuses() { ! import "$1" --delete && grep -q "still at work" "$scratch/$1-import.log"; } # refuses SOURCE: a worker lives
+is_rejected() { ! import "$1" --delete && grep -q "still at work" "$scratch/$1-import.log"; } # is_rejected SOURCE
 
-has() { # has QUEUE JOBS: their types and states, in the order in which they were enqueued
+has() { # has QUEUE JOBS: compares the types and states of the queue's jobs, in enqueue order
   "$rq" jobs "$1" --json | sed -E 's/.*"type":"([^"]*\.)?([^"]*)".*"state":"([a-z]*)".*/\L\2 \3/' | paste -sd, >"$scratch/output"
   [ "$(<"$scratch/output")" = "$2" ] || { echo "        $1 has $(<"$scratch/output")"; return 1; }
 }
 
-arrived() { # arrived SOURCE: all kinds, in order, once
+arrived() { # arrived SOURCE: every kind of job was imported once and in order
   case "$1" in
     resque) has "$1" "first ready,second ready,third ready" && has "$1-broken" "dead dead" ;;
     celery) has "$1" "first ready,second ready,third ready,later scheduled" && has "$1-broken" "again scheduled" ;;
@@ -101,33 +104,39 @@ arrived() { # arrived SOURCE: all kinds, in order, once
   esac
 }
 
-copies() { # copies SOURCE: what cannot be moved is named, and makes the exit code 1. Resque's jobs have no ids, so that they can only be moved: there the second half is forbidden
+# Jobs that cannot be moved must be listed and cause exit code 1. Resque jobs have no ids, so they can only be moved, not copied;
+# for Resque, an ACL makes the deletion from Redis fail instead.
+copies() { # copies SOURCE
   if [ "$1" = resque ]; then
     redis resque acl setuser reader on nopass "~*" "&*" +@all -lrem >"$scratch/output"
-    ! "$rq" import resque "redis://reader:any@127.0.0.1:$redis_port/1" --delete >"$scratch/$1-import.log" 2>&1 && grep -q EXECABORT "$scratch/$1-import.log"
+    ! "$rq" import resque "redis://reader:any@127.0.0.1:$redis_port/1" --delete >"$scratch/$1-import.log" 2>&1 &&
+      grep -q EXECABORT "$scratch/$1-import.log"
   else
     ! import "$1" && grep -q "not moved" "$scratch/$1-import.log"
   fi
 }
 
-moves() { ! import "$1" --delete && grep -q "HERE BEFORE" "$scratch/$1-import.log" && grep -q "not moved" "$scratch/$1-import.log"; } # moves SOURCE: the cluster knows the jobs, and they go from Redis
+moves() { # moves SOURCE: the cluster recognizes the jobs that were already copied, and the import deletes them from Redis
+  ! import "$1" --delete && grep -q "HERE BEFORE" "$scratch/$1-import.log" && grep -q "not moved" "$scratch/$1-import.log"
+}
 
-only_the_rest_stays() { # only_the_rest_stays SOURCE: what was named as not moved, and nothing else
+only_unsupported_remain() { # only_unsupported_remain SOURCE: Redis holds only the jobs that were listed as not moved
   import "$1" --dry-run --json
-  grep -q '"count":[1-9]' "$scratch/$1-import.log" && ! grep -qE '"(waiting|scheduled|retrying|dead|schedules)":[1-9]' "$scratch/$1-import.log"
+  grep -q '"count":[1-9]' "$scratch/$1-import.log" &&
+    ! grep -qE '"(waiting|scheduled|retrying|dead|schedules)":[1-9]' "$scratch/$1-import.log"
 }
 
 try_all_kinds() { # try_all_kinds SOURCE
-  check "$1: a worker that lives is respected" refuses "$1"
+  check "$1: --delete is rejected while a worker is running" is_rejected "$1"
   kill "$2" && wait "$2"
   redis "$1" del resque:workers >"$scratch/output"
-  check "$1: jobs come, and Redis keeps them" copies "$1"
-  check "$1: the same jobs are moved, and the rest is named" moves "$1"
-  check "$1: all kinds came, in order and once" arrived "$1"
-  check "$1: Redis has only the rest" only_the_rest_stays "$1"
+  check "$1: jobs are copied and remain in Redis" copies "$1"
+  check "$1: the same jobs are moved, and unsupported jobs are listed" moves "$1"
+  check "$1: every kind of job is imported once and in order" arrived "$1"
+  check "$1: only the unsupported jobs remain in Redis" only_unsupported_remain "$1"
 }
 
-killed_again_and_again() { # killed_again_and_again SOURCE: while its library writes; in the end once more to the end
+import_with_kills() { # import_with_kills SOURCE: kills imports while the library writes, then completes one
   local rounds=0 killed=0 writer
   write "$1" many "$many" >"$scratch/$1-many.log" 2>&1 &
   writer=$!
@@ -140,17 +149,20 @@ killed_again_and_again() { # killed_again_and_again SOURCE: while its library wr
   wait "$writer" && import "$1" --queue "$1-many" --delete && echo "        $1: $killed of $rounds imports were killed"
 }
 
-each_is_there_once() { # each_is_there_once SOURCE: and no longer in Redis. Of Resque's numbers there are two each
+each_imported_once() { # each_imported_once SOURCE: and none remains in Redis; for Resque, each number occurs twice
   local times=1
   [ "$1" != resque ] || times=2
   import "$1" --queue "$1-many" --dry-run --json && ! grep -qE '":[1-9]' "$scratch/$1-import.log" || return 1
-  "$rq" jobs "$1-many" --json --limit "$((many * 2))" | sed -E 's/.*"payload(Base64)?":("[^"]*"|[^,]*),.*/\2/' | sort | uniq -c | awk -v times="$times" '$1 != times { wrong++ } { all += $1 } END { print all, wrong + 0 }' >"$scratch/output"
-  [ "$(<"$scratch/output")" = "$many 0" ] || { echo "        jobs, and numbers that are there more or less often: $(<"$scratch/output")"; return 1; }
+  "$rq" jobs "$1-many" --json --limit "$((many * 2))" | sed -E 's/.*"payload(Base64)?":("[^"]*"|[^,]*),.*/\2/' | sort | uniq -c |
+    awk -v times="$times" '$1 != times { wrong++ } { all += $1 } END { print all, wrong + 0 }' >"$scratch/output"
+  [ "$(<"$scratch/output")" = "$many 0" ] ||
+    { echo "        total jobs, and payloads with a wrong count: $(<"$scratch/output")"; return 1; }
 }
 
-classes_go_on() { # with the program of the guide: a job that came from Redis, and one that never was there
+sidekiq_classes_run() { # uses the guide's adapter to run one job imported from Redis and one enqueued directly
   export GREETED="$scratch/greeted"
-  awk '/^```/ { take = ($0 == "```ruby") && !take; next } take' docs/guides/migrating-from-sidekiq.md | sed "s/127.0.0.1:8001/127.0.0.1:$port/" >"$scratch/raftqueue.rb"
+  awk '/^```/ { take = ($0 == "```ruby") && !take; next } take' docs/guides/migrating-from-sidekiq.md |
+    sed "s/127.0.0.1:8001/127.0.0.1:$port/" >"$scratch/raftqueue.rb"
   write sidekiq greet Ada >"$scratch/greet.log" 2>&1 && import sidekiq --queue greetings --delete || return 1
   ruby -r "$scratch/raftqueue.rb" "$suite/sidekiq_jobs.rb" greet Grace >"$scratch/greet.log" 2>&1 || return 1
   start ruby ruby -r "$scratch/raftqueue.rb" -r "$suite/sidekiq_jobs.rb" -e 'RaftQueue.work("greetings")'
@@ -163,18 +175,20 @@ cp -r "$suite/bullmq" "$scratch/bullmq"
 npm ci --prefix "$scratch/bullmq" --no-audit --no-fund --ignore-scripts >"$scratch/npm.log" 2>&1 &
 npm=$!
 publish "$scratch/bin"
-wait "$npm" || give_up "npm installs BullMQ" "$scratch/npm.log"
+wait "$npm" || abort "npm installs BullMQ" "$scratch/npm.log"
 start redis redis-server --bind 127.0.0.1 --port "$redis_port" --save "" --dir "$scratch"
 start dev "$rq" dev --port "$port" --data "$scratch/data"
-await 60 grep -qs "nodes ready" "$scratch/dev.log" || give_up "three nodes start" "$scratch/dev.log"
+await 60 grep -qs "nodes ready" "$scratch/dev.log" || abort "three nodes start" "$scratch/dev.log"
 
-without_redis() { # the nodes do not load what only an import needs
+nodes_omit_import_assemblies() { # the nodes must not load the assemblies that only the import needs
   local node nodes
   nodes="$(sed -n 's/^node [0-9]*  process \([0-9]*\)$/\1/p' "$scratch/dev.log")"
-  for node in $nodes; do ! grep -E "$scratch/bin/(StackExchange|RaftQueue.Import|Microsoft.Extensions)" "/proc/$node/maps" || return 1; done
+  for node in $nodes; do
+    ! grep -E "$scratch/bin/(StackExchange|RaftQueue.Import|Microsoft.Extensions)" "/proc/$node/maps" || return 1
+  done
   [ -n "$nodes" ]
 }
-check "nodes load nothing that only an import needs" without_redis
+check "nodes do not load the import's assemblies" nodes_omit_import_assemblies
 
 workers=()
 for source in "${sources[@]}"; do
@@ -183,20 +197,20 @@ for source in "${sources[@]}"; do
 done
 running+=("${workers[@]}")
 for i in "${!sources[@]}"; do
-  await 60 failed_once "${sources[i]}" || give_up "${sources[i]} has jobs of all kinds" "$scratch/${sources[i]}.log"
+  await 60 failed_once "${sources[i]}" || abort "${sources[i]} has jobs of all kinds" "$scratch/${sources[i]}.log"
   try_all_kinds "${sources[i]}" "${workers[i]}"
 done
 
-check "classes of Sidekiq do their jobs without it" classes_go_on
+check "Sidekiq job classes run on RaftQueue" sidekiq_classes_run
 
 imports=()
 for source in "${sources[@]}"; do
-  killed_again_and_again "$source" >"$scratch/$source-rounds" 2>"$scratch/$source-rounds.log" &
+  import_with_kills "$source" >"$scratch/$source-rounds" 2>"$scratch/$source-rounds.log" &
   imports+=($!)
 done
 wait "${imports[@]}"
 for source in "${sources[@]}"; do
   cat "$scratch/$source-rounds"
-  check "$source: $many jobs are there once, though imports were killed" each_is_there_once "$source"
+  check "$source: $many jobs are imported exactly once, although imports were killed" each_imported_once "$source"
 done
 finish

@@ -1,5 +1,6 @@
-# Jobs as Sidekiq writes them: "some" of each kind, "many" that count to N, "greet" NAME. Sidekiq's worker loads it as well. REDIS_URL says where; with the program of
-# the guide "Leave Sidekiq" new jobs go to RaftQueue.
+# Writes Sidekiq jobs to $REDIS_URL. "some" writes jobs of each kind, "many N" writes N numbered jobs, and "greet NAME" writes one
+# greeting. The Sidekiq worker also loads this file. If the adapter from docs/guides/migrating-from-sidekiq.md is loaded, new jobs
+# are sent to RaftQueue instead.
 require "sidekiq"
 
 Sidekiq.configure_client { |config| config.client_middleware { |chain| chain.add RaftQueue::Client } } if defined?(RaftQueue)

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Why is RaftQueue not built on DotNext.Net.Cluster? RaftQueue, and RaftQueue's own job store on DotNext, get the same load and the same faults in
-# turn, and are judged alike. Prints one table; README.md says what it means. What is checked is RaftQueue, and that everything was tried.
+# Runs the same load, faults and checkers against RaftQueue and against RaftQueue's job store on DotNext.Net.Cluster. Prints one
+# table, which README.md explains. The suite fails only if RaftQueue violates a property or a scenario could not be run.
 #
 #   tests/benchmarks/competitors/dotnext/run.sh [--version 6.12.2] [--as-it-comes] [--rounds 5] [--port 21000]
 #
-# --version takes another release of DotNext.Net.Cluster. --as-it-comes leaves out the lines that make its followers flush before they acknowledge.
-# --rounds is how often each fault is made, on a busy machine less often. Uses 200 ports from --port on, on 127.0.0.1.
-# Takes up to 5 minutes, and ends with one line "N passed, N failed".
-set -uom pipefail # m: all nodes are in the comparison's process group, and end with it
+# --version selects another release of DotNext.Net.Cluster. --as-it-comes omits the code that makes DotNext's followers flush
+# before they acknowledge. --rounds sets how often each fault is injected; a busy machine runs fewer rounds.
+# Uses 200 ports on 127.0.0.1, starting at --port. Takes up to 5 minutes and ends with "N passed, N failed".
+set -uom pipefail # -m gives the comparison its own process group, so that all nodes can be killed with it
 case "${1:-}" in -h | --help) sed -n '2,/^set /s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 cd "$(dirname "$0")" || exit 1
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1

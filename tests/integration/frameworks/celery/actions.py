@@ -1,4 +1,4 @@
-"""Every action of SQS that a node knows, by boto3: a line each, "ok NAME" or "wrong NAME"."""
+"""Calls every supported SQS action through boto3 and prints one line for each: "ok NAME" or "wrong NAME"."""
 import os
 import time
 
@@ -8,12 +8,12 @@ sqs = boto3.client("sqs", endpoint_url=f"http://{os.environ['NODE']}", region_na
 queue = {"QueueUrl": sqs.create_queue(QueueName="boto3", Attributes={"VisibilityTimeout": "60"}, tags={"team": "mail"})["QueueUrl"]}
 
 
-def check(name, holds):
-    """Asks again for a while: a node tells of queues as it knows them, which may be a moment old."""
+def check(name, condition):
+    """Retries for up to 10 s, because a node reports queues from its local state, which may be slightly stale."""
     end = time.monotonic() + 10
-    while not holds() and time.monotonic() < end:
+    while not condition() and time.monotonic() < end:
         time.sleep(0.1)
-    print("ok" if holds() else "wrong", name, flush=True)
+    print("ok" if condition() else "wrong", name, flush=True)
 
 
 def receive(**more):

@@ -1,4 +1,4 @@
-"""What Celery does in run.sh. Each run of a task leaves a line in the file RUNS."""
+"""The Celery tasks for run.sh. Each execution of a task appends a line to the file named by $RUNS."""
 import os
 
 from celery import Celery
@@ -20,7 +20,7 @@ def greet(name):
 @app.task
 def fail():
     note("fails")
-    raise ValueError("as it should")
+    raise ValueError("expected failure")
 
 
 @app.task(bind=True, max_retries=2)

@@ -1,4 +1,4 @@
-// The same as celery/actions.py by Amazon's SDK for JavaScript, which speaks the newer of the two protocols.
+// The checks of celery/actions.py with the AWS SDK for JavaScript, which uses the newer of the two SQS protocols.
 const { isDeepStrictEqual } = require("node:util");
 const { setTimeout: pause } = require("node:timers/promises");
 const { SQS } = require("@aws-sdk/client-sqs");

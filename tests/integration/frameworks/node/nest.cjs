@@ -1,5 +1,5 @@
-// A NestJS application. `nest.cjs work FILE` writes a line into the file for each message that it handled; `nest.cjs send NAME COUNT` sends so many.
-// Nest is made for TypeScript: what stands in @ there is a plain call here.
+// A NestJS application. `nest.cjs work FILE` appends a line to FILE for each handled message, and `nest.cjs send NAME COUNT` sends
+// COUNT messages. NestJS is designed for TypeScript, so its decorators are applied here as plain function calls.
 require("reflect-metadata");
 const { appendFileSync } = require("node:fs");
 const { setTimeout: pause } = require("node:timers/promises");
@@ -8,7 +8,7 @@ const { NestFactory } = require("@nestjs/core");
 const { SQSClient } = require("@aws-sdk/client-sqs");
 const { SqsMessageHandler, SqsModule, SqsService } = require("@ssut/nestjs-sqs");
 
-const [what, name, count] = process.argv.slice(2);
+const [mode, name, count] = process.argv.slice(2);
 const endpoint = `http://${process.env.NODE}`;
 const sqs = new SQSClient({ endpoint, region: "none", credentials: { accessKeyId: "any", secretAccessKey: "any" } });
 const queue = { name: "nest", queueUrl: `${endpoint}/000000000000/nest`, region: "none", sqs };
@@ -18,7 +18,7 @@ class Handler {
   async handle(message) {
     if (message.Body === "fails once 0" && !failed.has(message.MessageId)) {
       failed.add(message.MessageId);
-      throw new Error("as it should");
+      throw new Error("expected failure");
     }
     appendFileSync(name, `${message.Body}\n`);
   }
@@ -28,20 +28,20 @@ SqsMessageHandler("nest")(Handler.prototype, "handle", Object.getOwnPropertyDesc
 
 class App {}
 Module({
-  imports: [SqsModule.register(what === "work" ? { consumers: [{ ...queue, visibilityTimeout: 3, waitTimeSeconds: 5 }] } : { producers: [queue] })],
+  imports: [SqsModule.register(mode === "work" ? { consumers: [{ ...queue, visibilityTimeout: 3, waitTimeSeconds: 5 }] } : { producers: [queue] })],
   providers: [Handler],
 })(App);
 
 (async () => {
   const app = await NestFactory.createApplicationContext(App, { logger: ["error", "warn"] });
-  if (what === "work") {
+  if (mode === "work") {
     app.enableShutdownHooks();
     console.log("ready");
     return;
   }
   for (let i = 0; i < Number(count); i++) {
     await app.get(SqsService).send("nest", { id: `${i}`, body: `${name} ${i}`, delaySeconds: name === "delayed" ? 1 : 0 });
-    await pause(50); // time enough for a node to die
+    await pause(50); // leaves time to kill a node during the loop
   }
   await app.close();
 })();

@@ -1,7 +1,7 @@
-// Jobs as BullMQ writes them: "some" of each kind, "many" that count to N; "work" is a worker. REDIS_URL says where.
+// Writes BullMQ jobs to $REDIS_URL. "some" writes jobs of each kind, "many N" writes N numbered jobs, and "work" runs a worker.
 const { FlowProducer, Queue, Worker } = require('bullmq')
 
-const [what, count] = process.argv.slice(2)
+const [mode, count] = process.argv.slice(2)
 const url = new URL(process.env.REDIS_URL)
 const connection = { host: url.hostname, port: Number(url.port), db: Number(url.pathname.slice(1)) }
 
@@ -23,6 +23,6 @@ async function many() {
   await jobs.close()
 }
 
-if (what === 'some') some()
-else if (what === 'many') many()
+if (mode === 'some') some()
+else if (mode === 'many') many()
 else new Worker('bullmq-broken', async () => { throw new Error('no such host') }, { connection })

@@ -11,10 +11,10 @@ internal sealed partial class SeedRun
             plan: {Plan}
             load: {Workload}
 
-            what happened last to each node, and faults and calls of clients, in virtual time:
+            recent events of each node, with faults and client calls, in virtual time:
             {_cluster.Timeline.Around(calls.EndedMicroseconds, calls.Marks())}
 
-            the nodes when it was found:
+            node states at the first finding:
             {string.Join('\n', _cluster.Nodes.SelectMany(Describe))}
             """;
     }

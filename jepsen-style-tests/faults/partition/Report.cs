@@ -46,25 +46,25 @@ internal static class Report
             {Style}
             </style>
             <h1 class="{(isGood ? "ok" : "bad")}" style="white-space:normal">{headline}</h1>
-            <p>RaftQueue keeps a queue of jobs on several machines at once, here {nodes}, so that the loss of one, or of the cable to it, loses no work.
-            One of them leads, and the others copy what it does. If the leader cannot be reached, the rest choose another one by themselves.
-            This page shows a trial of that: programs put in jobs and took them out at all machines while cables were cut and machines were stopped on purpose.</p>
-            <p>Half of the answers came within {1000 * waits[waits.Length / 2]:0} ms, and the slowest took <b>{waits[^1]:0.0} s</b>. Of {story.Calls:N0} requests {story.Unanswered:N0} got no clear answer, mostly
-            because the machine that was asked had just been broken. Programs ask another one then, and that makes no job twice.</p>
-            <h2>What must hold, and whether it did</h2>
+            <p>RaftQueue stores its jobs on several machines ({nodes} in this test), so no work is lost if a machine or its network link fails.
+            One machine leads, and the others replicate its changes. If the leader is unreachable, the others automatically elect a new one.
+            In this test, clients enqueued and processed jobs on all machines while network links were cut and machines were stopped deliberately.</p>
+            <p>Half of the responses arrived within {1000 * waits[waits.Length / 2]:0} ms, and the slowest took <b>{waits[^1]:0.0} s</b>. Of {story.Calls:N0} requests, {story.Unanswered:N0} had an unknown outcome, mostly
+            because the target machine had just failed. Clients then retry on another machine, which does not duplicate the job.</p>
+            <h2>Guarantees</h2>
             <table>{Promises(story)}</table>
-            <h2>Jobs a second</h2>
-            <p><b class="ok">Green</b>: finished. <b style="color:#2563eb">Blue</b>: accepted. Coloured bands: something is broken. Dashed lines: a machine has newly taken the lead.
-            The programs put in few jobs on purpose, so that each can be followed; at the end they put in none, and what is left gets finished.<br>{Key(story)}</p>
+            <h2>Jobs per second</h2>
+            <p><b class="ok">Green</b>: finished. <b style="color:#2563eb">Blue</b>: accepted. Coloured bands: a fault is active. Dashed lines: a new leader took over.
+            The load is deliberately low so that every job can be tracked. At the end, clients stop enqueuing and finish the remaining jobs.<br>{Key(story)}</p>
             {Rates(story, seconds)}
-            <h2>How long an answer took</h2>
-            <p><b style="color:#2563eb">Blue</b>: half of the answers were faster. <b style="color:#c2410c">Orange</b>: the slowest of each second. Each line across is ten times the one below it.
-            A gap means a second without an answer.</p>
+            <h2>Response times</h2>
+            <p><b style="color:#2563eb">Blue</b>: the median. <b style="color:#c2410c">Orange</b>: the slowest response in each second. Each grid line is ten times the one below it.
+            A gap means a second without a response.</p>
             {Times(story, seconds)}
-            <h2>What was broken, and how long work stood still</h2>
-            <table><tr><th class="number">At<th>What happened<th class="number">Mended after<th class="number">Nothing done for</tr>{Faults(story)}</table>
+            <h2>Faults and their impact</h2>
+            <table><tr><th class="number">At<th>What happened<th class="number">Healed after<th class="number">No progress for</tr>{Faults(story)}</table>
             <h2>Try it yourself</h2>
-            <p>The same faults again: <code>{WebUtility.HtmlEncode(story.Again)}</code></p>
+            <p>To replay these faults: <code>{WebUtility.HtmlEncode(story.Again)}</code></p>
             </html>
 
             """);

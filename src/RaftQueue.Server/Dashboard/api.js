@@ -1,21 +1,27 @@
-// Calls of the node that served this page, and how they stand: every other file of the page asks through here.
+// The HTTP client for the node that served the dashboard, and the connection state. All API requests go through this module.
 import { useEffect, useRef, useState } from './lib/preact.js';
 
-const patienceMs = 10_000;
+const requestTimeoutMs = 10_000;
 let signIns = 0;
 
-/** What a node refused, in its own words. `code` is the interface's stable name of the error, `errors` what is wrong with which field, `status` the HTTP status; 0 when no answer came. */
+/**
+ * A failed request, with the node's error message. `code` is the API's stable error code, `errors` lists the validation errors by
+ * field, and `status` is the HTTP status, or 0 if there was no response.
+ */
 export class ApiError extends Error {
   constructor(status, problem) {
-    super(problem.errors?.map((error) => `${error.pointer || 'the request'}: ${error.detail}`).join(' ') || problem.detail || problem.title);
+    super(problem.errors?.map((error) => `${error.pointer || 'Request'}: ${error.detail}`).join(' ') || problem.detail || problem.title);
     this.status = status;
     this.code = problem.code;
     this.errors = problem.errors ?? [];
   }
 }
 
-/** The state of the connection, for those who `watchConnection`. `silentSince` is when the node stopped answering, null while it answers. */
-export const connection = { silentSince: null, tokenWanted: false };
+/**
+ * The connection state, which `watchConnection` subscribes to. `unreachableSince` is the time at which the node stopped
+ * responding, or null while it responds.
+ */
+export const connection = { unreachableSince: null, tokenRequired: false };
 const watchers = new Set();
 
 export function watchConnection(watcher) {
@@ -29,19 +35,22 @@ function setConnection(change) {
   for (const watcher of watchers) watcher();
 }
 
-/** Gives the token away for a cookie, which the browser sends from then on and no script can read. The page does not keep the token. */
+/** Exchanges the token for a session cookie, which scripts cannot read. The dashboard does not store the token. */
 export async function signIn(token) {
   await send('POST', 'session', { token });
   signIns++;
-  setConnection({ tokenWanted: false });
+  setConnection({ tokenRequired: false });
 }
 
-/** A GET. `path` begins behind /v1/, as in `jobs?state=dead`. Throws an ApiError. Jobs are parsed by json.js, which keeps their payloads as they are. */
+/**
+ * Sends a GET request, and throws an ApiError if it fails. `path` is relative to /v1/, as in `jobs?state=dead`. To preserve a
+ * job's payload exactly, pass the parser from json.js as `parse`.
+ */
 export const get = (path, parse) => send('GET', path, { parse });
 
 /**
- * A change. It carries a key, so that what is sent again after a broken connection has no second effect. A body that is a string is sent as it is.
- * With `version` it is only made while the job has this one.
+ * Sends a mutating request. A POST carries an idempotency key, so that it can be retried safely after a connection failure. A
+ * string body is sent unchanged. If `version` is set, the change applies only if the job still has that version.
  */
 export async function change(method, path, body, version) {
   const key = method === 'POST' ? [...crypto.getRandomValues(new Uint32Array(4))].map((part) => part.toString(36)).join('-') : undefined;
@@ -61,35 +70,38 @@ async function send(method, path, { body, key, version, token, parse = JSON.pars
   if (body !== undefined) headers['Content-Type'] = 'application/json';
   if (key) headers['Idempotency-Key'] = key;
   if (version) headers['If-Match'] = version;
-  let reply, answer;
+  let response, text;
   try {
-    reply = await fetch(`v1/${path}`, { method, headers, body: typeof body === 'object' ? JSON.stringify(body) : body, signal: AbortSignal.timeout(patienceMs) });
-    answer = await reply.text();
+    response = await fetch(`v1/${path}`, {
+      method, headers, body: typeof body === 'object' ? JSON.stringify(body) : body,
+      signal: AbortSignal.timeout(requestTimeoutMs),
+    });
+    text = await response.text();
   } catch {
-    setConnection({ silentSince: connection.silentSince ?? Date.now() });
-    throw new ApiError(0, { title: 'The node did not answer.' });
+    setConnection({ unreachableSince: connection.unreachableSince ?? Date.now() });
+    throw new ApiError(0, { title: 'The node did not respond.' });
   }
-  setConnection({ silentSince: null });
-  const value = answer && reply.headers.get('Content-Type')?.includes('json') ? (reply.ok ? parse : JSON.parse)(answer) : null;
-  if (reply.ok) return value;
-  if (reply.status === 401 && before === signIns) setConnection({ tokenWanted: true });
-  if (method === 'GET' && value?.code === 'no_leader') value.detail = 'No node leads, so this can\'t be shown. The page tries again by itself.';
-  throw new ApiError(reply.status, value ?? { title: `The node answered ${reply.status}.` });
+  setConnection({ unreachableSince: null });
+  const value = text && response.headers.get('Content-Type')?.includes('json') ? (response.ok ? parse : JSON.parse)(text) : null;
+  if (response.ok) return value;
+  if (response.status === 401 && before === signIns) setConnection({ tokenRequired: true });
+  if (method === 'GET' && value?.code === 'no_leader') value.detail = 'The cluster has no leader. Retrying automatically…';
+  throw new ApiError(response.status, value ?? { title: `The node returned HTTP ${response.status}.` });
 }
 
 /**
- * The newest answer to a GET, asked again every `everyMs` while the page is looked at. `data` stays what it was while a later request fails,
- * and `refresh` asks at once. A path of null asks nothing. `read` is how to ask, a function that stays the same.
+ * A hook that polls `path` every `everyMs` while the tab is visible. If a request fails, `data` keeps its last value. `refresh`
+ * polls immediately, and a null path disables polling. `read` performs the request and must be a stable reference.
  */
 export function useLive(path, everyMs = 2000, read = get) {
   const [state, setState] = useState({ path, data: null, error: null });
-  const ask = useRef(() => {});
+  const poll = useRef(() => {});
   useEffect(() => {
     let timer = 0;
     let newest = 0;
-    ask.current = async () => {
+    poll.current = async () => {
       clearTimeout(timer);
-      const own = ++newest; // an answer that comes after a later question tells what was
+      const own = ++newest; // used to discard stale responses to superseded requests
       if (path === null) return;
       const start = Date.now();
       try {
@@ -100,19 +112,19 @@ export function useLive(path, everyMs = 2000, read = get) {
         if (own === newest) setState((before) => ({ path, data: before.path === path ? before.data : null, error }));
       }
       if (own !== newest) return;
-      timer = setTimeout(ask.current, Math.max(everyMs, 3 * (Date.now() - start))); // what takes long is much work for the cluster
+      timer = setTimeout(poll.current, Math.max(everyMs, 3 * (Date.now() - start))); // back off if the query is expensive
     };
-    ask.current();
-    const stopWatching = watchConnection(() => ask.current());
-    document.addEventListener('visibilitychange', ask.current);
+    poll.current();
+    const stopWatching = watchConnection(() => poll.current());
+    document.addEventListener('visibilitychange', poll.current);
     return () => {
       newest++;
       clearTimeout(timer);
       stopWatching();
-      document.removeEventListener('visibilitychange', ask.current);
+      document.removeEventListener('visibilitychange', poll.current);
     };
   }, [path, everyMs, read]);
   const { data, error } = state.path === path ? state : { data: null, error: null };
-  // That the node is silent stands above every view already.
-  return { data, error: error?.status === 0 ? null : error, refresh: () => ask.current() };
+  // Connection errors are omitted because the banner above every view already reports them.
+  return { data, error: error?.status === 0 ? null : error, refresh: () => poll.current() };
 }

@@ -1,4 +1,4 @@
-// The frame around the views. Each view is a file of views/, and asks the node through api.js.
+// The application shell. Each view is a module in views/ and queries the node through api.js.
 import { html, render } from './lib/preact.js';
 import { useAddress, to } from './address.js';
 import { Connection } from './connection.js';
@@ -24,7 +24,7 @@ function App() {
   const address = useAddress();
   const open = views.find((one) => one.view === address.view) ?? views[0];
   return html`
-    <a class="skip" href="#main" onClick=${(event) => { event.preventDefault(); document.querySelector('main').focus(); }}>Skip to the page</a>
+    <a class="skip" href="#main" onClick=${(event) => { event.preventDefault(); document.querySelector('main').focus(); }}>Skip to content</a>
     <div class="frame">
       <div class="side"><nav aria-label="Views">
         <a class="brand" href=${to('overview')}><img src="assets/icon.svg" alt="" />RaftQueue</a>

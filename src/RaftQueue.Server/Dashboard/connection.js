@@ -1,29 +1,30 @@
-// What stands above every view while something is wrong with the node or the cluster. When a node dies, the page goes to another one.
+// The banners shown above every view while the node or the cluster has a problem. If the node fails, the dashboard redirects to
+// another node.
 import { html, useEffect, useReducer, useState } from './lib/preact.js';
 import { to } from './address.js';
 import { ApiError, connection, get, signIn, useLive, watchConnection } from './api.js';
 import { Dialog, Failure } from './parts.js';
 import { troubles } from './troubles.js';
 
-const patienceMs = 3000;
+const failoverDelayMs = 3000;
 
 export function Connection({ view }) {
   const [, redraw] = useReducer((n) => n + 1, 0);
-  const [asked, askAgain] = useReducer((n) => n + 1, 0); // Escape closes any dialog, but nothing works without a token
+  const [dialogKey, reopenDialog] = useReducer((n) => n + 1, 0); // Escape closes any dialog, so the sign-in dialog must reopen
   useEffect(() => watchConnection(redraw), []);
   const cluster = useLive('cluster', 5000).data;
   return html`
-    ${connection.silentSince && html`<${Silent} since=${connection.silentSince} cluster=${cluster} />`}
-    ${connection.tokenWanted && html`<${AskForToken} key=${asked} close=${askAgain} />`}
-    ${!connection.silentSince && cluster && view !== 'cluster' && troubles(cluster).filter((trouble) => trouble.bad).map((trouble) => html`
-      <p key=${trouble.title} class="notice bad" role="status">${trouble.title} <a href=${to('cluster')}>See what to do</a></p>`)}`;
+    ${connection.unreachableSince && html`<${UnreachableBanner} since=${connection.unreachableSince} cluster=${cluster} />`}
+    ${connection.tokenRequired && html`<${SignInDialog} key=${dialogKey} close=${reopenDialog} />`}
+    ${!connection.unreachableSince && cluster && view !== 'cluster' && troubles(cluster).filter((trouble) => trouble.bad).map((trouble) => html`
+      <p key=${trouble.title} class="notice bad" role="status">${trouble.title} <a href=${to('cluster')}>View details</a></p>`)}`;
 }
 
 const loopback = ['localhost', '127.0.0.1', '[::1]'];
 
 /**
- * Whether the browser knows the nodes by the addresses that they have in the cluster. Behind a proxy or a container's port it does not, and going
- * there would lead nowhere.
+ * Whether the browser reaches the nodes at the addresses that they advertise in the cluster. Behind a proxy or a container's port
+ * mapping it does not, and links to those addresses would be broken.
  */
 function isDirect(cluster) {
   const own = new URL(cluster.shards[0].members.find((member) => member.id === cluster.nodeId)?.http ?? 'none:');
@@ -33,10 +34,10 @@ function isDirect(cluster) {
 
 const sameViewAt = (member) => new URL(location.hash || '#/', member.http).href;
 
-/** A link to the same view at another member; only its words where there is no way. */
+/** A link to the current view on another member, or plain text if the browser cannot reach the members directly. */
 export const ViewAt = ({ cluster, member, children }) => (isDirect(cluster) ? html`<a href=${sameViewAt(member)}>${children}</a>` : html`<span>${children}</span>`);
 
-/** Another member that answered this node a moment ago, the leader before others. */
+/** Picks the failover target: another member that this node recently reported as reachable, preferably the leader. */
 function successor(cluster) {
   if (!cluster || !isDirect(cluster)) return null;
   const [{ members, leader }] = cluster.shards;
@@ -44,28 +45,28 @@ function successor(cluster) {
   return others.find((member) => member.id === leader) ?? others[0] ?? null;
 }
 
-function Silent({ since, cluster }) {
+function UnreachableBanner({ since, cluster }) {
   const other = successor(cluster);
   useEffect(() => {
     const check = async () => {
       try {
-        await get('cluster'); // it may be back
+        await get('cluster'); // the node may have recovered
       } catch {
-        // What stands in an open dialog would be lost.
+        // Do not redirect while a dialog is open, because the user's input would be lost.
         if (other && !document.querySelector('dialog[open]')) location.replace(sameViewAt(other));
-        else timer = setTimeout(check, patienceMs);
+        else timer = setTimeout(check, failoverDelayMs);
       }
     };
-    let timer = setTimeout(check, Math.max(0, since + patienceMs - Date.now()));
+    let timer = setTimeout(check, Math.max(0, since + failoverDelayMs - Date.now()));
     return () => clearTimeout(timer);
   }, [since, other?.id]);
   return html`
-    <p class="notice bad" role="alert">${cluster ? `Node ${cluster.nodeId}` : 'This node'} does not answer. ${other
-      ? html`This view opens at <${ViewAt} cluster=${cluster} member=${other}>node ${other.id}<//> in a moment.`
-      : 'What you see is the last that it told. Open this page at another node if it stays away.'}</p>`;
+    <p class="notice bad" role="alert">${cluster ? `Node ${cluster.nodeId}` : 'This node'} is not responding. ${other
+      ? html`Redirecting to <${ViewAt} cluster=${cluster} member=${other}>node ${other.id}<//>…`
+      : 'The data shown may be out of date. If the node does not recover, open the dashboard on another node.'}</p>`;
 }
 
-function AskForToken({ close }) {
+function SignInDialog({ close }) {
   const [value, setValue] = useState('');
   const [error, setError] = useState(null);
   const use = async (event) => {
@@ -74,16 +75,16 @@ function AskForToken({ close }) {
       await signIn(value.trim());
     } catch (failure) {
       if (!(failure instanceof ApiError)) throw failure;
-      setError(failure.status === 401 ? { message: 'The cluster does not know this token.' } : failure);
+      setError(failure.status === 401 ? { message: 'Invalid token.' } : failure);
     }
   };
   return html`
-    <${Dialog} title="This cluster asks for a token" close=${close}>
+    <${Dialog} title="Authentication required" close=${close}>
       <form onSubmit=${use} class="sheet">
         ${error && html`<${Failure} error=${error} />`}
         <label>Token<input type="password" autocomplete="current-password" required value=${value} onInput=${(event) => setValue(event.target.value)} /></label>
-        <small>It is the setting <code>AdminToken</code> of the nodes. You are asked once, until you close the browser.</small>
-        <div class="buttons"><button class="main">Open</button></div>
+        <small>Enter the nodes' <code>AdminToken</code> setting. You stay signed in until you close the browser.</small>
+        <div class="buttons"><button class="main">Sign in</button></div>
       </form>
     <//>`;
 }

@@ -1,29 +1,32 @@
-// Which jobs are listed. The filter stands in the address: it can be sent to a colleague, and "back" works.
+// The filter for the job list. It is stored in the URL, so that it can be shared and the browser's Back button works.
 import { html, useState } from './lib/preact.js';
 import { to } from './address.js';
 import { count, dateTime, list } from './format.js';
 import { countOf, stateName, states } from './parts.js';
 
-/** Besides queue and state, which have lists to choose from. */
-const fields = { type: 'Type', tag: 'Tag', uniqueKey: 'Unique key', group: 'Group', worker: 'Worker', error: 'Error contains', createdAfter: 'Enqueued after', createdBefore: 'Enqueued before' };
+/** The filter fields other than queue and state, which have their own drop-down lists. */
+const fields = {
+  type: 'Type', tag: 'Tag', uniqueKey: 'Unique key', group: 'Group', worker: 'Worker', error: 'Error contains',
+  createdAfter: 'Enqueued after', createdBefore: 'Enqueued before',
+};
 
-const isId = /^([0-9a-v]{26}|[0-9a-f-]{36})$/; // the second is an SQS client's
+const isId = /^([0-9a-v]{26}|[0-9a-f-]{36})$/; // the second form is an SQS message ID
 const isTime = (name) => name.startsWith('created');
 const shown = (name, value) => (isTime(name) ? dateTime(value) : value);
 
-/** The filter of an address as { field: [value, …] }, with the order but without the page. */
+/** Parses the filter in a URL into { field: [value, …] }, including the sort order but not the page cursor. */
 export function read(address) {
   const names = ['queue', 'state', 'order', ...Object.keys(fields)].filter((name) => address.has(name));
   return Object.fromEntries(names.map((name) => [name, address.getAll(name)]));
 }
 
-/** The filter in words, to stand behind "jobs": " in billing with tag eu". */
+/** Describes the filter as a phrase that follows "jobs", such as " in billing with tag eu". */
 export function words(filter) {
   const others = Object.entries(fields).flatMap(([name, title]) => (filter[name] ?? []).map((value) => `${title.toLowerCase()} ${shown(name, value)}`));
   return `${filter.queue ? ` in ${filter.queue}` : ''}${others.length > 0 ? ` with ${list(others)}` : ''}`;
 }
 
-/** How many jobs there are in these states, or null when only the cluster can tell. */
+/** Counts the jobs in the given states, or returns null if the count cannot be derived from the sample. */
 export function countJobs(sample, filter, wanted) {
   if (!sample || Object.keys(filter).some((name) => name in fields)) return null;
   const queues = sample.queues.filter((queue) => !filter.queue || filter.queue.includes(queue.name));
@@ -75,7 +78,7 @@ function AddField({ add }) {
       <label>Filter by<select value=${name} onChange=${(event) => setName(event.target.value)}>
         ${Object.entries(fields).map(([one, title]) => html`<option key=${one} value=${one}>${title}</option>`)}
       </select></label>
-      <input name="value" type=${isTime(name) ? 'datetime-local' : 'text'} aria-label="Value" placeholder=${name === 'error' ? 'part of it' : 'value or id'} required />
+      <input name="value" type=${isTime(name) ? 'datetime-local' : 'text'} aria-label="Value" placeholder=${name === 'error' ? 'Error text' : 'Value or job ID'} required />
       <button>Add filter</button>
     </form>`;
 }

@@ -1,15 +1,16 @@
-// Lists of jobs, read page after page, and retries that are safe on a list that is some seconds old.
+// Reads paginated job lists, and retries jobs safely even if the list is a few seconds out of date.
 import { change, get } from './api.js';
 import { withoutIds } from './format.js';
 
-const mostAPage = 1000;
+const maxPageSize = 1000;
 
-/** Whether an error has a text in it, also one with # in place of ids and numbers. */
+/** Whether an error contains the text, either literally or after its IDs and numbers are replaced with #. */
 const has = (error, text) => [error, withoutIds(error)].some((one) => one.toLowerCase().includes(text));
 
 /**
- * The first `wanted` jobs that fit a filter, with the `fields` that are named, and `next`, the cursor behind them. The cluster may answer with fewer
- * than asked for, even none, while there are more: then this asks on, until `isEnough(found)`. It does not search in errors, so that is done here.
+ * Returns the first `wanted` jobs that match a filter, with the given `fields`, and `next`, the cursor after them. The cluster
+ * may return a short or empty page even if there are more jobs, so this function keeps reading until it has enough jobs or
+ * `isEnough(found)` is true. The cluster does not search error messages, so that filter is applied here.
  */
 export async function readJobs(path, fields, wanted = Infinity, isEnough = () => false) {
   const query = new URLSearchParams(path.split('?')[1]);
@@ -23,7 +24,7 @@ export async function readJobs(path, fields, wanted = Infinity, isEnough = () =>
   const jobs = [];
   let next;
   do {
-    query.set('limit', error ? Math.min(mostAPage, 4 * wanted) : Math.min(mostAPage, wanted - jobs.length));
+    query.set('limit', error ? Math.min(maxPageSize, 4 * wanted) : Math.min(maxPageSize, wanted - jobs.length));
     if (next) query.set('cursor', next);
     const page = await get(`jobs?${query}`);
     jobs.push(...page.jobs.filter((job) => !error || has(job.error ?? '', error)));
@@ -32,7 +33,10 @@ export async function readJobs(path, fields, wanted = Infinity, isEnough = () =>
   return { jobs, next };
 }
 
-/** False when the job is neither dead nor cancelled any more: a retry would run one again that has succeeded since the list was read. */
+/**
+ * Retries a job. Returns false instead if the job is no longer dead or cancelled, because a retry would otherwise rerun a job
+ * that has succeeded since the list was read.
+ */
 export async function retry(id) {
   const { state } = await get(`jobs/${id}`);
   if (state !== 'dead' && state !== 'cancelled') return false;

@@ -1,4 +1,4 @@
-// The rows of a list of jobs.
+// The table that lists jobs.
 import { html, useReducer, useRef, useState } from './lib/preact.js';
 import { to } from './address.js';
 import { headline } from './format.js';
@@ -6,10 +6,13 @@ import { retry } from './job-lists.js';
 import { Action, Empty, JobName, State, Time } from './parts.js';
 import { WhyWaiting } from './waiting.js';
 
-/** What the cluster is asked for of each job. */
+/** The job fields that the table requests from the cluster. */
 export const shownFields = 'type,source,queue,state,limit,attempt,maxAttempts,version,createdAt,runAt,startedAt,finishedAt,error,payloadPreview,contentType';
 
-/** While the pointer is on the rows, none comes, goes or moves: a second click would hit another job. `children` stand there when there is no row. */
+/**
+ * Rows are not added, removed or reordered while the pointer is over them, because a second click could otherwise hit a different
+ * job. `children` are shown if there are no rows.
+ */
 export function JobTable({ jobs, refresh, children }) {
   const body = useRef(null);
   const shown = useRef(jobs);
@@ -23,20 +26,20 @@ export function JobTable({ jobs, refresh, children }) {
       <thead><tr><th>Job</th><th>Queue</th><th>State</th><th>When</th><th class="number">Attempts</th><td></td></tr></thead>
       <tbody ref=${body} onMouseLeave=${redraw}>${shown.current.map((job) => html`<${Row} key=${job.id} job=${newest.get(job.id) ?? job} refresh=${refresh} />`)}</tbody>
     </table></div>
-    ${isHeld && html`<p class="held">The list has changed. It is brought up to date when the pointer leaves it.</p>`}`;
+    ${isHeld && html`<p class="held">The list has changed. Move the pointer off the list to refresh it.</p>`}`;
 }
 
-/** The time that matters in a state, and what it is. */
-const moments = {
+/** The label and field of the most relevant timestamp for each state. */
+const timestamps = {
   ready: ['due', 'runAt'], scheduled: ['runs', 'runAt'], blocked: ['enqueued', 'createdAt'], leased: ['started', 'startedAt'],
-  succeeded: ['ended', 'finishedAt'], dead: ['ended', 'finishedAt'], cancelled: ['ended', 'finishedAt'],
+  succeeded: ['finished', 'finishedAt'], dead: ['finished', 'finishedAt'], cancelled: ['finished', 'finishedAt'],
 };
 
 function Row({ job, refresh }) {
-  const [what, moment] = moments[job.state];
-  const [retried, setRetried] = useState({}); // which version of the job, and how it went
+  const [label, field] = timestamps[job.state];
+  const [retried, setRetried] = useState({}); // the job version that was retried, and the outcome
   const press = async () => {
-    setRetried({ version: job.version, text: await retry(job.id) ? 'Retried' : 'Was retried before' });
+    setRetried({ version: job.version, text: await retry(job.id) ? 'Retried' : 'Already retried' });
     await refresh();
   };
   const canRetry = job.state === 'dead' || job.state === 'cancelled';
@@ -49,7 +52,7 @@ function Row({ job, refresh }) {
       </td>
       <td data-label="Queue"><a href=${to('queues', job.queue)}>${job.queue}</a></td>
       <td data-label="State"><${State} of=${job.state} /> ${job.state === 'ready' && html`<${WhyWaiting} queue=${job.queue} limit=${job.limit} isShort />`}</td>
-      <td data-label="When"><span>${what} <${Time} at=${job[moment]} /></span></td>
+      <td data-label="When"><span>${label} <${Time} at=${job[field]} /></span></td>
       <td data-label="Attempts" class="number">${job.attempt} of ${job.maxAttempts}</td>
       <td class="actions">${retried.version === job.version
         ? html`<span role="status">${retried.text}</span>`

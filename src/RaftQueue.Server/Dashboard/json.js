@@ -1,7 +1,8 @@
-// JSON as text. JSON.parse rounds big numbers, sorts some members and drops doubled ones, but what a job carries must be shown as it is.
+// Processes JSON as text. A job's payload must be displayed exactly, but JSON.parse rounds large numbers, reorders some
+// properties and drops duplicate ones.
 const marks = /"(?:[^"\\]|\\.)*"|[{}[\],:]/g;
 
-/** The values directly inside an object or a list, each as [name, text]. */
+/** Returns the direct children of an object or array, each as [name, text]. */
 function inside(text) {
   const values = [];
   let depth = 0;
@@ -15,23 +16,23 @@ function inside(text) {
   for (const { 0: mark, index } of text.matchAll(marks)) {
     if (mark === '{' || mark === '[') depth++;
     if (mark === '}' || mark === ']') depth--;
-    if (start === 0) start = index + 1; // behind the first bracket
+    if (start === 0) start = index + 1; // skip the opening bracket
     else if (depth === 1 && mark === ':') name = JSON.parse(take(index));
     else if (depth === 0 || (depth === 1 && mark === ',')) values.push([name, take(index)]);
   }
-  return values.filter(([, value]) => value.trim()); // an empty list has one without text
+  return values.filter(([, value]) => value.trim()); // an empty array produces one blank value
 }
 
-/** The answer to GET jobs/ID. What the job carries, `payload`, `result` and `progress`, stays JSON text. */
+/** Parses the response to GET jobs/ID, leaving `payload`, `result` and `progress` as JSON text. */
 export function parseJob(text) {
   const { payload, result, progress } = Object.fromEntries(inside(text));
   return { ...JSON.parse(text), payload, result, progress };
 }
 
-/** The same JSON without the spaces that only people need. */
+/** Removes insignificant whitespace from JSON text. */
 export const compact = (text) => text.replace(/"(?:[^"\\]|\\.)*"|\s+/g, (part) => (part[0] === '"' ? part : ''));
 
-/** The same JSON in lines, for people. */
+/** Indents JSON text for display. */
 export function pretty(text) {
   let line = '\n';
   return text.replace(/"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (part) => {

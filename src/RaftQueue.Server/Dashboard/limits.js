@@ -1,19 +1,19 @@
-// How much of a queue runs at once, starts in a time, waits, and how long an attempt may take: in words, and to change them.
+// A queue's concurrency, rate, size and timeout limits: their descriptions and the form that edits them.
 import { html, useState } from './lib/preact.js';
 import { change } from './api.js';
 import { count, duration, plural } from './format.js';
 import { Dialog, Failure } from './parts.js';
 
-export function limitsInWords({ concurrency, groupConcurrency, rate, maxJobs, onFull, deadLetterQueue, defaults }) {
+export function describeLimits({ concurrency, groupConcurrency, rate, maxJobs, onFull, deadLetterQueue, defaults }) {
   return [
-    concurrency && `At most ${plural(concurrency, 'job')} at once.`,
-    groupConcurrency && `At most ${plural(groupConcurrency, 'job')} of one group at once.`,
-    defaults?.group && `Jobs without a group of their own are of the group ${defaults.group}.`,
-    rate && `At most ${plural(rate.permits, 'job')} started in ${duration(rate.perMs)}${rate.burst ? `, ${count(rate.burst)} at once` : ''}.`,
-    defaults?.limits && `Every job needs a permit of ${defaults.limits.join(', ')}.`,
-    maxJobs && `At most ${plural(maxJobs, 'unfinished job')}. Further ones ${onFull === 'wait' ? 'wait for room' : 'are refused'}.`,
-    deadLetterQueue && `Jobs that die go on to ${deadLetterQueue}.`,
-    defaults?.timeoutMs && `An attempt may take ${duration(defaults.timeoutMs)}, unless the job says otherwise.`,
+    concurrency && `Concurrency limit: ${plural(concurrency, 'job')}.`,
+    groupConcurrency && `Concurrency limit per group: ${plural(groupConcurrency, 'job')}.`,
+    defaults?.group && `Default group: ${defaults.group}.`,
+    rate && `Rate limit: ${plural(rate.permits, 'job')} per ${duration(rate.perMs)}${rate.burst ? `, in bursts of up to ${count(rate.burst)}` : ''}.`,
+    defaults?.limits && `Named limits for every job: ${defaults.limits.join(', ')}.`,
+    maxJobs && `Size limit: ${plural(maxJobs, 'unfinished job')}. Further jobs ${onFull === 'wait' ? 'wait for capacity' : 'are rejected'}.`,
+    deadLetterQueue && `Dead letter queue: ${deadLetterQueue}.`,
+    defaults?.timeoutMs && `Default timeout per attempt: ${duration(defaults.timeoutMs)}.`,
   ].filter(Boolean);
 }
 
@@ -25,7 +25,7 @@ export function Limits({ name, settings, saved }) {
   };
   return html`
     <button type="button" onClick=${() => setOpen(true)}>Limits</button>
-    ${isOpen && html`<${Dialog} title="Limits of ${name}" close=${() => setOpen(false)}><${Form} name=${name} settings=${settings} done=${done} cancel=${() => setOpen(false)} /><//>`}`;
+    ${isOpen && html`<${Dialog} title="Limits for ${name}" close=${() => setOpen(false)}><${Form} name=${name} settings=${settings} done=${done} cancel=${() => setOpen(false)} /><//>`}`;
 }
 
 function Form({ name, settings: { concurrency, rate, maxJobs, onFull, deadLetterQueue, defaults }, done, cancel }) {
@@ -55,21 +55,22 @@ function Form({ name, settings: { concurrency, rate, maxJobs, onFull, deadLetter
   return html`
     <form class="sheet limits" onSubmit=${save}>
       <${Failure} error=${error} isForm />
-      <label>Jobs that run at once ${input('concurrency', concurrency)}</label>
+      <label>Max concurrent jobs ${input('concurrency', concurrency)}</label>
       <div class="pair">
-        <label>Jobs that start ${input('permits', rate?.permits)}</label>
-        <label>per … seconds ${input('seconds', (rate?.perMs ?? 1000) / 1000, 0.001)}</label>
+        <label>Rate limit (jobs) ${input('permits', rate?.permits)}</label>
+        <label>Rate period (seconds) ${input('seconds', (rate?.perMs ?? 1000) / 1000, 0.001)}</label>
       </div>
       <div class="pair">
-        <label>Unfinished jobs in the queue ${input('maxJobs', maxJobs)}</label>
-        <label>When it is full, new jobs<select name="onFull">
-          <option value="">are refused</option>
-          <option value="wait" selected=${onFull === 'wait'}>wait for room</option>
+        <label>Max unfinished jobs ${input('maxJobs', maxJobs)}</label>
+        <label>When the queue is full, new jobs<select name="onFull">
+          <option value="">are rejected</option>
+          <option value="wait" selected=${onFull === 'wait'}>wait for capacity</option>
         </select></label>
       </div>
-      <label>Dead letter queue <input name="deadLetterQueue" value=${deadLetterQueue} placeholder="none" /><small>Jobs that die go on to it.</small></label>
-      <label>Seconds that an attempt may take ${input('timeout', defaults?.timeoutMs && defaults.timeoutMs / 1000, 0.001)}
-        <small>After that it counts as failed. For jobs that are enqueued from now on and do not bring their own limit.</small></label>
+      <label>Dead letter queue <input name="deadLetterQueue" value=${deadLetterQueue} placeholder="none" />
+        <small>Dead jobs are moved to this queue.</small></label>
+      <label>Timeout per attempt (seconds) ${input('timeout', defaults?.timeoutMs && defaults.timeoutMs / 1000, 0.001)}
+        <small>An attempt that runs longer fails. Applies to new jobs that do not set their own timeout.</small></label>
       <div class="buttons"><button type="button" onClick=${cancel}>Cancel</button><button class="main">Save</button></div>
     </form>`;
 }

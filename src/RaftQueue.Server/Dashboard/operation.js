@@ -1,10 +1,13 @@
-// A change of many jobs at once: how far it is. The cluster goes on with it when the page is closed.
+// Shows the progress of a bulk operation. The operation continues on the cluster if the dashboard is closed.
 import { html, useEffect, useState } from './lib/preact.js';
 import { useLive } from './api.js';
 import { count, plural } from './format.js';
 import { Failure } from './parts.js';
 
-/** `id` is what the cluster answered to the change, `done` what it does to a job, as in "12 jobs deleted"; `finished` is called at its end. */
+/**
+ * `id` is the operation ID that the cluster returned, and `done` is the verb for messages such as "12 jobs deleted". `finished`
+ * is called when the operation completes.
+ */
 export function Operation({ id, done, close, finished }) {
   const [end, setEnd] = useState(null);
   const { data, error } = useLive(end ? null : `operations/${id}`, 500);
@@ -18,9 +21,9 @@ export function Operation({ id, done, close, finished }) {
   return html`
     <div class="notice ${end && 'good'} operation" role="status">
       ${end
-        ? html`<span>${matched === 0 ? 'There was no such job any more.' : `${plural(changed, 'job')} ${done}.`}
-            ${skipped > 0 && ` ${count(skipped)} left as they were: another job holds their unique key, or they were asked to stop before.`}</span>
+        ? html`<span>${matched === 0 ? 'No matching jobs were found.' : `${plural(changed, 'job')} ${done}.`}
+            ${skipped > 0 && ` ${count(skipped)} skipped: unique key in use, or cancellation already requested.`}</span>
           <button type="button" onClick=${close}>Close</button>`
-        : html`<span>${plural(changed, 'job')} ${done} so far…</span><progress aria-label="Under way"></progress>`}
+        : html`<span>${plural(changed, 'job')} ${done} so far…</span><progress aria-label="In progress"></progress>`}
     </div>`;
 }

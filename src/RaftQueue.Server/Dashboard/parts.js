@@ -1,28 +1,34 @@
-// What several views show: states, times, notices, buttons that ask first.
+// Components shared by several views: state badges, timestamps, notices and buttons with confirmation dialogs.
 import { html, useEffect, useRef, useState } from './lib/preact.js';
 import { to } from './address.js';
 import { dateTime, relative } from './format.js';
 
-/** What jobs are counted and listed by. Those that are retrying wait for another attempt after one that failed: for the cluster they are scheduled too. */
+/**
+ * The states by which jobs are counted and listed. A retrying job is waiting for another attempt after a failure. The cluster
+ * also counts it as scheduled.
+ */
 export const states = ['ready', 'leased', 'scheduled', 'retrying', 'blocked', 'succeeded', 'dead', 'cancelled'];
 
-/** How many jobs of a queue are in a state. */
+/** The number of jobs in a queue that are in the given state. */
 export const countOf = (queue, state) => (state === 'retrying' ? queue.retrying : queue.counts[state]);
 
-/** A state as people call it. */
+/** The display name of a state. */
 export const stateName = (state) => (state === 'leased' ? 'running' : state);
 
 export const State = ({ of }) => html`<span class="state ${of}">${stateName(of)}</span>`;
 
-/** Why a job is dead. */
-export const deaths = { attempts: 'all attempts failed', expired: 'no worker took it in time', nacked: 'its worker gave it up', dependency: 'a job that it waited for failed' };
+/** Descriptions of the reasons for which a job can be dead. */
+export const deadReasons = {
+  attempts: 'attempts exhausted', expired: 'expired before it was leased', nacked: 'discarded by the worker',
+  dependency: 'a dependency failed',
+};
 
-/** A job's type with a link, and the beginning of what it carries: which customer, which file. */
+/** A job's type as a link, followed by a payload preview that helps to identify the job. */
 export const JobName = ({ job }) => html`
   <a href=${to('jobs', job.id)}>${job.type ?? job.id}</a>
   <code class="clip quiet">${job.payloadPreview ?? job.contentType ?? 'bytes'}</code>`;
 
-/** "5 min ago", with the full time on hover and for screen readers. It counts on by itself. */
+/** A self-updating relative time, such as "5 min ago", with the full timestamp on hover and for screen readers. */
 export function Time({ at }) {
   const [, tick] = useState(0);
   useEffect(() => {
@@ -32,21 +38,21 @@ export function Time({ at }) {
   return html`<time datetime=${at} title=${dateTime(at)}>${relative(at)}</time>`;
 }
 
-/** What stands in place of a table that has no rows, or not yet. */
+/** The placeholder for a table that is empty or still loading. */
 export const Empty = ({ children }) => html`<p class="empty">${children}</p>`;
 
-/** What went wrong, in the node's words. `isForm`: people have written something, and fear for it. */
-export const Failure = ({ error, isForm }) => error && html`<p class="notice bad" role="alert">${error.message}${isForm && error.status === 0 && ' Your text is kept.'}</p>`;
+/** Shows the node's error message. Set `isForm` to reassure the user that a connection failure did not discard their input. */
+export const Failure = ({ error, isForm }) => error && html`<p class="notice bad" role="alert">${error.message}${isForm && error.status === 0 && ' Your input has been preserved.'}</p>`;
 
-/** A view's heading, with its buttons beside it. The browser's tab has the same name. */
+/** A view's heading and its buttons. Also sets the title of the browser tab. */
 export function Heading({ title, children }) {
   useEffect(() => { document.title = `${title} · RaftQueue`; }, [title]);
   return html`<header class="heading"><h1>${title}</h1><div class="buttons">${children}</div></header>`;
 }
 
 /**
- * A button that waits for `press`, an asynchronous function, and shows what it threw. With `question` it asks first, in a dialog that says what
- * will happen; `kind` is "plain", "main" or "danger".
+ * A button that awaits the asynchronous function `press` and shows any error that it throws. If `question` is set, the button
+ * first opens a confirmation dialog. `kind` is "plain", "main" or "danger".
  */
 export function Action({ press, question, kind = 'plain', label, title, disabled, children }) {
   const [busy, setBusy] = useState(false);
@@ -71,18 +77,18 @@ export function Action({ press, question, kind = 'plain', label, title, disabled
       <${Dialog} title=${question.title} close=${() => setAsking(false)}>
         <p>${question.text}</p>
         <div class="buttons">
-          <button type="button" onClick=${() => setAsking(false)}>Keep as it is</button>
+          <button type="button" onClick=${() => setAsking(false)}>Go back</button>
           <button type="button" class=${kind === 'danger' ? 'danger' : 'main'} onClick=${run}>${question.yes}</button>
         </div>
       <//>`}
     ${error && html`
-      <${Dialog} title="That did not work" close=${() => setError(null)}>
+      <${Dialog} title="Request failed" close=${() => setError(null)}>
         <${Failure} error=${error} />
         <div class="buttons"><button type="button" class="main" onClick=${() => setError(null)}>Close</button></div>
       <//>`}`;
 }
 
-/** A modal dialog. The browser keeps the keyboard inside, closes it with Escape, and gives the focus back. */
+/** A modal dialog. The browser traps the focus, closes the dialog on Escape and then restores the focus. */
 export function Dialog({ title, close, children }) {
   const dialog = useRef(null);
   useEffect(() => dialog.current.showModal(), []);

@@ -1,16 +1,16 @@
-// Gives a job another payload, and lets it run with that at once: most jobs that die do so because of what they carry.
+// Edits a job's payload and optionally runs the job immediately, because a bad payload is the usual cause of a dead job.
 import { html, useEffect, useRef, useState } from './lib/preact.js';
 import { change } from './api.js';
 import { compact, pretty } from './json.js';
 
-/** How a job runs at once, by its state; a ready one does so anyway. */
+/** The label of the button that saves and runs the job, by state. A ready job needs no such button. */
 const runs = { dead: 'Save and retry', cancelled: 'Save and retry', succeeded: 'Save and run again', scheduled: 'Save and run now' };
 
-/** `refresh` brings the job on the page up to date, and `close` as well; both are asynchronous. */
+/** `refresh` reloads the job, and `close` reloads it and closes the form. Both are asynchronous. */
 export function PayloadForm({ job, path, refresh, close }) {
   const [text, setText] = useState(() => pretty(job.payload));
-  const [version, setVersion] = useState(job.version); // null: any that the page shows
-  const [wrong, setWrong] = useState(null);
+  const [version, setVersion] = useState(job.version); // null means the version that is currently displayed
+  const [error, setError] = useState(null);
   const [busy, setBusy] = useState(false);
   const input = useRef(null);
   useEffect(() => input.current.focus(), []);
@@ -20,7 +20,7 @@ export function PayloadForm({ job, path, refresh, close }) {
     try {
       JSON.parse(text);
     } catch (problem) {
-      return setWrong(`This is not JSON: ${problem.message}. Text stands in quotes, as in "hello".`);
+      return setError(`Invalid JSON: ${problem.message}. Strings must be quoted, as in "hello".`);
     }
     const isRun = event.submitter.name === 'run';
     const isWaiting = job.state === 'scheduled';
@@ -35,7 +35,9 @@ export function PayloadForm({ job, path, refresh, close }) {
       const isChanged = problem.status === 412;
       if (isChanged) await refresh();
       setVersion(isChanged ? null : saved?.version ?? version);
-      setWrong(isChanged ? 'The job has changed since you began: see its state. Save again to replace the payload all the same.' : `${saved ? 'The payload is saved. ' : ''}${problem.message}`);
+      setError(isChanged
+        ? 'The job changed while you were editing. Check its state, then save again to overwrite the payload.'
+        : `${saved ? 'The payload was saved. ' : ''}${problem.message}`);
       setBusy(false);
     }
   };
@@ -43,10 +45,10 @@ export function PayloadForm({ job, path, refresh, close }) {
   return html`
     <form class="card fields" onSubmit=${save}>
       <div class="field">
-        <label for="payload">Payload, as JSON</label>
+        <label for="payload">Payload (JSON)</label>
         <textarea id="payload" ref=${input} rows=${Math.min(24, Math.max(4, text.split('\n').length + 1))} spellcheck=${false} value=${text}
-          aria-invalid=${wrong ? 'true' : null} aria-describedby="payload-wrong" onInput=${(event) => { setText(event.target.value); setWrong(null); }}></textarea>
-        <small id="payload-wrong">${wrong && html`<span class="alarm" role="alert">${wrong}</span>`}</small>
+          aria-invalid=${error ? 'true' : null} aria-describedby="payload-error" onInput=${(event) => { setText(event.target.value); setError(null); }}></textarea>
+        <small id="payload-error">${error && html`<span class="alarm" role="alert">${error}</span>`}</small>
       </div>
       <div class="buttons">
         <button type="button" onClick=${close}>Cancel</button>

@@ -1,13 +1,13 @@
-// What all queues have to do, and how fast jobs finish in each. Counted for as long as the page is open, whichever view is.
+// Samples the job counts and completion rates of all queues. Sampling runs in every view while the dashboard is open.
 import { useEffect, useReducer } from './lib/preact.js';
 import { get } from './api.js';
 
 const everyMs = 2000;
 const listeners = new Set();
 
-/** Sums over all queues at the last sample; null before the first. */
+/** The totals across all queues in the latest sample, or null before the first sample. */
 export let now = null;
-/** Why the last sample failed; null when it did not. */
+/** The error of the latest sample, or null if the sample succeeded. */
 export let failure = null;
 
 export function onSample(listener) {
@@ -15,7 +15,7 @@ export function onSample(listener) {
   return () => listeners.delete(listener);
 }
 
-/** All queues, page after page. */
+/** Fetches all queues, following the pagination cursors. */
 export async function allQueues() {
   const queues = [];
   for (let next = ''; next !== undefined;) {
@@ -36,7 +36,7 @@ function sum(queues) {
   return total;
 }
 
-/** Each queue gets `succeeded` and `failed`, jobs a second since the sample before. */
+/** Sets `succeeded` and `failed` on each queue to the rates per second since the previous sample. */
 function addRates(queues, before, seconds) {
   const earlier = new Map(before.map((queue) => [queue.name, queue]));
   for (const queue of queues) {
@@ -52,22 +52,22 @@ async function sample() {
   if (before) addRates(now.queues, before.queues, (now.at - before.at) / 1000);
 }
 
-/** Goes on for ever, while the page is looked at. */
+/** Samples in an endless loop, skipping the request while the tab is hidden. */
 export async function keepSampling() {
   for (;;) {
     try {
       if (!document.hidden) await sample();
       failure = null;
     } catch (error) {
-      if (error.status === undefined) throw error; // not the node's
-      failure = error.status === 0 ? null : error; // that the node is silent stands above every view
+      if (error.status === undefined) throw error; // not an API error
+      failure = error.status === 0 ? null : error; // the banner above every view already reports connection errors
     }
     for (const listener of listeners) listener();
     await new Promise((resolve) => { setTimeout(resolve, everyMs); });
   }
 }
 
-/** The last sample, in a component that is drawn again with each. */
+/** A hook that returns the latest sample and re-renders the component after each new sample. */
 export function useSample() {
   const [, redraw] = useReducer((n) => n + 1, 0);
   useEffect(() => onSample(redraw), []);

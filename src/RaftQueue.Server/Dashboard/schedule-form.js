@@ -1,4 +1,4 @@
-// The dialog that makes or changes a recurring schedule.
+// The dialog that creates or edits a recurring schedule.
 import { html, useState } from './lib/preact.js';
 import { change } from './api.js';
 import { duration } from './format.js';
@@ -8,11 +8,14 @@ import { now } from './samples.js';
 const ownZone = Intl.DateTimeFormat().resolvedOptions().timeZone;
 const zones = ['UTC', ...Intl.supportedValuesOf('timeZone')];
 
-/** For JSON.parse: numbers that JavaScript would change, such as 12345678901234567890 or 1.0, are sent back as they were written. */
+/**
+ * A reviver for JSON.parse that preserves numbers that JavaScript would alter, such as 12345678901234567890 or 1.0, so that they
+ * are sent back exactly as they were written.
+ */
 export const exact = (_, value, context) =>
   (typeof value === 'number' && context && JSON.rawJSON && String(value) !== context.source ? JSON.rawJSON(context.source) : value);
 
-/** What the form's fields hold at first. */
+/** The initial values of the form's fields. */
 function start(schedule) {
   const payload = schedule?.job.payload;
   return {
@@ -22,7 +25,7 @@ function start(schedule) {
   };
 }
 
-/** The body of the request. What the form does not show of the job, such as its tags, stays as it is. */
+/** Builds the request body. Job properties that the form does not show, such as tags, are preserved. */
 function body(values, schedule) {
   const { payload: _, ...job } = schedule?.job ?? {};
   job.type = values.type || undefined;
@@ -31,20 +34,20 @@ function body(values, schedule) {
   return { ...when, queue: values.queue, job, missed: values.missed, overlap: values.overlap };
 }
 
-/** `schedule` is the one to change, null for a new one; `taken` are the names that others have. */
+/** `schedule` is the schedule to edit, or null to create one. `taken` lists the names that are already in use. */
 export function ScheduleForm({ schedule, taken, saved, close }) {
   const [values, setValues] = useState(() => start(schedule));
   const [error, setError] = useState(null);
   const [busy, setBusy] = useState(false);
-  const wrong = (pointer, detail) => setError({ message: detail, errors: [{ pointer, detail }] });
+  const setFieldError = (pointer, detail) => setError({ message: detail, errors: [{ pointer, detail }] });
   const save = async (event) => {
     event.preventDefault();
-    if (taken.includes(values.name)) return wrong('/name', 'There is a schedule with this name. Take another one, or edit that.');
+    if (taken.includes(values.name)) return setFieldError('/name', 'A schedule with this name already exists.');
     let request;
     try {
       request = body(values, schedule);
     } catch (problem) {
-      return wrong('/job/payload', `This is not JSON: ${problem.message}. Text stands in quotes, as in "hello".`);
+      return setFieldError('/job/payload', `Invalid JSON: ${problem.message}. Strings must be quoted, as in "hello".`);
     }
     setBusy(true);
     try {
@@ -70,18 +73,18 @@ export function ScheduleForm({ schedule, taken, saved, close }) {
   };
   const choice = (pairs) => pairs.map(([value, text]) => html`<option key=${value} value=${value}>${text}</option>`);
   const fields = html`
-    ${field('name', 'Name', { required: true, readOnly: schedule !== null, hint: schedule ? 'A schedule keeps its name.' : 'Such as nightly-report.' })}
-    ${field('queue', 'Queue', { list: 'queues', hint: 'It is made when it is not there.' })}
-    ${field('type', 'Job type', { pointer: '/job/type', hint: 'What kind of job it is, such as Report. It may be empty.' })}
-    ${field('kind', 'Runs', { as: 'select', children: choice([['cron', 'at certain times'], ['every', 'every so often']]) })}
+    ${field('name', 'Name', { required: true, readOnly: schedule !== null, hint: schedule ? 'The name cannot be changed.' : 'For example, nightly-report.' })}
+    ${field('queue', 'Queue', { list: 'queues', hint: 'Created automatically if it does not exist.' })}
+    ${field('type', 'Job type', { pointer: '/job/type', hint: 'Optional. For example, Report.' })}
+    ${field('kind', 'Runs', { as: 'select', children: choice([['cron', 'On a cron schedule'], ['every', 'At a fixed interval']]) })}
     ${values.kind === 'cron'
       ? html`
-        ${field('cron', 'Cron expression', { placeholder: '0 3 * * *', hint: 'Minute, hour, day of month, month, day of week: 0 3 * * * is each night at three.' })}
-        ${field('timeZone', 'Time zone', { list: 'zones', hint: ownZone === values.timeZone ? 'Yours.' : `Yours is ${ownZone}.` })}`
-      : html`${field('seconds', 'Every so many seconds', { type: 'number', step: 'any', pointer: '/everyMs', hint: `This is every ${duration(values.seconds * 1000)}.` })}`}
-    ${field('missed', 'Runs missed during an outage', { as: 'select', children: choice([['one', 'make up for one'], ['all', 'make up for all'], ['skip', 'leave them out']]) })}
-    ${field('overlap', 'While the last job is not finished', { as: 'select', children: choice([['allow', 'enqueue the next one'], ['skip', 'leave the next one out']]) })}
-    ${field('payload', 'Payload, as JSON', { as: 'textarea', rows: 4, spellcheck: false, pointer: '/job/payload', hint: 'What the worker gets. It may be empty.' })}`;
+        ${field('cron', 'Cron expression', { placeholder: '0 3 * * *', hint: 'Minute, hour, day of month, month, day of week. For example, 0 3 * * * runs daily at 03:00.' })}
+        ${field('timeZone', 'Time zone', { list: 'zones', hint: ownZone === values.timeZone ? 'Your local time zone.' : `Your local time zone is ${ownZone}.` })}`
+      : html`${field('seconds', 'Interval (seconds)', { type: 'number', step: 'any', pointer: '/everyMs', hint: `Runs every ${duration(values.seconds * 1000)}.` })}`}
+    ${field('missed', 'Runs missed during an outage', { as: 'select', children: choice([['one', 'Run once'], ['all', 'Run all'], ['skip', 'Skip']]) })}
+    ${field('overlap', 'If the previous job is unfinished', { as: 'select', children: choice([['allow', 'Enqueue anyway'], ['skip', 'Skip this run']]) })}
+    ${field('payload', 'Payload (JSON)', { as: 'textarea', rows: 4, spellcheck: false, pointer: '/job/payload', hint: 'Optional. Passed to the worker.' })}`;
   const isElsewhere = error && !(error.errors.length > 0 && error.errors.every((one) => shown.includes(one.pointer)));
   return html`
     <${Dialog} title=${schedule ? `Edit ${schedule.name}` : 'New schedule'} close=${close}>

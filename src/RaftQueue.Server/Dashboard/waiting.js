@@ -1,22 +1,25 @@
-// Why the ready jobs of a queue do not start, as far as the queue's numbers tell.
+// Explains why a queue's ready jobs are not starting, as far as this can be inferred from the queue's statistics.
 import { html } from './lib/preact.js';
 import { duration, plural } from './format.js';
 import { useSample } from './samples.js';
 
-const patienceMs = 10_000;
+const longWaitMs = 10_000;
 
-/** In a word or two, and as a sentence; null while nothing is wrong. `queue` is one of the last sample, which also knows how fast jobs finish. */
+/**
+ * Returns the reason as a short label and as a sentence, or null if there is no problem. `queue` must come from the latest
+ * sample, which includes the completion rates.
+ */
 export function whyWaiting({ name, paused, counts, settings: { concurrency, rate }, oldestReadyAgeMs, heldBy, succeeded, failed }) {
   if (counts.ready === 0) return null;
   if (paused) return { short: 'queue paused', text: 'The queue is paused.' };
-  if (concurrency && counts.leased >= concurrency) return { short: 'limit reached', text: `The queue's limit of ${plural(concurrency, 'job')} at once is reached.` };
-  if (heldBy?.length) return { short: `limit ${heldBy[0].limit}`, text: heldBy.map(({ limit, jobs }) => `The limit ${limit} holds back ${plural(jobs, 'job')}.`).join(' ') };
-  if (oldestReadyAgeMs < patienceMs) return null;
-  if (counts.leased === 0 && succeeded + failed === 0 && !(rate?.perMs > patienceMs)) {
-    return { short: 'no worker', text: 'No worker seems to take jobs of this queue. Start one:', command: `raftqueue work ${name} -- …` };
+  if (concurrency && counts.leased >= concurrency) return { short: 'limit reached', text: `The queue has reached its concurrency limit of ${plural(concurrency, 'job')}.` };
+  if (heldBy?.length) return { short: `limit ${heldBy[0].limit}`, text: heldBy.map(({ limit, jobs }) => `The limit ${limit} is holding back ${plural(jobs, 'job')}.`).join(' ') };
+  if (oldestReadyAgeMs < longWaitMs) return null;
+  if (counts.leased === 0 && succeeded + failed === 0 && !(rate?.perMs > longWaitMs)) {
+    return { short: 'no worker', text: 'No worker appears to be processing this queue. Start one with:', command: `raftqueue work ${name} -- …` };
   }
-  if (rate) return { short: 'rate limit', text: `At most ${plural(rate.permits, 'job')} of this queue can start in ${duration(rate.perMs)}.` };
-  return counts.leased > 0 ? { short: 'workers busy', text: 'The workers of this queue are busy with other jobs.' } : null;
+  if (rate) return { short: 'rate limit', text: `The queue is rate limited to ${plural(rate.permits, 'job')} per ${duration(rate.perMs)}.` };
+  return counts.leased > 0 ? { short: 'workers busy', text: 'All workers for this queue are busy.' } : null;
 }
 
 export function useWhyWaiting(queue) {
@@ -24,10 +27,10 @@ export function useWhyWaiting(queue) {
   return found ? whyWaiting(found) : null;
 }
 
-/** The reason, to stand beside the state of a ready job. `limit` is the named limit that holds it back. */
+/** Shows why a ready job is waiting, next to its state. `limit` is the named limit that is holding the job back, if any. */
 export function WhyWaiting({ queue, limit, isShort }) {
   const ofQueue = useWhyWaiting(queue);
-  const why = limit ? { short: `limit ${limit}`, text: `The limit ${limit} holds it back.` } : ofQueue;
+  const why = limit ? { short: `limit ${limit}`, text: `Waiting for a permit from the limit ${limit}.` } : ofQueue;
   if (!why) return null;
   return isShort ? html`<small title=${why.text}>${why.short}</small>` : html`<span>${why.text} ${why.command && html`<code>${why.command}</code>`}</span>`;
 }

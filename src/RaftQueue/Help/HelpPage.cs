@@ -8,13 +8,14 @@ namespace RaftQueue.Help;
 internal sealed class HelpPage(HelpAction original) : SynchronousCommandLineAction
 {
     private const string WorkRemarks = """
-        The payload:
-          COMMAND finds it on its standard input, a string as plain text, anything else as JSON. It also stands for {} in an ARG, but
-          never put {} into the text of 'sh -c', which would run what a payload says.
-          RAFTQUEUE_JOB_ID, _ATTEMPT and _FENCE are set, and RAFTQUEUE_SCHEDULED_FOR for a job of a schedule.
+        Payload:
+          COMMAND receives the payload on its standard input: a string as plain text, and any other JSON value as JSON.
+          The payload also replaces {} in each ARG. Never put {} in the script of 'sh -c': a payload could then run shell commands.
+          RAFTQUEUE_JOB_ID, RAFTQUEUE_ATTEMPT and RAFTQUEUE_FENCE are set, and also RAFTQUEUE_SCHEDULED_FOR for a schedule's job.
 
-        The outcome:
-          With exit code 0 the job has succeeded, and what COMMAND printed is its result. With any other it is tried again later.
+        Outcome:
+          If COMMAND exits with 0, the job succeeds and the standard output becomes its result.
+          Any other exit code fails the attempt, and the job is retried later if it has attempts left.
 
 
         """;

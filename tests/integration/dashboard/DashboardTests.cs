@@ -20,7 +20,7 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
         await cluster.PutAsync("v1/schedules/often", """{"everyMs":60000,"queue":"reports"}""");
         await chromium.VisitAsync(cluster.Http(1), "schedules", async page =>
         {
-            ILocator runs = page.GetByRole(AriaRole.List).Filter(new() { HasText = "into reports" }).GetByRole(AriaRole.Listitem);
+            ILocator runs = page.GetByRole(AriaRole.List).Filter(new() { HasText = "in queue reports" }).GetByRole(AriaRole.Listitem);
             await Expect(runs.Filter(new() { HasText = "03:00" })).ToContainTextAsync("night");
             await Expect(runs.Filter(new() { HasText = "05:00" })).ToContainTextAsync("early");
             await Expect(runs.Filter(new() { HasText = "often" })).ToHaveCountAsync(1);
@@ -74,15 +74,15 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
         await chromium.VisitAsync(cluster.Http(2), "workers", async page =>
         {
             ILocator worker = page.GetByRole(AriaRole.Rowgroup).Filter(new() { HasText = "host-8" });
-            await Expect(worker.GetByRole(AriaRole.Row).Filter(new() { HasText = "Waits for one" })).ToContainTextAsync("later");
+            await Expect(worker.GetByRole(AriaRole.Row).Filter(new() { HasText = "Waiting for a job" })).ToContainTextAsync("later");
             (await cluster.CommandAsync("enqueue", "sooner", "1", "--type", "Paint")).Ok();
             await cluster.PostAsync("v1/leases", """{"queues":["sooner"],"leaseMs":600000,"worker":"host-8"}""");
-            await Expect(worker).ToContainTextAsync("1 job, waits for more");
+            await Expect(worker).ToContainTextAsync("1 job, waiting for more");
             await Expect(worker.GetByRole(AriaRole.Link, new() { Name = "Paint" })).ToBeVisibleAsync();
             (await cluster.CommandAsync("enqueue", "later", "1")).Ok();
             await waiting;
             await Expect(worker).ToContainTextAsync("2 jobs");
-            await Expect(worker).Not.ToContainTextAsync("waits for more");
+            await Expect(worker).Not.ToContainTextAsync("waiting for more");
         });
     }
 
@@ -97,7 +97,7 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
             return known.GetProperty("enqueued").EnumerateArray().Any(count => count.GetInt32() > 0);
         });
         await chromium.VisitAsync(cluster.Http(3), "overview", page =>
-            Expect(page.GetByRole(AriaRole.Img, new() { Name = "Jobs a second, last" })).ToBeVisibleAsync());
+            Expect(page.GetByRole(AriaRole.Img, new() { Name = "Jobs per second, last" })).ToBeVisibleAsync());
     }
 
     [Theory]
@@ -115,8 +115,8 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
         await cluster.PutAsync("v1/schedules/weekly", """{"cron":"0 0 * * 1","queue":"mail"}""");
         await chromium.VisitAsync(cluster.Http(1), view, async page =>
         {
-            await Expect(page.GetByText("Asking the")).ToHaveCountAsync(0);
-            await Expect(page.GetByText("Counting…")).ToHaveCountAsync(0);
+            await Expect(page.GetByText("Loading…")).ToHaveCountAsync(0);
+            await Expect(page.GetByText("Loading failure reasons…")).ToHaveCountAsync(0);
             foreach (ColorScheme colours in new[] { ColorScheme.Light, ColorScheme.Dark })
             {
                 // Without motion the new colours are there at once.

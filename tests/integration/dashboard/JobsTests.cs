@@ -44,8 +44,8 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
             ILocator reason = page.GetByRole(AriaRole.Listitem).Filter(new() { HasText = "GatewayTimeout" });
             await Expect(reason).ToContainTextAsync("GatewayTimeout after # s");
             await Expect(reason).ToContainTextAsync("2 jobs");
-            await reason.GetByRole(AriaRole.Button, new() { Name = "Retry these" }).ClickAsync();
-            await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Retry them" }).ClickAsync();
+            await reason.GetByRole(AriaRole.Button, new() { Name = "Retry matching" }).ClickAsync();
+            await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Retry jobs" }).ClickAsync();
             await Expect(reason).ToContainTextAsync("2 retried");
             await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "GatewayTimeout" })).ToHaveCountAsync(0);
             Assert.Equal(2, await cluster.CountAsync("cards", "ready"));
@@ -65,12 +65,12 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
             ILocator save = page.GetByRole(AriaRole.Button, new() { Name = "Save and retry" });
             await payload.FillAsync("""{"currency":EUR}""");
             await save.ClickAsync();
-            await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("This is not JSON");
+            await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("Invalid JSON");
 
             (await cluster.CommandAsync("job", "change", id, "--priority", "3")).Ok();
             await payload.FillAsync("""{ "currency": "E U R",  "id": 12345678901234567890, "amount": 1.0 }""");
             await save.ClickAsync();
-            await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("The job has changed since you began");
+            await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("The job changed while you were editing");
             Assert.Equal(1, await cluster.CountAsync("invoices", "dead"));
             await save.ClickAsync();
             await Expect(save).ToHaveCountAsync(0);
@@ -94,7 +94,7 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
             await page.GetByRole(AriaRole.Button, new() { Name = "Cancel all" }).ClickAsync();
             ILocator dialog = page.GetByRole(AriaRole.Dialog);
             await Expect(dialog).ToContainTextAsync("Cancel 1 retrying job in flaky?");
-            await dialog.GetByRole(AriaRole.Button, new() { Name = "Cancel them" }).ClickAsync();
+            await dialog.GetByRole(AriaRole.Button, new() { Name = "Cancel jobs" }).ClickAsync();
             await Expect(page.GetByText("No retrying jobs in flaky.")).ToBeVisibleAsync();
             Assert.Equal((1, 1), (await cluster.CountAsync("flaky", "cancelled"), await cluster.CountAsync("flaky", "scheduled")));
         });
@@ -130,7 +130,7 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
     {
         (await cluster.CommandAsync("limits", "set", "bank", "--concurrency", "0")).Ok();
         string id = (await cluster.CommandAsync("enqueue", "transfers", "1", "--limit", "bank")).Ok();
-        await chromium.VisitAsync(cluster.Http(1), $"jobs/{id}", page => Expect(page.GetByText("The limit bank holds it back.")).ToBeVisibleAsync());
+        await chromium.VisitAsync(cluster.Http(1), $"jobs/{id}", page => Expect(page.GetByText("Waiting for a permit from the limit bank.")).ToBeVisibleAsync());
     }
 
     [Fact]
@@ -140,12 +140,12 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
         await chromium.VisitAsync(cluster.Http(1), "queues/parcels", async page =>
         {
             await page.GetByRole(AriaRole.Button, new() { Name = "Limits" }).ClickAsync();
-            await page.GetByLabel("Unfinished jobs").FillAsync("50");
-            await page.GetByLabel("When it is full").SelectOptionAsync("wait for room");
+            await page.GetByLabel("Max unfinished jobs").FillAsync("50");
+            await page.GetByLabel("When the queue is full").SelectOptionAsync("wait for capacity");
             await page.GetByLabel("Dead letter queue").FillAsync("lost-parcels");
             await page.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
-            await Expect(page.GetByText("At most 50 unfinished jobs. Further ones wait for room.")).ToBeVisibleAsync();
-            await Expect(page.GetByText("Jobs that die go on to lost-parcels.")).ToBeVisibleAsync();
+            await Expect(page.GetByText("Size limit: 50 unfinished jobs. Further jobs wait for capacity.")).ToBeVisibleAsync();
+            await Expect(page.GetByText("Dead letter queue: lost-parcels.")).ToBeVisibleAsync();
         });
     }
 

@@ -28,18 +28,18 @@ public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
             await SignInAsync(page, Token);
             ILocator Node(int id) => page.GetByRole(AriaRole.Listitem).Filter(new() { HasText = $"Node {id}" });
             await Expect(Node(leader)).ToContainTextAsync("leader");
-            await Expect(page.GetByText("All nodes answer.")).ToBeVisibleAsync();
+            await Expect(page.GetByText("All nodes are responding.")).ToBeVisibleAsync();
 
             // Only the leader knows how far the others are.
-            await page.GetByRole(AriaRole.Link, new() { Name = $"see it at node {leader}" }).ClickAsync();
+            await page.GetByRole(AriaRole.Link, new() { Name = $"view on node {leader}" }).ClickAsync();
             await Expect(page).ToHaveURLAsync(new Uri(_cluster.Http(leader), "#/cluster").AbsoluteUri);
             await Expect(Node(others[0])).ToContainTextAsync("Up to date");
 
             Run.Signal(_cluster.ProcessOf(others[1]), Run.SigKill);
-            await Expect(Node(others[1])).ToContainTextAsync("does not answer");
-            await Expect(page.GetByText($"Start node {others[1]} again")).ToBeVisibleAsync();
+            await Expect(Node(others[1])).ToContainTextAsync("not responding");
+            await Expect(page.GetByText($"Restart node {others[1]}")).ToBeVisibleAsync();
             Run.Signal(_cluster.ProcessOf(others[0]), Run.SigKill);
-            await Expect(page.GetByText("The majority is lost")).ToBeVisibleAsync();
+            await Expect(page.GetByText("Quorum lost")).ToBeVisibleAsync();
         });
     }
 
@@ -54,20 +54,20 @@ public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
             page.Context.Request += (_, request) => addresses.Enqueue(request.Url);
             page.FrameNavigated += (_, frame) => addresses.Enqueue(frame.Url);
             await SignInAsync(page, "wrong");
-            await Expect(page.GetByRole(AriaRole.Dialog)).ToContainTextAsync("The cluster does not know this token.");
+            await Expect(page.GetByRole(AriaRole.Dialog)).ToContainTextAsync("Invalid token.");
             await SignInAsync(page, Token);
-            await Expect(page.GetByText("No schedule yet.")).ToBeVisibleAsync();
+            await Expect(page.GetByText("No schedules yet.")).ToBeVisibleAsync();
 
             IPage tab = await page.Context.NewPageAsync();
             await tab.GotoAsync(page.Url);
-            await Expect(tab.GetByText("No schedule yet.")).ToBeVisibleAsync();
+            await Expect(tab.GetByText("No schedules yet.")).ToBeVisibleAsync();
             await tab.CloseAsync();
 
             Run.Signal(_cluster.ProcessOf(leader), Run.SigKill);
-            await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync($"Node {leader} does not answer.");
+            await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync($"Node {leader} is not responding.");
             await Expect(page).Not.ToHaveURLAsync(new Uri(_cluster.Http(leader), "#/schedules").AbsoluteUri);
-            await Expect(page.GetByText("No schedule yet.")).ToBeVisibleAsync();
-            await Expect(page.GetByText($"Node {leader} does not answer. See what to do")).ToBeVisibleAsync();
+            await Expect(page.GetByText("No schedules yet.")).ToBeVisibleAsync();
+            await Expect(page.GetByText($"Node {leader} is not responding. View details")).ToBeVisibleAsync();
             Assert.EndsWith("/#/schedules", page.Url, StringComparison.Ordinal);
             Assert.DoesNotContain(addresses, address => address.Contains(Token, StringComparison.Ordinal));
             Assert.Equal("", await page.EvaluateAsync<string>("document.cookie + Object.values(sessionStorage) + Object.values(localStorage)"));

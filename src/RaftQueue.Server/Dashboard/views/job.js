@@ -1,10 +1,10 @@
-// One job: what it carries, how its attempts went, and what can be done with it.
+// The job details view: the payload, the attempt history and the available actions.
 import { html, useMemo, useRef, useState } from '../lib/preact.js';
 import { change, get, useLive } from '../api.js';
 import { to } from '../address.js';
 import { count, dateTime, duration, headline, plural } from '../format.js';
 import { parseJob, pretty } from '../json.js';
-import { Action, Failure, Heading, State, Time, deaths } from '../parts.js';
+import { Action, Failure, Heading, State, Time, deadReasons } from '../parts.js';
 import { PayloadForm } from '../payload-form.js';
 import { WhyWaiting } from '../waiting.js';
 
@@ -24,8 +24,8 @@ export function Job({ id }) {
     <${Heading} title=${job.type ?? 'Job'}>${!error && !isEditing && html`<${Buttons} job=${job} path=${path} refresh=${refresh} />`}<//>
     <${Failure} error=${error} />
     ${job.state === 'dead' && job.error && html`
-      <section class="card"><h2>Why it died</h2><strong class="error">${headline(job.error)}</strong>
-        ${job.error.trim().includes('\n') && html`<pre tabindex="0" aria-label="Why it died">${job.error.trim()}</pre>`}</section>`}
+      <section class="card"><h2>Failure reason</h2><strong class="error">${headline(job.error)}</strong>
+        ${job.error.trim().includes('\n') && html`<pre tabindex="0" aria-label="Failure reason">${job.error.trim()}</pre>`}</section>`}
     <div class="columns">
       <${Facts} job=${job} />
       <div>
@@ -47,10 +47,12 @@ function Buttons({ job, path, refresh }) {
   const retry = act('POST', `${path}/retry`);
   const cancel = {
     title: 'Cancel this job?',
-    text: job.state === 'leased' ? 'Its worker is asked to stop, and may still finish it.' : 'It does not run, unless you retry it later.',
-    yes: 'Cancel the job',
+    text: job.state === 'leased' ? 'The worker will be signaled to stop, but may still finish the job.' : 'The job will not run unless you retry it.',
+    yes: 'Cancel job',
   };
-  const again = { title: 'Run this job again?', text: 'It has succeeded. What it does is done a second time.', yes: 'Run it again' };
+  const again = {
+    title: 'Run this job again?', text: 'The job has already succeeded. Its side effects will be repeated.', yes: 'Run again',
+  };
   return html`
     ${job.state === 'scheduled' && html`<${Action} key="now" kind="main" press=${act('PATCH', path, { delayMs: 0 })}>Run now<//>`}
     ${(job.state === 'dead' || job.state === 'cancelled') && html`<${Action} key="retry" kind="main" press=${retry}>Retry<//>`}
@@ -58,23 +60,23 @@ function Buttons({ job, path, refresh }) {
     ${!job.finishedAt && !job.cancelRequested && html`<${Action} key="cancel" kind="danger" press=${act('DELETE', path)} question=${cancel}>Cancel<//>`}`;
 }
 
-/** All that is known besides what the job carries. What a job does not have is left out. */
+/** The job's metadata. Fields without a value are omitted. */
 function Facts({ job }) {
   const { lease } = job;
   const at = (time) => time && html`<${Time} at=${time} /> <small>${dateTime(time)}</small>`;
   const jobs = (name, value) => html`<a href=${to('jobs', '', { queue: job.queue, [name]: value })}>${value}</a>`;
   const { open = [], done = [] } = Object.groupBy(job.dependencies ?? [], (other) => (other.open && job.state === 'blocked' ? 'open' : 'done'));
   const facts = {
-    State: html`<${State} of=${job.state} /> ${job.finishedAt && (deaths[job.reason] ?? job.reason)}${job.cancelRequested && ' asked to stop'}
+    State: html`<${State} of=${job.state} /> ${job.finishedAt && (deadReasons[job.reason] ?? job.reason)}${job.cancelRequested && ' cancel requested'}
       ${job.state === 'ready' && html`<${WhyWaiting} queue=${job.queue} limit=${job.limit} />`}
-      ${job.state === 'blocked' && (job.reason === 'dependency' ? `It waits for ${plural(open.length, 'other job')}.` : 'Others of its group come first.')}`,
-    Id: html`<${Id} id=${job.id} />`,
+      ${job.state === 'blocked' && (job.reason === 'dependency' ? `Waiting for ${plural(open.length, 'other job')}.` : 'Waiting for earlier jobs in its group.')}`,
+    ID: html`<${Id} id=${job.id} />`,
     Queue: html`<a href=${to('queues', job.queue)}>${job.queue}</a>`,
     Worker: lease && jobs('worker', lease.worker),
-    'Lease ends': at(lease?.expiresAt),
-    [job.attempt > 0 ? 'Next attempt' : 'Runs']: job.state === 'scheduled' && at(job.runAt),
+    'Lease expires': at(lease?.expiresAt),
+    [job.attempt > 0 ? 'Next attempt' : 'Run at']: job.state === 'scheduled' && at(job.runAt),
     Attempts: `${job.attempt} of ${job.maxAttempts}`,
-    'Runs before': job.runs > 0 && job.runs,
+    'Previous runs': job.runs > 0 && job.runs,
     Priority: job.priority > 0 && job.priority,
     Enqueued: at(job.createdAt),
     Source: job.source,
@@ -83,9 +85,9 @@ function Facts({ job }) {
     'Unique key': job.uniqueKey && jobs('uniqueKey', job.uniqueKey),
     Group: job.group && jobs('group', job.group),
     Limits: job.limits?.join(', '),
-    'Waits for': open.length > 0 && html`<${Others} ids=${open.map((other) => other.id)} />`,
-    'Waited for': done.length > 0 && html`<${Others} ids=${done.map((other) => other.id)} />`,
-    'Awaited by': job.dependents && html`<${Others} ids=${job.dependents} />`,
+    'Waiting for': open.length > 0 && html`<${JobLinks} ids=${open.map((other) => other.id)} />`,
+    Dependencies: done.length > 0 && html`<${JobLinks} ids=${done.map((other) => other.id)} />`,
+    Dependents: job.dependents && html`<${JobLinks} ids=${job.dependents} />`,
     Schedule: job.schedule && html`<a href=${to('schedules', job.schedule)}>${job.schedule}</a>`,
     'Scheduled for': at(job.scheduledFor),
     'Moved to': job.movedTo && html`<a href=${to('jobs', job.movedTo.id)}>${job.movedTo.queue}</a>`,
@@ -100,23 +102,23 @@ function Facts({ job }) {
     </dl>`;
 }
 
-const mostOthers = 100; // a job may wait for ten thousand
+const maxLinks = 100; // a job can have up to 10,000 dependencies
 
-const Others = ({ ids }) => html`
-  ${ids.slice(0, mostOthers).map((id) => html`<a key=${id} href=${to('jobs', id)}><code>${id}</code></a> `)}
-  ${ids.length > mostOthers && `and ${count(ids.length - mostOthers)} more`}`;
+const JobLinks = ({ ids }) => html`
+  ${ids.slice(0, maxLinks).map((id) => html`<a key=${id} href=${to('jobs', id)}><code>${id}</code></a> `)}
+  ${ids.length > maxLinks && `and ${count(ids.length - maxLinks)} more`}`;
 
 function Id({ id }) {
   const text = useRef(null);
   const [copied, setCopied] = useState(false);
   const copy = () => {
     getSelection().selectAllChildren(text.current);
-    setCopied(document.execCommand('copy')); // navigator.clipboard is there with HTTPS only
+    setCopied(document.execCommand('copy')); // navigator.clipboard requires HTTPS
   };
-  return html`<code ref=${text}>${id}</code> <button type="button" class="small" onClick=${copy} aria-label="Copy the id">${copied ? 'Copied' : 'Copy'}</button>`;
+  return html`<code ref=${text}>${id}</code> <button type="button" class="small" onClick=${copy} aria-label="Copy job ID">${copied ? 'Copied' : 'Copy'}</button>`;
 }
 
-/** JSON in lines; a mere string as the text that it is. */
+/** Shows indented JSON, or plain text if the value is a JSON string. */
 function Content({ title, json, children }) {
   const isText = json[0] === '"';
   const shown = useMemo(() => (isText ? JSON.parse(json) : pretty(json)), [json]);
@@ -127,14 +129,17 @@ function Bytes({ job }) {
   const link = `data:application/octet-stream;base64,${job.payloadBase64}`;
   return html`
     <section class="card">
-      <h2>Payload <small>${job.contentType}, in Base64</small></h2>
+      <h2>Payload <small>${job.contentType}, Base64-encoded</small></h2>
       <pre tabindex="0" aria-label="Payload">${job.payloadBase64}</pre>
       <a class="button" href=${link} download=${job.id}>Download</a>
     </section>`;
 }
 
-/** Attempts are counted anew after a retry by hand. One that was handed back does not count, and its number comes again. */
-const isByHand = (attempt, before) => before && attempt.attempt <= before.attempt && before.outcome !== 'released' && before.outcome !== 'rescheduled';
+/**
+ * Detects a manual retry, which resets the attempt count. Released and rescheduled attempts do not count, so their numbers also
+ * repeat and must be excluded.
+ */
+const isManualRetry = (attempt, before) => before && attempt.attempt <= before.attempt && before.outcome !== 'released' && before.outcome !== 'rescheduled';
 
 function Attempts({ job }) {
   if (job.attempts.length === 0) return null;
@@ -143,7 +148,7 @@ function Attempts({ job }) {
       <h2>Attempts <small>newest first</small></h2>
       <ol class="attempts">${job.attempts.map((attempt, index) => html`
         <${Attempt} key=${attempt.startedAt} attempt=${attempt} isOpen=${index === job.attempts.length - 1 && job.state !== 'dead'} />
-        ${isByHand(attempt, job.attempts[index - 1]) && html`<li class="quiet">Retried by hand</li>`}`).reverse()}</ol>
+        ${isManualRetry(attempt, job.attempts[index - 1]) && html`<li class="quiet">Retried manually</li>`}`).reverse()}</ol>
     </section>`;
 }
 

@@ -1,4 +1,4 @@
-// A table of jobs, and what can be done with all that match its filter.
+// The job list view, with bulk actions for all jobs that match the filter.
 import { html, useReducer, useState } from '../lib/preact.js';
 import { change, useLive } from '../api.js';
 import { to } from '../address.js';
@@ -12,33 +12,35 @@ import { JobFilter, countJobs, read, words } from '../job-filter.js';
 import { Operation } from '../operation.js';
 
 const pageSize = 50;
-const patienceMs = 1000;
+const searchBudgetMs = 1000;
 
-/** What can be done with many jobs at once, and in which states it does something. */
+/** The bulk actions, and the job states that each applies to. */
 const changes = [
-  { action: 'retry', name: 'Retry', done: 'retried', states: ['dead', 'cancelled'], effect: 'They run again, and have all their attempts anew.' },
+  { action: 'retry', name: 'Retry', done: 'retried', states: ['dead', 'cancelled'],
+    effect: 'The jobs will run again with their attempt counts reset.' },
   { action: 'cancel', name: 'Cancel', done: 'cancelled', kind: 'danger', states: ['ready', 'leased', 'scheduled', 'retrying', 'blocked'],
-    effect: 'Those that wait never run. Workers are asked to stop what they have begun, and may still finish it.' },
-  { action: 'delete', name: 'Delete', done: 'deleted', kind: 'danger', states: ['succeeded', 'dead', 'cancelled'], effect: 'They cannot be brought back.' },
+    effect: 'Waiting jobs will not run. Running jobs are signaled to stop, but may still finish.' },
+  { action: 'delete', name: 'Delete', done: 'deleted', kind: 'danger', states: ['succeeded', 'dead', 'cancelled'],
+    effect: 'This cannot be undone.' },
 ];
 
 const search = (path) => {
   const start = Date.now();
-  return readJobs(path, shownFields, pageSize, (found) => found > 0 && Date.now() - start > patienceMs);
+  return readJobs(path, shownFields, pageSize, (found) => found > 0 && Date.now() - start > searchBudgetMs);
 };
 
 export function Jobs({ filter: address }) {
   const filter = read(address);
   const query = new URLSearchParams(address);
-  if (!query.has('order')) query.set('order', 'newest'); // the cluster would begin with the oldest
+  if (!query.has('order')) query.set('order', 'newest'); // the API defaults to oldest first
   const path = `jobs?${query}`;
   const { data, error, refresh } = useLive(path, 3000, search);
   const sample = useSample();
   const [operation, setOperation] = useState(null);
-  const [changed, drawAnew] = useReducer((n) => n + 1, 0); // also under the pointer
+  const [changed, redraw] = useReducer((n) => n + 1, 0); // resets the table even while it is hovered
   const finished = async () => {
     await refresh();
-    drawAnew();
+    redraw();
   };
   const begin = async ({ action, done }, states) => {
     const { order: _, ...criteria } = filter;
@@ -50,7 +52,7 @@ export function Jobs({ filter: address }) {
   const isFirst = !address.has('cursor');
   return html`
     <${Heading} title="Jobs">
-      ${found && !filter.error && changes.map((one) => html`<${ChangeAll} key=${one.action} one=${one} filter=${filter} sample=${sample} begin=${begin} />`)}
+      ${found && !filter.error && changes.map((one) => html`<${BulkAction} key=${one.action} one=${one} filter=${filter} sample=${sample} begin=${begin} />`)}
     <//>
     <${JobFilter} filter=${filter} sample=${sample} />
     ${operation && html`<${Operation} key=${operation.id} ...${operation} finished=${finished} close=${() => setOperation(null)} />`}
@@ -64,21 +66,21 @@ export function Jobs({ filter: address }) {
     </nav>`;
 }
 
-/** What stands there in place of jobs. */
+/** The message shown if no jobs match the filter. */
 function none(filter) {
   const isKept = filter.state?.every((state) => state !== 'succeeded' && state !== 'cancelled');
-  return `No ${filter.state ? `${filter.state.map(stateName).join(' or ')} ` : ''}jobs${words(filter)}.${isKept ? '' : ' Finished jobs are kept for a while only.'}`;
+  return `No ${filter.state ? `${filter.state.map(stateName).join(' or ')} ` : ''}jobs${words(filter)}.${isKept ? '' : ' Finished jobs are retained for a limited time.'}`;
 }
 
-/** A button for all jobs of the filter, on whatever page. It is there when it can do something in the chosen states. */
-function ChangeAll({ one, filter, sample, begin }) {
-  const states = one.states.filter((state) => (filter.state ? filter.state.includes(state) : state !== 'retrying')); // which are scheduled
+/** A bulk action button for all matching jobs on all pages. It is shown only if the action applies to the selected states. */
+function BulkAction({ one, filter, sample, begin }) {
+  const states = one.states.filter((state) => (filter.state ? filter.state.includes(state) : state !== 'retrying')); // retrying jobs are included in scheduled
   const number = countJobs(sample, filter, states);
   if (states.length === 0 || number === 0) return null;
   const question = {
     title: `${one.name} ${number === null ? 'all' : count(number)} ${list(states.map(stateName))} ${number === 1 ? 'job' : 'jobs'}${words(filter)}?`,
-    text: `${one.effect} This is for all pages of the list.`,
-    yes: `${one.name} them`,
+    text: `${one.effect} This applies to all pages of the list.`,
+    yes: `${one.name} jobs`,
   };
   return html`<${Action} kind=${one.kind} press=${() => begin(one, states)} question=${question}>${one.name} all<//>`;
 }

@@ -1,4 +1,4 @@
-// How the work goes as a whole.
+// The overview: job counts and throughput across all queues.
 import { html, useEffect, useMemo, useReducer } from '../lib/preact.js';
 import { to } from '../address.js';
 import { get, useLive } from '../api.js';
@@ -11,31 +11,31 @@ import { WhyWaiting } from '../waiting.js';
 export function Overview() {
   const [, redraw] = useReducer((n) => n + 1, 0);
   useEffect(() => onSample(redraw), []);
-  if (!now) return html`<${Heading} title="Overview" />${failure ? html`<${Failure} error=${failure} />` : html`<${Empty}>Counting…<//>`}`;
+  if (!now) return html`<${Heading} title="Overview" />${failure ? html`<${Failure} error=${failure} />` : html`<${Empty}>Loading…<//>`}`;
   if (now.queues.length === 0) return html`<${Heading} title="Overview" /><${FirstJob} />`;
   return html`
     <${Heading} title="Overview" />
     <${Failure} error=${failure} />
     <ul class="figures">
       <${Figure} name="Ready" value=${count(now.counts.ready)} link=${to('jobs', '', { state: 'ready' })} hint="waiting for a worker" />
-      <${Figure} name="Running" value=${count(now.counts.leased)} link=${to('workers')} hint="on a worker" />
+      <${Figure} name="Running" value=${count(now.counts.leased)} link=${to('workers')} hint="leased by a worker" />
       <${Figure} name="Scheduled" value=${count(now.counts.scheduled)} link=${to('jobs', '', { state: 'scheduled' })} hint="due later" />
-      <${Figure} name="Retrying" value=${count(now.retrying)} link=${to('jobs', '', { state: 'retrying' })} hint="of the scheduled" />
-      <${Figure} name="Dead" value=${count(now.counts.dead)} link=${to('jobs', '', { state: 'dead' })} hint="given up" bad=${now.counts.dead > 0} />
-      <${Figure} name="Longest wait" value=${now.counts.ready ? duration(now.oldestReadyAgeMs) : '–'} link=${to('queues')} hint="of the ready jobs" />
+      <${Figure} name="Retrying" value=${count(now.retrying)} link=${to('jobs', '', { state: 'retrying' })} hint="included in scheduled" />
+      <${Figure} name="Dead" value=${count(now.counts.dead)} link=${to('jobs', '', { state: 'dead' })} hint="failed permanently" bad=${now.counts.dead > 0} />
+      <${Figure} name="Longest wait" value=${now.counts.ready ? duration(now.oldestReadyAgeMs) : '–'} link=${to('queues')} hint="oldest ready job" />
     </ul>
     <${Throughput} />
     <${Busy} />`;
 }
 
-/** The node knows the last hour, or less when it was started since. */
+/** Fetches the throughput history, which covers the last hour, or less if the node started more recently. */
 async function readThroughput(path) {
   const { from, stepMs, ...jobs } = await get(path);
-  const aSecond = (counts) => counts.map((count) => (1000 * count) / stepMs);
+  const perSecond = (counts) => counts.map((count) => (1000 * count) / stepMs);
   return {
     spanMs: stepMs * jobs.enqueued.length,
     time: jobs.enqueued.map((_, step) => (Date.parse(from) + stepMs * (step + 1)) / 1000),
-    enqueued: aSecond(jobs.enqueued), succeeded: aSecond(jobs.succeeded), failed: aSecond(jobs.failed),
+    enqueued: perSecond(jobs.enqueued), succeeded: perSecond(jobs.succeeded), failed: perSecond(jobs.failed),
   };
 }
 
@@ -46,8 +46,8 @@ function Throughput() {
   const span = spanMs ? `last ${duration(spanMs)}` : '';
   return html`
     <section class="card">
-      <h2>Jobs a second <small>${span}</small></h2>
-      <${Chart} label=${`Jobs a second, ${span}`} time=${time} lines=${[
+      <h2>Jobs per second <small>${span}</small></h2>
+      <${Chart} label=${`Jobs per second, ${span}`} time=${time} lines=${[
         { name: 'Enqueued', values: lines.enqueued, colour: '--blue' },
         { name: 'Succeeded', values: lines.succeeded, colour: '--green' },
         { name: 'Failed', values: lines.failed, colour: '--red' }]} />
@@ -63,16 +63,18 @@ const Figure = ({ name, value, link, hint, bad }) => html`
   <li class=${bad ? 'card figure bad' : 'card figure'}><a href=${link}><span class="name">${name}</span> <strong>${value}</strong> <small>${hint}</small></a></li>`;
 
 const shown = 8;
-const leastScale = 10; // jobs: a single one does not fill its bar
+const minScale = 10; // in jobs, so that a single job does not fill the bar
 
-/** The queues with most to do when the view was opened. They keep their places, so that none moves away under the pointer. */
+/**
+ * The queues that were busiest when the view was opened. The selection stays fixed, so that rows do not move under the pointer.
+ */
 function Busy() {
   const all = now.queues;
   const unfinished = ({ counts }) => counts.ready + counts.leased;
   const names = useMemo(() => new Set([...all].sort((one, other) => unfinished(other) - unfinished(one) || other.enqueuedTotal - one.enqueuedTotal)
     .slice(0, shown).map((queue) => queue.name)), [all.length]);
   const queues = all.filter((queue) => names.has(queue.name));
-  const most = Math.max(leastScale, ...queues.map(unfinished));
+  const max = Math.max(minScale, ...queues.map(unfinished));
   return html`
     <section class="card">
       <h2>Ready and running</h2>
@@ -80,8 +82,8 @@ function Busy() {
         <li key=${name}>
           <a href=${to('queues', name)}>${name}</a>
           <svg viewBox="0 0 100 1" preserveAspectRatio="none" aria-hidden="true">
-            <rect class="running" width=${(100 * counts.leased) / most} height="1" />
-            <rect class="ready" x=${(100 * counts.leased) / most} width=${(100 * counts.ready) / most} height="1" />
+            <rect class="running" width=${(100 * counts.leased) / max} height="1" />
+            <rect class="ready" x=${(100 * counts.leased) / max} width=${(100 * counts.ready) / max} height="1" />
           </svg>
           <span><span class="key blue">${count(counts.ready)} ready</span> <span class="key violet">${count(counts.leased)} running</span></span>
           <${WhyWaiting} queue=${name} isShort />
@@ -93,9 +95,9 @@ function Busy() {
 
 const FirstJob = () => html`
   <section class="card">
-    <h2>No job yet</h2>
-    <p>Put one into a queue. The queue is made with it:</p>
+    <h2>No jobs yet</h2>
+    <p>Enqueue a job. The queue is created automatically:</p>
     <pre><code>curl ${location.origin}/v1/queues/hello/jobs -H 'Content-Type: application/json' -d '{"payload":"world"}'</code></pre>
-    <p>and let a worker do it:</p>
+    <p>Then start a worker to process it:</p>
     <pre><code>raftqueue work hello --server ${location.origin} -- echo "Hello, {}"</code></pre>
   </section>`;

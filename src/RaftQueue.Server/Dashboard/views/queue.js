@@ -1,9 +1,9 @@
-// One queue: its jobs by state, its limits, and what can be done with it as a whole.
+// The queue details view: job counts by state, limits, and actions that apply to the whole queue.
 import { html, useState } from '../lib/preact.js';
 import { change, useLive } from '../api.js';
 import { to } from '../address.js';
 import { capital, count, duration, plural } from '../format.js';
-import { Limits, limitsInWords } from '../limits.js';
+import { Limits, describeLimits } from '../limits.js';
 import { Operation } from '../operation.js';
 import { Action, Failure, Heading, countOf, stateName, states } from '../parts.js';
 import { WhyWaiting, useWhyWaiting } from '../waiting.js';
@@ -14,18 +14,18 @@ export function Queue({ name }) {
   const isHeld = useWhyWaiting(name) !== null;
   if (!queue) return html`<${Heading} title=${name} /><${Failure} error=${error} />`;
   const { counts, settings, paused, oldestReadyAgeMs } = queue;
-  const limits = limitsInWords(settings);
+  const limits = describeLimits(settings);
   return html`
     <${Heading} title=${name}>${!error && html`<${Buttons} queue=${queue} refresh=${refresh} begin=${setOperation} />`}<//>
     <${Failure} error=${error} />
-    ${paused && html`<p class="notice">This queue is paused: workers get no jobs from it until you resume it. Jobs can still be enqueued.</p>`}
+    ${paused && html`<p class="notice">This queue is paused. Jobs can be enqueued, but none are leased until you resume it.</p>`}
     ${!paused && isHeld && html`<p class="notice"><${WhyWaiting} queue=${name} /></p>`}
     ${operation && html`<${Operation} key=${operation.id} ...${operation} finished=${refresh} close=${() => setOperation(null)} />`}
     <ul class="figures states">${states.map((state) => html`
       <li key=${state} class="card figure ${state === 'dead' && counts.dead > 0 ? 'bad' : ''}">
         <a href=${to('jobs', '', { queue: name, state })}><span class="name">${capital(stateName(state))}</span> <strong>${count(countOf(queue, state))}</strong>
-        ${state === 'ready' && html`<small>${counts.ready > 0 ? `for up to ${duration(oldestReadyAgeMs)}` : 'none waits'}</small>`}
-        ${state === 'retrying' && html`<small>of the scheduled</small>`}</a>
+        ${state === 'ready' && html`<small>${counts.ready > 0 ? `longest wait ${duration(oldestReadyAgeMs)}` : 'none waiting'}</small>`}
+        ${state === 'retrying' && html`<small>included in scheduled</small>`}</a>
       </li>`)}
     </ul>
     <section class="card">
@@ -51,19 +51,25 @@ function Buttons({ queue: { name, paused, counts, settings }, refresh, begin }) 
     await change('DELETE', `${path}${unfinished > 0 ? '?force=true' : ''}`);
     location.hash = to('queues');
   };
-  const redriveQuestion = { title: `Retry ${plural(counts.dead, 'dead job')} of ${name}?`, text: 'They run again, and have all their attempts anew.', yes: 'Retry them' };
+  const redriveQuestion = {
+    title: `Retry ${plural(counts.dead, 'dead job')} in ${name}?`,
+    text: 'The jobs will run again with their attempt counts reset.',
+    yes: 'Retry jobs',
+  };
   const purgeQuestion = {
-    title: `Delete ${plural(all - counts.leased, 'job')} of ${name}?`,
-    text: `All jobs of this queue that no worker has at the moment are deleted, waiting and finished ones. ${count(unfinished - counts.leased)} of them are unfinished. They cannot be brought back.`,
-    yes: 'Delete the jobs',
+    title: `Delete ${plural(all - counts.leased, 'job')} in ${name}?`,
+    text: `All jobs in this queue that are not running will be deleted, `
+      + `including ${plural(unfinished - counts.leased, 'unfinished job')}. This cannot be undone.`,
+    yes: 'Delete jobs',
   };
   const deleteQuestion = {
     title: `Delete the queue ${name}?`,
-    text: `Its settings and ${plural(all, 'job')} are deleted, ${count(unfinished)} of them unfinished. They cannot be brought back. The next job that is enqueued here makes a new queue.`,
-    yes: 'Delete the queue',
+    text: `The queue's settings and ${plural(all, 'job')} (${count(unfinished)} unfinished) will be deleted. `
+      + 'This cannot be undone. Enqueuing a job will create the queue again.',
+    yes: 'Delete queue',
   };
   return html`
-    <a class="button" href=${to('jobs', '', { queue: name })}>Show jobs</a>
+    <a class="button" href=${to('jobs', '', { queue: name })}>View jobs</a>
     <${Action} press=${pause}>${paused ? 'Resume' : 'Pause'}<//>
     <${Limits} name=${name} settings=${settings} saved=${refresh} />
     ${counts.dead > 0 && html`<${Action} key="redrive" press=${start('redrive', 'retried')} question=${redriveQuestion}>Retry dead jobs<//>`}

@@ -1,4 +1,4 @@
-// All queues side by side. What can be done with one is on its own page, see queue.js.
+// The queue list view. The details and actions for a single queue are in queue.js.
 import { html, useReducer } from '../lib/preact.js';
 import { change } from '../api.js';
 import { to } from '../address.js';
@@ -7,16 +7,16 @@ import { Action, Empty, Heading, State, countOf, stateName, states } from '../pa
 import { useSample } from '../samples.js';
 import { Queue } from './queue.js';
 
-const mostRows = 200;
+const maxRows = 200;
 const title = (state) => capital(stateName(state));
-const rare = ['Scheduled', 'Retrying', 'Blocked', 'Succeeded', 'Cancelled']; // a phone has no room for them
+const rare = ['Scheduled', 'Retrying', 'Blocked', 'Succeeded', 'Cancelled']; // hidden on phones to save space
 
-/** What a click on a column's name sorts by. */
+/** The sort key of each column. */
 const columns = {
   ...Object.fromEntries(states.map((state) => [title(state), (queue) => countOf(queue, state)])),
   'Longest wait': (queue) => queue.oldestReadyAgeMs,
-  'Done /s': (queue) => queue.succeeded ?? 0,
-  'Failed /s': (queue) => queue.failed ?? 0,
+  'Done/s': (queue) => queue.succeeded ?? 0,
+  'Failed/s': (queue) => queue.failed ?? 0,
 };
 
 export function Queues({ address }) {
@@ -31,7 +31,7 @@ export function Queues({ address }) {
       <input type="search" aria-label="Search by name" placeholder="Search by name" value=${search}
         onInput=${(event) => location.replace(to('queues', '', { search: event.target.value, sort }))} />
     <//>
-    ${sample && found.length === 0 && html`<${Empty}>${search ? `No queue has "${search}" in its name.` : 'No queue yet. The first job that is enqueued makes one.'}<//>`}
+    ${sample && found.length === 0 && html`<${Empty}>${search ? `No queues match "${search}".` : 'No queues yet. Enqueue a job to create one.'}<//>`}
     ${found.length > 0 && html`
       <div class="scroll"><table class="cards queues">
         <thead><tr>
@@ -40,16 +40,16 @@ export function Queues({ address }) {
             <th key=${name} class="number" aria-sort=${sort === name ? 'descending' : null}><a href=${to('queues', '', { search, sort: name })}>${name}</a></th>`)}
           <td></td>
         </tr></thead>
-        <tbody>${found.slice(0, mostRows).map((queue) => html`<${Row} key=${queue.name} queue=${queue} />`)}</tbody>
+        <tbody>${found.slice(0, maxRows).map((queue) => html`<${Row} key=${queue.name} queue=${queue} />`)}</tbody>
       </table></div>`}
-    ${found.length > mostRows && html`<p class="quiet">${mostRows} of ${count(found.length)} queues. Search by name to see others.</p>`}`;
+    ${found.length > maxRows && html`<p class="quiet">Showing ${maxRows} of ${count(found.length)} queues. Search by name to see others.</p>`}`;
 }
 
 function Row({ queue }) {
   const [, redraw] = useReducer((n) => n + 1, 0);
   const { name, paused, counts, oldestReadyAgeMs, succeeded = 0, failed = 0 } = queue;
   const pause = async () => {
-    Object.assign(queue, await change('POST', `queues/${name}/${paused ? 'resume' : 'pause'}`)); // the next sample is up to two seconds away
+    Object.assign(queue, await change('POST', `queues/${name}/${paused ? 'resume' : 'pause'}`)); // the next sample can take two seconds
     redraw();
   };
   const cell = (column, value, shown, link) => html`
@@ -59,8 +59,8 @@ function Row({ queue }) {
       <td data-label="Queue"><span><a href=${to('queues', name)}>${name}</a> ${paused && html`<${State} of="paused" />`}</span></td>
       ${states.map((state) => cell(title(state), countOf(queue, state), count(countOf(queue, state)), to('jobs', '', { queue: name, state })))}
       ${cell('Longest wait', counts.ready, counts.ready ? duration(oldestReadyAgeMs) : '–')}
-      ${cell('Done /s', succeeded, rate(succeeded))}
-      ${cell('Failed /s', failed, rate(failed))}
+      ${cell('Done/s', succeeded, rate(succeeded))}
+      ${cell('Failed/s', failed, rate(failed))}
       <td class="actions"><${Action} press=${pause} label="${paused ? 'Resume' : 'Pause'} ${name}">${paused ? 'Resume' : 'Pause'}<//></td>
     </tr>`;
 }

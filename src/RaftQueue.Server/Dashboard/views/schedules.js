@@ -1,4 +1,4 @@
-// Recurring schedules, and what they will start next.
+// The schedules view: recurring schedules and their upcoming runs.
 import { html, useEffect, useState } from '../lib/preact.js';
 import { to } from '../address.js';
 import { change, get, useLive } from '../api.js';
@@ -13,39 +13,40 @@ const path = (schedule, action = '') => `schedules/${encodeURIComponent(schedule
 
 export function Schedules() {
   const { data, error, refresh } = useLive('schedules?limit=1000', 3000, read);
-  const [edited, setEdited] = useState(undefined); // a schedule, null for a new one
+  const [edited, setEdited] = useState(undefined); // the schedule being edited, or null for a new one
   const add = html`<button type="button" class="main" onClick=${() => setEdited(null)}>New schedule</button>`;
-  if (!data) return html`<${Heading} title="Schedules" />${error ? html`<${Failure} error=${error} />` : html`<${Empty}>Asking the cluster…<//>`}`;
+  if (!data) return html`<${Heading} title="Schedules" />${error ? html`<${Failure} error=${error} />` : html`<${Empty}>Loading…<//>`}`;
   return html`
     <${Heading} title="Schedules">${add}<//>
     <${Failure} error=${error} />
     ${data.schedules.length === 0
-      ? html`<${Empty}>No schedule yet. A schedule puts a job into a queue again and again: each night, each hour, every five minutes.<//>`
-      : html`<${Soon} schedules=${data.schedules} /><${All} schedules=${data.schedules} edit=${setEdited} refresh=${refresh} />`}
-    ${data.next && html`<p class="quiet">These are the first 1,000. <code>raftqueue schedules</code> shows all.</p>`}
+      ? html`<${Empty}>No schedules yet. A schedule enqueues a job periodically, such as nightly or every five minutes.<//>`
+      : html`<${Upcoming} schedules=${data.schedules} /><${All} schedules=${data.schedules} edit=${setEdited} refresh=${refresh} />`}
+    ${data.next && html`<p class="quiet">Showing the first 1,000 schedules. Run <code>raftqueue schedules</code> to list all.</p>`}
     ${edited !== undefined && html`<${ScheduleForm} schedule=${edited} taken=${edited ? [] : data.schedules.map((one) => one.name)} saved=${refresh} close=${() => setEdited(undefined)} />`}`;
 }
 
 /**
- * The runs of the next 24 hours in order of time. A schedule tells only its next five: where these do not reach so far, its next run stands for all.
+ * The runs in the next 24 hours, in chronological order. The API returns only a schedule's next five runs. If they do not cover
+ * 24 hours, only the next run is listed, together with the schedule's frequency.
  */
-function Soon({ schedules }) {
+function Upcoming({ schedules }) {
   const active = schedules.filter((schedule) => !schedule.paused);
   const end = Date.now() + dayMs;
   const runs = active.flatMap((schedule) => {
     const soon = schedule.nextRuns.filter((run) => new Date(run) < end);
-    const isOften = soon.length > 1 && soon.length === schedule.nextRuns.length;
-    return (isOften ? soon.slice(0, 1) : soon).map((at) => ({ schedule, at, isOften }));
+    const isFrequent = soon.length > 1 && soon.length === schedule.nextRuns.length;
+    return (isFrequent ? soon.slice(0, 1) : soon).map((at) => ({ schedule, at, isFrequent }));
   }).sort((one, other) => new Date(one.at) - new Date(other.at));
   const next = active.flatMap((schedule) => schedule.nextRuns.slice(0, 1)).sort((one, other) => new Date(one) - new Date(other))[0];
   return html`
     <section class="card">
       <h2>Next 24 hours</h2>
-      ${runs.length === 0 && html`<p>Nothing runs. ${next ? html`The next run is <${Time} at=${next} />.` : 'All schedules are paused.'}</p>`}
-      <ol class="runs">${runs.map(({ schedule, at, isOften }) => html`
+      ${runs.length === 0 && html`<p>No runs are scheduled. ${next ? html`The next run is <${Time} at=${next} />.` : 'All schedules are paused.'}</p>`}
+      <ol class="runs">${runs.map(({ schedule, at, isFrequent }) => html`
         <li key=${schedule.name + at}>
           <strong>${clock(at)}</strong>
-          <span>${schedule.name} <span class="quiet">into ${schedule.queue}${isOften && `, then ${rhythm(schedule)}`}</span></span>
+          <span>${schedule.name} <span class="quiet">in queue ${schedule.queue}${isFrequent && `, then ${frequency(schedule)}`}</span></span>
           <span class="quiet"><${Time} at=${at} /></span>
         </li>`)}
       </ol>
@@ -55,10 +56,10 @@ function Soon({ schedules }) {
 const time = (at, timeZone) => new Date(at).toLocaleTimeString(undefined, { timeStyle: 'short', timeZone });
 const day = (at) => new Date(at).toLocaleString(undefined, { weekday: 'short', day: 'numeric', month: 'short', hour: 'numeric', minute: 'numeric' });
 
-/** "Today 23:00" in the browser's time zone, for times within 24 hours. */
+/** Formats a time within the next 24 hours as "Today 23:00", in the browser's time zone. */
 const clock = (at) => `${new Date(at).toDateString() === new Date().toDateString() ? 'Today' : 'Tomorrow'} ${time(at)}`;
 
-const rhythm = (schedule) => (schedule.everyMs ? `every ${duration(schedule.everyMs)}` : `by ${schedule.cron}`);
+const frequency = (schedule) => (schedule.everyMs ? `every ${duration(schedule.everyMs)}` : `on the schedule ${schedule.cron}`);
 
 const All = ({ schedules, edit, refresh }) => html`
   <div class="scroll" tabindex="0" role="region" aria-label="All schedules">
@@ -77,34 +78,34 @@ function Row({ schedule, edit, refresh }) {
   return html`
     <tr>
       <td data-label="Schedule"><span><strong>${name}</strong> ${paused && html`<span class="state paused">paused</span>`}</span></td>
-      <td data-label="Runs"><span>${cron ? html`<code>${cron}</code><br /><small>${timeZone}</small>` : rhythm(schedule)}</span></td>
+      <td data-label="Runs"><span>${cron ? html`<code>${cron}</code><br /><small>${timeZone}</small>` : frequency(schedule)}</span></td>
       <td data-label="Queue"><a href=${to('queues', queue)}>${queue}</a></td>
-      <td data-label="Next run"><span>${paused ? 'None while paused' : next ? html`<${Time} at=${next} /><br /><small>${day(next)}${inItsZone(next, timeZone)}</small>` : 'Never again'}</span></td>
+      <td data-label="Next run"><span>${paused ? 'None while paused' : next ? html`<${Time} at=${next} /><br /><small>${day(next)}${inScheduleZone(next, timeZone)}</small>` : 'No more runs'}</span></td>
       <td data-label="Last job"><span>
         ${lastJob ? html`<${LastJob} key=${lastJob} id=${lastJob} />` : 'None yet'}
-        ${lastError && html`<br /><span class="alarm">Left out <${Time} at=${lastError.at} />: ${lastError.detail}</span>`}</span></td>
+        ${lastError && html`<br /><span class="alarm">Skipped <${Time} at=${lastError.at} />: ${lastError.detail}</span>`}</span></td>
       <td class="actions"><div class="buttons">
         <${Action} label="Run now: ${name}" press=${act('POST', '/run')}>Run now<//>
         <${Action} label="${paused ? 'Resume' : 'Pause'} ${name}" press=${act('POST', paused ? '/resume' : '/pause')}>${paused ? 'Resume' : 'Pause'}<//>
         <button type="button" aria-label="Edit ${name}" onClick=${() => edit(schedule)}>Edit</button>
         <${Action} label="Delete ${name}" kind="danger" press=${act('DELETE')}
-          question=${{ title: `Delete ${name}?`, text: 'It starts no more jobs. Those that it has put into the queue stay there.', yes: 'Delete' }}>Delete<//>
+          question=${{ title: `Delete ${name}?`, text: 'The schedule will stop enqueuing jobs. Existing jobs are not affected.', yes: 'Delete' }}>Delete<//>
       </div></td>
     </tr>`;
 }
 
-/** How the last job goes. Once it is finished little changes. */
+/** Shows the state of a schedule's most recent job. Polling slows down after the job has finished. */
 function LastJob({ id }) {
   const [isFinished, setFinished] = useState(false);
   const { data: job, error } = useLive(`jobs/${id}`, isFinished ? 60_000 : 2000);
   const isGone = error?.status === 404;
   useEffect(() => setFinished(isGone || Boolean(job?.finishedAt)), [job, isGone]);
-  if (isGone) return 'Finished, and not kept any longer';
+  if (isGone) return 'Finished (no longer retained)';
   if (!job) return html`<a href=${to('jobs', id)}>Last job</a>`;
   return html`<a href=${to('jobs', id)}><${State} of=${job.state} /></a> ${job.state === 'ready' && html`<${WhyWaiting} queue=${job.queue} isShort />`}
     <br /><small><${Time} at=${job.finishedAt ?? job.startedAt ?? job.createdAt} /></small>`;
 }
 
-/** The same moment on the clocks of the schedule's time zone, where they show another time. */
-const inItsZone = (at, timeZone) =>
+/** Shows the time in the schedule's time zone if it differs from the browser's local time. */
+const inScheduleZone = (at, timeZone) =>
   (timeZone && time(at, timeZone) !== time(at) ? html`<br />${time(at, timeZone)} in ${timeZone.split('/').at(-1).replaceAll('_', ' ')}` : '');

@@ -1,5 +1,5 @@
 using System.Globalization;
 
-// Numbers look the same on every system.
+// Format numbers the same way on every system.
 CultureInfo.CurrentCulture = CultureInfo.DefaultThreadCurrentCulture = CultureInfo.InvariantCulture;
 return await RaftQueue.Commands.RaftQueueCommand.RunAsync(args);

@@ -4,7 +4,9 @@ using System.Text;
 
 namespace RaftQueue.Bench;
 
-/// <summary>One connection of a run, on a thread of its own: one request at a time, the next when the reply is there.</summary>
+/// <summary>
+/// One connection of a benchmark run. It has its own thread and sends one request at a time, each after the previous response.
+/// </summary>
 internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Uri[] servers, int number) : IDisposable
 {
     private const int MostEmptyLeases = 50;
@@ -26,7 +28,9 @@ internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Ur
 
     private BenchRequests Requests => _requests[_server];
 
-    /// <summary>Runs to the end of the work or the time. What goes wrong ends the whole run and is kept in the tally.</summary>
+    /// <summary>
+    /// Runs until the work is done or the time is up. An error ends the whole run and is recorded in the tally.
+    /// </summary>
     public void Run()
     {
         try
@@ -90,18 +94,20 @@ internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Ur
         return Send(more ? static requests => requests.Lease : static requests => requests.LeaseWaiting, Leases, start) && Finish(null);
     }
 
-    /// <summary>Acknowledges what was leased, or schedules it again. False: there was nothing.</summary>
+    /// <summary>Acknowledges or reschedules the leased jobs. Returns false if no jobs were leased.</summary>
     private bool Finish(Random? delays)
     {
         if (Requests.Finish(_socket!.Body, delays, out int jobs) is not { } finish) return false;
         if (!Send(_ => finish, Acks, Stopwatch.GetTimestamp())) return true;
         int finished = BenchRequests.Finished(_socket.Body);
         Interlocked.Add(ref tally.Acked, finished);
-        if (finished != jobs) tally.Fail($"Of {jobs} jobs {finished} could be finished: {Text(_socket.Body)}");
+        if (finished != jobs) tally.Fail($"Only {finished} of {jobs} jobs could be finished: {Text(_socket.Body)}");
         return true;
     }
 
-    /// <summary>Sends until it is decided. False: the outcome is unknown, or it was refused until the time was up.</summary>
+    /// <summary>
+    /// Sends a request and retries while it is rejected. Returns false if the outcome is unknown or the time ran out.
+    /// </summary>
     private bool Send(Func<BenchRequests, byte[]> request, LatencyHistogram latencies, long start)
     {
         while (!tally.IsOver)
@@ -120,7 +126,7 @@ internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Ur
                 if (status is not (429 or 503))
                 {
                     Interlocked.Increment(ref tally.Unknown);
-                    if (status < 500) tally.Fail($"The server answered {status}: {Text(_socket.Body)}");
+                    if (status < 500) tally.Fail($"The server returned {status}: {Text(_socket.Body)}");
                     return false;
                 }
 
@@ -131,7 +137,8 @@ internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Ur
             catch (Exception exception) when (exception is IOException or SocketException)
             {
                 Interlocked.Increment(ref tally.Unknown);
-                _server = (_server + 1) % servers.Length; // a node that comes back has much to do before it answers
+                // switch servers, because a restarted node needs time before it responds
+                _server = (_server + 1) % servers.Length;
                 Connect();
                 return false;
             }
@@ -140,7 +147,7 @@ internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Ur
         return false;
     }
 
-    /// <summary>Connects to the server whose turn it is, or else to the next that answers.</summary>
+    /// <summary>Connects to the current server, or to the next one that responds.</summary>
     private void Connect()
     {
         _socket?.Dispose();

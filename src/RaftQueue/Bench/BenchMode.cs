@@ -1,14 +1,14 @@
 namespace RaftQueue.Bench;
 
-/// <summary>What the connections of a run do.</summary>
+/// <summary>The workload of a benchmark run.</summary>
 internal enum BenchMode
 {
     /// <summary>Enqueue only.</summary>
     Enqueue,
 
-    /// <summary>Enqueue, lease and acknowledge, until nothing is left.</summary>
+    /// <summary>Enqueue, lease and acknowledge until no jobs are left.</summary>
     Cycle,
 
-    /// <summary>Lease what is due, or will be soon, and schedule the same jobs again.</summary>
+    /// <summary>Lease jobs that are due now or soon, and reschedule them.</summary>
     Reschedule,
 }

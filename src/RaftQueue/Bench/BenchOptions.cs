@@ -2,7 +2,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace RaftQueue.Bench;
 
-/// <summary>What `raftqueue bench` was asked to do.</summary>
+/// <summary>The options of <c>raftqueue bench</c>.</summary>
 internal sealed record BenchOptions
 {
     public BenchMode Mode { get; init; }
@@ -11,15 +11,17 @@ internal sealed record BenchOptions
 
     public string? Token { get; init; }
 
-    /// <summary>For https: whose certificates are believed; null for those that the machine trusts.</summary>
+    /// <summary>Gets the trust policy for HTTPS, or null to use the system's trust store.</summary>
     public X509ChainPolicy? Trust { get; init; }
 
-    /// <summary>Gives a server's load; null when it does not answer.</summary>
+    /// <summary>Gets a function that reads a server's resource usage. It returns null if the server does not respond.</summary>
     public required Func<Uri, Task<ServerLoad?>> ReadLoadAsync { get; init; }
 
     public required string Queue { get; init; }
 
-    /// <summary>Jobs to enqueue over all connections; null: as many as <see cref="Time"/> allows.</summary>
+    /// <summary>
+    /// Gets the total number of jobs to enqueue across all connections, or null for as many as <see cref="Time"/> allows.
+    /// </summary>
     public long? Jobs { get; init; }
 
     public TimeSpan? Time { get; init; }
@@ -28,24 +30,27 @@ internal sealed record BenchOptions
 
     public int Connections { get; init; }
 
-    /// <summary>Jobs a request; 1 sends jobs that are no batch.</summary>
+    /// <summary>Gets the number of jobs per request. With 1, jobs are sent without the batch envelope.</summary>
     public int Batch { get; init; }
 
-    /// <summary>Jobs get a <c>delayMs</c> drawn evenly from 1 to this; 0: they are due at once.</summary>
+    /// <summary>
+    /// Gets the upper bound for each job's <c>delayMs</c>, which is chosen uniformly at random from 1. With 0, jobs are due
+    /// immediately.
+    /// </summary>
     public long DelayOverMs { get; init; }
 
-    /// <summary>When all enqueued jobs are due; null: at once, or after their delays.</summary>
+    /// <summary>Gets the due time of all enqueued jobs. If null, they are due immediately or after their delays.</summary>
     public DateTimeOffset? RunAt { get; init; }
 
-    /// <summary>Of a lease request, milliseconds.</summary>
+    /// <summary>Gets the <c>pullAheadMs</c> of lease requests.</summary>
     public long PullAheadMs { get; init; }
 
     /// <summary>
-    /// Jobs a second over all connections; null: as many as possible. Requests then begin at times fixed beforehand, and what a late
-    /// one waited counts.
+    /// Gets the target rate in jobs per second across all connections, or null for as fast as possible. With a rate, requests
+    /// start on a fixed schedule, and the time by which one starts late counts toward its latency.
     /// </summary>
     public double? Rate { get; init; }
 
-    /// <summary>Connections go to all servers in turn, not only to the leader.</summary>
+    /// <summary>Gets whether connections are distributed round-robin over all servers instead of only the leader.</summary>
     public bool SpreadOverAll { get; init; }
 }

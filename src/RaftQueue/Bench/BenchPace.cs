@@ -3,16 +3,17 @@ using System.Diagnostics;
 namespace RaftQueue.Bench;
 
 /// <summary>
-/// When the requests of one connection begin, if the run has a rate: at times that do not depend on how long the requests before
-/// took, so that a stall is seen by all the requests that it held up.
+/// Schedules the requests of one connection in a fixed-rate run. Start times do not depend on how long earlier requests took, so
+/// a stall shows up in the latency of every request that it delayed (no coordinated omission).
 /// </summary>
 internal sealed class BenchPace
 {
     private readonly double _ticksBetween;
     private double _next;
 
-    /// <param name="options">With a rate, or this connection never waits.</param>
-    /// <param name="number">Of the connection: they take turns.</param>
+    /// <summary>Creates the schedule for one connection.</summary>
+    /// <param name="options">The run's options. Without a rate, the connection never waits.</param>
+    /// <param name="number">The connection's index, which staggers its start times.</param>
     public BenchPace(BenchOptions options, int number)
     {
         if (options.Rate is not { } rate) return;
@@ -21,7 +22,10 @@ internal sealed class BenchPace
         _next = Stopwatch.GetTimestamp() + (ticksForABatch * number);
     }
 
-    /// <summary>Waits for the next request's time and gives it; without a rate, or when it had to be waited for, that is now.</summary>
+    /// <summary>
+    /// Waits for the next request's start time. Returns the scheduled timestamp if it had already passed, and otherwise the
+    /// current timestamp.
+    /// </summary>
     public long Await()
     {
         long now = Stopwatch.GetTimestamp();

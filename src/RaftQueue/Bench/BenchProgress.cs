@@ -3,7 +3,7 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Bench;
 
-/// <summary>One line about a run under way.</summary>
+/// <summary>Shows a progress line during a benchmark run.</summary>
 internal sealed class BenchProgress(BenchTally tally, BenchOptions options)
 {
     private readonly ProgressLine _line = new(TimeSpan.FromSeconds(5));
@@ -24,6 +24,6 @@ internal sealed class BenchProgress(BenchTally tally, BenchOptions options)
         _line.Show(line);
     }
 
-    /// <summary>Takes the line away.</summary>
+    /// <summary>Removes the progress line.</summary>
     public void End() => _line.End();
 }

@@ -2,7 +2,7 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Bench;
 
-/// <summary>What a run measured, for people and as JSON.</summary>
+/// <summary>The results of a benchmark run, as text or JSON.</summary>
 internal sealed record BenchReport
 {
     public required BenchOptions Options { get; init; }
@@ -23,7 +23,7 @@ internal sealed record BenchReport
 
     public required IReadOnlyList<ServerUse> Servers { get; init; }
 
-    /// <summary>All that was to be done is done, and every outcome is known.</summary>
+    /// <summary>Gets whether all work was completed and every outcome is known.</summary>
     public bool IsComplete => Tally.Failure is null && Tally.Unknown == 0 && Jobs > 0 && (Options.Mode != BenchMode.Cycle || Tally.Acked >= Tally.Enqueued);
 
     private long Jobs => Options.Mode == BenchMode.Enqueue ? Tally.Enqueued : Tally.Acked;
@@ -41,22 +41,22 @@ internal sealed record BenchReport
     {
         writer.WriteLine($"{Mode}, queue {Options.Queue}, {Options.Connections} connection(s) to {Target}");
         writer.WriteLine($"durability {Durability}, batch size {Options.Batch}, payload {Options.PayloadBytes} bytes");
-        if (Options.DelayOverMs > 0) writer.WriteLine($"delayMs drawn evenly up to {Options.DelayOverMs:N0}");
+        if (Options.DelayOverMs > 0) writer.WriteLine($"delayMs uniformly distributed up to {Options.DelayOverMs:N0}");
         if (Options.Mode == BenchMode.Reschedule) writer.WriteLine($"pullAheadMs {Options.PullAheadMs:N0}");
-        if (Options.Rate is { } rate) writer.WriteLine($"wanted {rate:N0} jobs/s; latencies count from when a request was to begin");
+        if (Options.Rate is { } rate) writer.WriteLine($"target rate {rate:N0} jobs/s; latencies are measured from each request's scheduled start");
         writer.WriteLine($"{Jobs:N0} jobs in {Tally.Elapsed.TotalSeconds:0.00} s: {Jobs / Tally.Elapsed.TotalSeconds:N0} jobs/s");
         var table = new TextTable("REQUEST", "COUNT", "PER SECOND", "P50 ms", "P90 ms", "P99 ms", "P99.9 ms", "MAX ms");
         foreach ((string name, LatencyHistogram latencies) in Rows) table.Add([name, .. latencies.Cells(Tally.Elapsed)]);
         table.Write(writer);
         foreach (ServerUse server in Servers)
         {
-            string load = server.ProcessorSeconds is not { } seconds ? "no answer" : $"CPU {seconds:0.00} s, {PerJob(seconds):0.0} µs a job  resident {server.ResidentBytes / 1048576.0:0} MiB";
+            string load = server.ProcessorSeconds is not { } seconds ? "no response" : $"CPU {seconds:0.00} s, {PerJob(seconds):0.0} µs per job  resident {server.ResidentBytes / 1048576.0:0} MiB";
             writer.WriteLine($"{(server.Leads switch { true => "leader  ", false => "follower", null => "server  " })} {server.Address.GetLeftPart(UriPartial.Authority)}  {load}");
         }
 
-        writer.WriteLine($"servers together CPU {ServersTime:0.00} s, {PerJob(ServersTime):0.0} µs a job");
-        writer.WriteLine($"this program CPU {OwnProcessorTime.TotalSeconds:0.00} s");
-        if (Tally.Refused > 0) writer.WriteLine($"refused and sent again: {Tally.Refused:N0} requests");
+        writer.WriteLine($"all servers CPU {ServersTime:0.00} s, {PerJob(ServersTime):0.0} µs per job");
+        writer.WriteLine($"load generator CPU {OwnProcessorTime.TotalSeconds:0.00} s");
+        if (Tally.Refused > 0) writer.WriteLine($"rejected and retried: {Tally.Refused:N0} requests");
         if (Tally.Unknown > 0) writer.WriteLine($"outcome unknown: {Tally.Unknown:N0} requests");
         if (Options.Mode == BenchMode.Cycle && Tally.Acked < Tally.Enqueued) writer.WriteLine($"not done: {Tally.Enqueued - Tally.Acked:N0} jobs");
         if (Tally.Failure is { } failure) writer.WriteLine($"ended early: {failure}");
@@ -94,15 +94,18 @@ internal sealed record BenchReport
         failure = Tally.Failure,
     };
 
-    /// <summary>Microseconds.</summary>
+    /// <summary>Converts a total in seconds to microseconds per job.</summary>
     private double PerJob(double seconds) => 1e6 * seconds / Math.Max(1, Jobs);
 
     private double ServersTime => Servers.Sum(server => server.ProcessorSeconds ?? 0);
 }
 
-/// <summary>What a run took of a server; null where it did not answer.</summary>
-/// <param name="Address">Where it serves HTTP.</param>
-/// <param name="Leads">Whether it led the queue's shard when the run began; null where the cluster names its nodes otherwise than the caller.</param>
-/// <param name="ProcessorSeconds">User and system time during the run.</param>
-/// <param name="ResidentBytes">Its memory after the run.</param>
+/// <summary>A server's resource usage during a run. The values are null if the server did not respond.</summary>
+/// <param name="Address">The server's HTTP address.</param>
+/// <param name="Leads">
+/// Whether the server led the queue's shard when the run began, or null if the cluster advertises different addresses than the
+/// caller used.
+/// </param>
+/// <param name="ProcessorSeconds">User and system CPU time during the run.</param>
+/// <param name="ResidentBytes">Resident memory after the run.</param>
 internal sealed record ServerUse(Uri Address, bool? Leads, double? ProcessorSeconds, double? ResidentBytes);

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace RaftQueue.Bench;
 
-/// <summary>The requests of a run to one server, made once. Safe from any thread.</summary>
+/// <summary>The prebuilt requests of a benchmark run for one server. Thread-safe.</summary>
 internal sealed class BenchRequests
 {
     private const int LeaseMs = 120_000;
@@ -21,7 +21,7 @@ internal sealed class BenchRequests
         _server = server;
         _options = options;
 
-        // The payload is a JSON string; its quotes count.
+        // The payload is a JSON string, and its quotes count toward the size.
         _payload = $"\"{new string('x', Math.Max(0, options.PayloadBytes - 2))}\""
             + (options.RunAt is { } due ? $",\"runAt\":\"{due.UtcDateTime:yyyy-MM-ddTHH:mm:ss.fffZ}\"" : "");
         _enqueue = EnqueueRequest(null);
@@ -32,19 +32,23 @@ internal sealed class BenchRequests
 
     public byte[] Lease { get; }
 
-    /// <summary>Waits a moment when there is nothing.</summary>
+    /// <summary>Gets a lease request that waits briefly if no job is ready.</summary>
     public byte[] LeaseWaiting { get; }
 
-    /// <summary>Takes what is scheduled next when nothing is due.</summary>
+    /// <summary>Gets a lease request that takes the next scheduled jobs if none are due.</summary>
     public byte[] LeaseAhead { get; }
 
-    /// <summary>As many jobs as the batch says, with new delays where they have any.</summary>
+    /// <summary>Returns an enqueue request for one batch, with new random delays if delays are configured.</summary>
     public byte[] Enqueue(Random delays) => _options.DelayOverMs == 0 ? _enqueue : EnqueueRequest(delays);
 
-    /// <summary>Finishes all jobs of a lease reply, or schedules them again; null when there is none.</summary>
-    /// <param name="leases">The reply's body. Payloads are this program's own, so that the name of the token's field is in no other place.</param>
-    /// <param name="delays">Draws when each runs again; null: they are done.</param>
-    /// <param name="jobs">How many.</param>
+    /// <summary>
+    /// Returns a request that acknowledges or reschedules all jobs in a lease response, or null if it has no jobs.
+    /// </summary>
+    /// <param name="leases">
+    /// The response body. The benchmark generates the payloads, so the name of the token field cannot occur elsewhere in it.
+    /// </param>
+    /// <param name="delays">Generates the delay of each rescheduled job. If null, the jobs are acknowledged.</param>
+    /// <param name="jobs">The number of jobs in the request.</param>
     public byte[]? Finish(ReadOnlySpan<byte> leases, Random? delays, out int jobs)
     {
         string verb = delays is null ? "ack" : "reschedule";
@@ -55,7 +59,7 @@ internal sealed class BenchRequests
         {
             leases = leases[(at + TokenName.Length)..];
             int end = leases.IndexOf((byte)'"');
-            if (end < 0) throw new IOException("A lease reply ends in the middle of a token.");
+            if (end < 0) throw new IOException("A lease response ends in the middle of a token.");
             body.Append(jobs++ == 0 ? "{\"token\":\"" : ",{\"token\":\"").Append(Encoding.ASCII.GetString(leases[..end])).Append('"');
             AppendDelay(body, delays);
             body.Append('}');
@@ -64,7 +68,7 @@ internal sealed class BenchRequests
         return jobs == 0 ? null : Post($"/v1/leases/{verb}", body.Append("]}").ToString());
     }
 
-    /// <summary>How many of the jobs took effect.</summary>
+    /// <summary>Returns the number of jobs that a response reports as successful.</summary>
     public static int Finished(ReadOnlySpan<byte> reply) => reply.Count("\"status\":\"ok\""u8);
 
     private byte[] EnqueueRequest(Random? delays)

@@ -10,14 +10,16 @@ internal static class BenchRun
     private const int StackBytes = 256 * 1024;
     private static readonly TimeSpan ProgressPeriod = TimeSpan.FromSeconds(1);
 
-    /// <summary>Runs to the end, or until <paramref name="stop"/>: then what was measured so far is reported.</summary>
+    /// <summary>
+    /// Runs the benchmark until it completes or <paramref name="stop"/> is cancelled, and reports what was measured.
+    /// </summary>
     /// <exception cref="IOException">There is no leader to connect to.</exception>
     public static async Task<BenchReport> RunAsync(BenchOptions options, ClusterInfo cluster, CancellationToken stop)
     {
         (Uri? leader, Uri[] members) = Find(cluster, options);
         if (!options.SpreadOverAll && leader is null)
-            throw new IOException("The cluster has no leader at the moment, or names it with another scheme than --server; --any connects to the servers as they are.");
-        // The others are for when the leader ends.
+            throw new IOException("The cluster currently has no leader, or the leader's URL has a different scheme than --server. Use --any to connect to the given servers directly.");
+        // The other members are fallbacks in case the leader fails.
         Uri[] servers = options.SpreadOverAll ? [.. options.Servers] : [leader!, .. members.Where(member => member != leader)];
         ServerLoad?[] before = await Task.WhenAll(servers.Select(options.ReadLoadAsync));
         TimeSpan ownBefore = Environment.CpuUsage.TotalTime;
@@ -40,7 +42,10 @@ internal static class BenchRun
         };
     }
 
-    /// <summary>Who leads the queue's shard, and where all its nodes are. What came for https must not go out in the clear.</summary>
+    /// <summary>
+    /// Returns the leader and all members of the queue's shard. Members with a different URL scheme are excluded, so that an
+    /// HTTPS run never sends anything in clear text.
+    /// </summary>
     private static (Uri? Leader, Uri[] Members) Find(ClusterInfo cluster, BenchOptions options)
     {
         ShardInfo shard = cluster.Shards[QueueName.ShardOf(Encoding.UTF8.GetBytes(options.Queue), cluster.Shards.Count).Value];

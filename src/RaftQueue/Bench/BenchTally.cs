@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace RaftQueue.Bench;
 
-/// <summary>What all connections of a run have done together. Safe from any thread.</summary>
+/// <summary>The combined counters of all connections in a benchmark run. Thread-safe.</summary>
 internal sealed class BenchTally(BenchOptions options)
 {
     private readonly long _start = Stopwatch.GetTimestamp();
@@ -10,42 +10,47 @@ internal sealed class BenchTally(BenchOptions options)
     private long _done;
     private long _slowest;
 
-    // These are counted up by Interlocked.
+    // These counters are updated with Interlocked.
     public long Enqueued;
     public long Acked;
 
-    /// <summary>Requests that were refused and sent again.</summary>
+    /// <summary>The number of requests that were rejected and retried.</summary>
     public long Refused;
 
-    /// <summary>Requests whose outcome nobody knows: their jobs count as not done.</summary>
+    /// <summary>The number of requests with an unknown outcome. Their jobs count as not done.</summary>
     public long Unknown;
 
-    /// <summary>Since the start until now, or until the run was done.</summary>
+    /// <summary>Gets the time from the start until now, or until the run finished.</summary>
     public TimeSpan Elapsed => Stopwatch.GetElapsedTime(_start, _done == 0 ? Stopwatch.GetTimestamp() : _done);
 
-    /// <summary>Why the run ended early; null when it did not.</summary>
+    /// <summary>Gets the reason why the run ended early, or null if it did not.</summary>
     public string? Failure { get; private set; }
 
     public bool IsOver => Failure is not null || Volatile.Read(ref _done) != 0;
 
-    /// <summary>No new batch is begun, and what is refused is not sent again.</summary>
+    /// <summary>
+    /// Gets whether the time limit has passed. After that, no batch is started and rejected requests are not retried.
+    /// </summary>
     public bool IsTimeUp => options.Time is { } time && Elapsed >= time;
 
-    /// <summary>Asks for one more batch; false when there is none left or the time is up.</summary>
+    /// <summary>Claims one more batch. Returns false if none is left or the time is up.</summary>
     public bool TryTakeBatch()
     {
         if (IsOver || IsTimeUp) return false;
         return options.Jobs is not { } jobs || Interlocked.Add(ref _taken, options.Batch) <= jobs;
     }
 
-    /// <summary>A request took that long. Two at once may lose one of them: it is only for the line about the run under way.</summary>
-    /// <param name="stopwatchTicks">A difference of two <see cref="Stopwatch.GetTimestamp"/>.</param>
+    /// <summary>
+    /// Records a request's duration. Concurrent calls may lose a value, which is acceptable because it is used only for the
+    /// progress line.
+    /// </summary>
+    /// <param name="stopwatchTicks">The difference between two <see cref="Stopwatch.GetTimestamp"/> values.</param>
     public void Took(long stopwatchTicks)
     {
         if (stopwatchTicks > Volatile.Read(ref _slowest)) Volatile.Write(ref _slowest, stopwatchTicks);
     }
 
-    /// <summary>The slowest request since the last call.</summary>
+    /// <summary>Returns the duration of the slowest request since the last call.</summary>
     public TimeSpan TakeSlowest() => Stopwatch.GetElapsedTime(0, Interlocked.Exchange(ref _slowest, 0));
 
     public void Fail(string why) => Failure ??= why;

@@ -5,8 +5,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Bench;
 
 /// <summary>
-/// What a small durable write costs here, without RaftQueue: 4 KiB over zero-filled blocks and fdatasync, one after the other, as the
-/// log of an idle cluster does for one job at a time.
+/// Measures the cost of a small durable write without RaftQueue. It repeatedly overwrites 4 KiB of zero-filled blocks and calls
+/// fdatasync, as the log of an idle cluster does for one job at a time.
 /// </summary>
 internal sealed class DiskBench
 {
@@ -17,8 +17,8 @@ internal sealed class DiskBench
     private readonly LatencyHistogram _writes = new();
     private TimeSpan _elapsed;
 
-    /// <summary>Writes for a while in a file of its own in an existing directory, and removes the file.</summary>
-    /// <exception cref="DiskException">The disk refuses.</exception>
+    /// <summary>Writes to a temporary file in an existing directory for the given time, and then deletes the file.</summary>
+    /// <exception cref="DiskException">A disk operation failed.</exception>
     public void Run(IDisk disk, string directory, TimeSpan time, CancellationToken stop)
     {
         string path = Path.Combine(directory, FileName);
@@ -30,7 +30,7 @@ internal sealed class DiskBench
             long start = Stopwatch.GetTimestamp();
             for (int number = 1; !stop.IsCancellationRequested && (_elapsed = Stopwatch.GetElapsedTime(start)) < time; number++)
             {
-                // Not zeros again: a disk that knows its data must not find out that nothing changed.
+                // Change the data each time, so that a disk that detects unchanged blocks cannot skip the write.
                 BitConverter.TryWriteBytes(block, number);
                 long before = Stopwatch.GetTimestamp();
                 file.WriteAt((long)number * BlockBytes % FileBytes, block);
@@ -46,7 +46,7 @@ internal sealed class DiskBench
 
     public void WriteTo(TextWriter writer)
     {
-        writer.WriteLine($"4 KiB written over zero-filled blocks and fdatasync, {_elapsed.TotalSeconds:0.00} s");
+        writer.WriteLine($"4 KiB writes over zero-filled blocks, each followed by fdatasync, {_elapsed.TotalSeconds:0.00} s");
         var table = new TextTable("WRITES", "PER SECOND", "P50 ms", "P90 ms", "P99 ms", "P99.9 ms", "MAX ms");
         table.Add(_writes.Cells(_elapsed));
         table.Write(writer);

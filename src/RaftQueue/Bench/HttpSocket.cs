@@ -8,8 +8,8 @@ using System.Text;
 namespace RaftQueue.Bench;
 
 /// <summary>
-/// One keep-alive connection that sends bytes made before and reads a reply: HTTP/1.1 as RaftQueue speaks it, with blocking calls, so
-/// that the load costs little beside what it measures. One thread at a time.
+/// A keep-alive connection that sends prebuilt requests and reads the responses. It implements only the subset of HTTP/1.1 that
+/// RaftQueue uses, with blocking calls, so that generating load costs little compared with what is measured. Not thread-safe.
 /// </summary>
 internal sealed class HttpSocket : IDisposable
 {
@@ -22,11 +22,12 @@ internal sealed class HttpSocket : IDisposable
     private int _bodyStart;
     private int _bodyLength;
 
-    /// <param name="server">Its address, http or https.</param>
-    /// <param name="timeout">How long a connect, a send or a receive may take.</param>
-    /// <param name="trust">For https: whose certificates are believed; null for those that the machine trusts.</param>
-    /// <exception cref="SocketException">The server does not answer.</exception>
-    /// <exception cref="IOException">Its certificate is not to be trusted, or it does not speak TLS.</exception>
+    /// <summary>Connects to a server.</summary>
+    /// <param name="server">The server's HTTP or HTTPS address.</param>
+    /// <param name="timeout">The timeout for each connect, send and receive.</param>
+    /// <param name="trust">The trust policy for HTTPS, or null to use the system's trust store.</param>
+    /// <exception cref="SocketException">The server is unreachable.</exception>
+    /// <exception cref="IOException">The server's certificate is not trusted, or it does not use TLS.</exception>
     public HttpSocket(Uri server, TimeSpan timeout, X509ChainPolicy? trust = null)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp)
@@ -48,13 +49,15 @@ internal sealed class HttpSocket : IDisposable
         }
     }
 
-    /// <summary>The body of the last reply, until the next request.</summary>
+    /// <summary>Gets the body of the last response. It is valid until the next request.</summary>
     public ReadOnlySpan<byte> Body => _buffer.AsSpan(_bodyStart, _bodyLength);
 
-    /// <summary>Status line and headers of the last reply, each line ended by CR LF, until the next request.</summary>
+    /// <summary>
+    /// Gets the status line and headers of the last response, each line ending in CR LF. They are valid until the next request.
+    /// </summary>
     public ReadOnlySpan<byte> Head => _buffer.AsSpan(0, _headLength);
 
-    /// <summary>A request as bytes, for any connection to the server.</summary>
+    /// <summary>Encodes a request, which can be sent on any connection to the server.</summary>
     public static byte[] Request(
         Uri server, string method, string path, string? token, ReadOnlySpan<byte> body, string? idempotencyKey = null, string? traceParent = null)
     {
@@ -67,8 +70,10 @@ internal sealed class HttpSocket : IDisposable
         return [.. Encoding.ASCII.GetBytes(head), .. body];
     }
 
-    /// <summary>Sends a request and waits for the reply; gives its status.</summary>
-    /// <exception cref="IOException">The connection broke, nothing came in time, or the reply is none that this client can read: the outcome is unknown.</exception>
+    /// <summary>Sends a request, waits for the response, and returns its status code.</summary>
+    /// <exception cref="IOException">
+    /// The connection broke, timed out, or returned a response that this client cannot parse. The outcome is unknown.
+    /// </exception>
     public int Exchange(ReadOnlySpan<byte> request)
     {
         _stream.Write(request);
@@ -111,15 +116,15 @@ internal sealed class HttpSocket : IDisposable
     private static int Status(ReadOnlySpan<byte> head) =>
         head.Length > 12 && head.StartsWith("HTTP/1.1 "u8) && int.TryParse(head.Slice(9, 3), CultureInfo.InvariantCulture, out int status)
             ? status
-            : throw new IOException("The reply is not HTTP/1.1.");
+            : throw new IOException("The response is not HTTP/1.1.");
 
     private static int Length(ReadOnlySpan<byte> head)
     {
         int at = head.IndexOf(LengthHeader);
-        if (at < 0) throw new IOException("The reply has no Content-Length.");
+        if (at < 0) throw new IOException("The response has no Content-Length.");
         ReadOnlySpan<byte> rest = head[(at + LengthHeader.Length)..];
         return int.TryParse(rest[..rest.IndexOf("\r\n"u8)], CultureInfo.InvariantCulture, out int length) && length >= 0
             ? length
-            : throw new IOException("The reply has a Content-Length that is no number.");
+            : throw new IOException("The response has an invalid Content-Length.");
     }
 }

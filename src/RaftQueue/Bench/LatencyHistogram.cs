@@ -4,8 +4,8 @@ using RaftQueue.Output;
 namespace RaftQueue.Bench;
 
 /// <summary>
-/// Durations in buckets, each a hundredth wider than the one before: the size is fixed, and percentiles are at most so much high. One
-/// writer; a reader on another thread sees counts that may be a moment old.
+/// A fixed-size histogram of durations. Each bucket is about 1% wider than the previous one, so percentiles are overestimated by
+/// at most that much. It supports one writer. A reader on another thread may see slightly stale counts.
 /// </summary>
 internal sealed class LatencyHistogram
 {
@@ -16,7 +16,8 @@ internal sealed class LatencyHistogram
 
     public double LargestMs { get; private set; }
 
-    /// <param name="stopwatchTicks">A difference of two <see cref="Stopwatch.GetTimestamp"/>.</param>
+    /// <summary>Records a duration.</summary>
+    /// <param name="stopwatchTicks">The difference between two <see cref="Stopwatch.GetTimestamp"/> values.</param>
     public void Record(long stopwatchTicks)
     {
         double nanoseconds = Math.Max(1, stopwatchTicks * (1e9 / Stopwatch.Frequency));
@@ -38,8 +39,8 @@ internal sealed class LatencyHistogram
         return sum;
     }
 
-    /// <summary>The milliseconds that a share of all does not exceed; 0 when nothing was recorded.</summary>
-    /// <param name="share">Above 0, at most 1: 0.5 is the median.</param>
+    /// <summary>Returns a percentile in milliseconds, or 0 if nothing was recorded.</summary>
+    /// <param name="share">The quantile, greater than 0 and at most 1. The median is 0.5.</param>
     public double PercentileMs(double share)
     {
         long left = (long)Math.Ceiling(Count * share);
@@ -48,7 +49,7 @@ internal sealed class LatencyHistogram
         return Math.Min(LargestMs, Math.Round(Math.Pow(2, (bucket + 1) / BucketsADoubling) / 1e6, 4));
     }
 
-    /// <summary>Cells for COUNT, PER SECOND, P50 ms, P90 ms, P99 ms, P99.9 ms and MAX ms.</summary>
+    /// <summary>Returns the table cells for COUNT, PER SECOND, P50 ms, P90 ms, P99 ms, P99.9 ms and MAX ms.</summary>
     public Cell[] Cells(TimeSpan elapsed) =>
     [
         $"{Count:N0}", $"{Count / elapsed.TotalSeconds:N0}",

@@ -4,9 +4,9 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Bench;
 
-/// <summary>What a server's metrics say of its process.</summary>
-/// <param name="ProcessorSeconds">User and system time since it started.</param>
-/// <param name="ResidentBytes">Its memory.</param>
+/// <summary>The resource usage of a server process, read from its metrics.</summary>
+/// <param name="ProcessorSeconds">User and system CPU time since the process started.</param>
+/// <param name="ResidentBytes">The resident memory.</param>
 internal sealed record ServerLoad(double ProcessorSeconds, double ResidentBytes)
 {
     public static async Task<ServerLoad> ReadAsync(RaftQueueClient client)

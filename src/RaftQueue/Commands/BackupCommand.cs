@@ -7,14 +7,14 @@ using RaftQueue.Storage;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Takes a backup of a running cluster. The file appears under its name once all of it is there and was checked.</summary>
+/// <summary>Takes a backup of a running cluster. The file gets its final name only after it is complete and verified.</summary>
 internal static class BackupCommand
 {
     public static Command Build()
     {
-        var file = new Argument<string>("FILE") { Description = "Where to; replaced when it is there." };
+        var file = new Argument<string>("FILE") { Description = "The backup file to write. An existing file is overwritten." };
         return ClientCommand.Build(
-            "backup", "Takes a backup of all jobs, queues and schedules while the cluster works.", [file],
+            "backup", "Back up all jobs, queues and schedules of a running cluster.", [file],
             run => RunAsync(run, run.Parsed.GetValue(file)!));
     }
 
@@ -39,7 +39,7 @@ internal static class BackupCommand
         }
     }
 
-    /// <summary>Payloads are nobody else's business.</summary>
+    /// <summary>Creates the file with owner-only permissions, because payloads may be confidential.</summary>
     private static FileStream Create(string path)
     {
         var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.ReadWrite };

@@ -6,14 +6,16 @@ using RaftQueue.Storage;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Reads a stopped node's data directory, or a backup, and says what is wrong and where. Changes nothing.</summary>
+/// <summary>
+/// Verifies a stopped node's data directory or a backup file, and reports each problem with its location. It modifies nothing.
+/// </summary>
 internal static class CheckCommand
 {
     public static Command Build()
     {
-        var directory = new Argument<string>("DIR") { Description = "A node's data directory, whose node must be stopped, or a backup." };
-        var json = new Option<bool>("--json") { Description = "One JSON object a line." };
-        var command = new Command("check", "Offline check of a data directory, every checksum of log, hard state and checkpoints, or of a backup.") { directory, json };
+        var directory = new Argument<string>("DIR") { Description = "The data directory of a stopped node, or a backup file." };
+        var json = new Option<bool>("--json") { Description = "Print one JSON object per line." };
+        var command = new Command("check", "Verify a backup, or every checksum in a data directory (log, hard state and checkpoints), offline.") { directory, json };
         command.SetAction(parsed => Run(parsed.GetValue(directory)!, parsed.GetValue(json)));
         return command;
     }
@@ -21,7 +23,7 @@ internal static class CheckCommand
     private static int Run(string directory, bool json)
     {
         if (File.Exists(directory)) return CheckBackup(directory, json);
-        if (!Directory.Exists(directory)) throw new UsageException($"there is no directory \"{directory}\".");
+        if (!Directory.Exists(directory)) throw new UsageException($"directory \"{directory}\" does not exist.");
         CheckReport report = DirectoryCheck.Check(SystemDisk.Create(), directory, Console.Error.WriteLine);
         foreach (string note in report.Notes) Tell("note", note, json);
         foreach (string problem in report.Problems) Tell("problem", problem, json);

@@ -6,15 +6,17 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>One run of a command that speaks to a cluster.</summary>
+/// <summary>One invocation of a command that connects to a cluster.</summary>
 internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client, bool IsJson)
 {
     public required ClientSettings Settings { get; init; }
 
-    /// <param name="name">The command's name.</param>
-    /// <param name="description">For its help page.</param>
-    /// <param name="symbols">Its own arguments and options, before those of <see cref="ClientSettings"/>.</param>
-    /// <param name="run">What it does; returns the exit code.</param>
+    /// <summary>Builds a command that has the common client options.</summary>
+    /// <param name="description">The text for the help page.</param>
+    /// <param name="symbols">
+    /// The command's own arguments and options, which are listed before those of <see cref="ClientSettings"/>.
+    /// </param>
+    /// <param name="run">Executes the command and returns the exit code.</param>
     public static Command Build(string name, string description, IEnumerable<Symbol> symbols, Func<ClientCommand, Task<int>> run)
     {
         var settings = new ClientSettings();
@@ -34,9 +36,9 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
         return command;
     }
 
-    /// <summary>Asks one node alone.</summary>
-    /// <param name="http">Its address as other nodes know it, which need not lead there from here: null when there is no answer.</param>
-    /// <param name="ask">What to ask.</param>
+    /// <summary>Queries one specific node. Returns null if it does not respond.</summary>
+    /// <param name="http">The node's address as other nodes know it, which may be unreachable from this machine.</param>
+    /// <param name="ask">The query to run.</param>
     public async Task<T?> AskAsync<T>(string? http, Func<RaftQueueClient, Task<T>> ask)
         where T : class
     {
@@ -52,7 +54,9 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
         }
     }
 
-    /// <summary>Shows what the server has at a path: with --json as it came, else as <paramref name="write"/> puts it.</summary>
+    /// <summary>
+    /// Fetches and prints the resource at a path: as raw JSON with --json, and otherwise with <paramref name="write"/>.
+    /// </summary>
     public async Task<int> ShowAsync<T>(string path, JsonTypeInfo<T> type, Action<T> write, TimeSpan wait = default)
     {
         using JsonDocument answer = await Client.GetJsonAsync(path, wait);
@@ -61,9 +65,9 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
         return ExitCode.Done;
     }
 
-    /// <summary>The items of a list, page after page.</summary>
-    /// <param name="path">The list, with a query.</param>
-    /// <param name="member">Where the items stand in a page.</param>
+    /// <summary>Enumerates the items of a paginated list.</summary>
+    /// <param name="path">The list's path, which must include a query string.</param>
+    /// <param name="member">The JSON property that holds the items of a page.</param>
     public async IAsyncEnumerable<JsonElement> ListAsync(string path, string member)
     {
         string? cursor = "";
@@ -75,7 +79,9 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
         }
     }
 
-    /// <summary>Shows the whole list: with --json as it came, an item a line, else as <paramref name="write"/> puts it.</summary>
+    /// <summary>
+    /// Prints an entire list: as one raw JSON item per line with --json, and otherwise with <paramref name="write"/>.
+    /// </summary>
     public async Task<int> ShowListAsync<T>(string path, string member, JsonTypeInfo<T> type, Action<IReadOnlyList<T>> write)
     {
         List<JsonElement> items = await ListAsync(path + "?limit=1000", member).Select(item => item.Clone()).ToListAsync();

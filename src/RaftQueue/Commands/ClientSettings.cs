@@ -7,22 +7,22 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>The options of every command that speaks to a cluster, and the client that they describe.</summary>
+/// <summary>The options shared by all commands that connect to a cluster. Creates the client from them.</summary>
 internal sealed class ClientSettings
 {
-    /// <summary>What to do about a 401.</summary>
+    /// <summary>The hint that is shown for a 401 response.</summary>
     public const string HowToUnlock = "pass the cluster's token with --token or RAFTQUEUE_TOKEN";
 
-    private const string HowToTrust = "if this machine does not know who signed the certificate, name a file with that authority by --ca or RAFTQUEUE_CA";
+    private const string HowToTrust = "if this machine does not trust the certificate's issuer, pass the CA certificate file with --ca or RAFTQUEUE_CA";
 
-    private const string HowToStart = "is a cluster running there? 'raftqueue dev' starts one on this machine; --server or RAFTQUEUE_SERVER says where another is";
+    private const string HowToStart = "is a cluster running at that address? Start a local one with 'raftqueue dev', or set the address with --server or RAFTQUEUE_SERVER";
 
     public const string DefaultServers = "http://127.0.0.1:8001,http://127.0.0.1:8002,http://127.0.0.1:8003";
 
-    /// <summary>A cluster that is down for long is told of again, but not by each of the requests that wait for it.</summary>
+    /// <summary>The interval at which a long outage is reported again, so that not every waiting request reports it.</summary>
     private const long TellAgainMs = 60_000;
 
-    /// <summary>A script goes on when a node has restarted.</summary>
+    /// <summary>How long requests are retried, so that a script survives a node restart.</summary>
     private static readonly TimeSpan RestartTime = TimeSpan.FromSeconds(30);
 
     private readonly Lock _lock = new();
@@ -30,23 +30,23 @@ internal sealed class ClientSettings
 
     private readonly Option<string?> _server = new("--server")
     {
-        Description = $"The nodes' addresses, separated by commas. Also RAFTQUEUE_SERVER. Default: those of 'raftqueue dev', {DefaultServers}.",
+        Description = $"Comma-separated node addresses. Can also be set with RAFTQUEUE_SERVER. Default: the addresses of 'raftqueue dev', {DefaultServers}.",
         HelpName = "URL[,URL…]",
     };
 
     private readonly Option<string?> _token = new("--token")
     {
-        Description = "The cluster's token, where it has one. Better as RAFTQUEUE_TOKEN: others on this machine can read command lines.",
+        Description = "The cluster's admin token, if it requires one. Prefer RAFTQUEUE_TOKEN, because other users of this machine can read command lines.",
         HelpName = "TOKEN",
     };
 
     private readonly Option<string?> _ca = new("--ca")
     {
-        Description = "For https: a PEM file with who signs the nodes' certificates, if this machine does not know it. Also RAFTQUEUE_CA.",
+        Description = "For HTTPS, a PEM file with the CA certificate that issued the nodes' certificates, if this machine does not trust it. Can also be set with RAFTQUEUE_CA.",
         HelpName = "FILE",
     };
 
-    private readonly Option<bool> _json = new("--json") { Description = "One JSON object a line." };
+    private readonly Option<bool> _json = new("--json") { Description = "Print one JSON object per line." };
 
     public void AddTo(Command command)
     {
@@ -54,14 +54,14 @@ internal sealed class ClientSettings
         command.Add(_json);
     }
 
-    /// <summary>Only where the cluster is and what it takes to be let in.</summary>
+    /// <summary>Adds only the options for the cluster's address and for authentication.</summary>
     public void AddServersTo(Command command)
     {
         command.Add(_server);
         AddAccessTo(command);
     }
 
-    /// <summary>Only what it takes to be let in.</summary>
+    /// <summary>Adds only the options for authentication.</summary>
     public void AddAccessTo(Command command)
     {
         command.Add(_token);
@@ -70,37 +70,39 @@ internal sealed class ClientSettings
 
     public bool IsJson(ParseResult parsed) => parsed.GetValue(_json);
 
-    /// <exception cref="UsageException">An address is not one.</exception>
+    /// <summary>Creates a client that retries during an outage and reports the outage on standard error.</summary>
+    /// <exception cref="UsageException">An address is invalid.</exception>
     public RaftQueueClient Connect(ParseResult parsed)
     {
         RaftQueueClientOptions options = Options(Servers(parsed), parsed);
         return new RaftQueueClient(options with { RetryFor = RestartTime, OnNoAnswer = error => TellOfNoAnswer(options.Servers, error) });
     }
 
-    /// <summary>A client for who tells itself what does not answer.</summary>
+    /// <summary>Creates a client that does not report outages, for callers that do so themselves.</summary>
     public RaftQueueClient ConnectSilently(ParseResult parsed) => new(Options(Servers(parsed), parsed));
 
-    /// <summary>A client of one node alone, that asks once and says nothing of its own when there is no answer.</summary>
+    /// <summary>Creates a client for a single node. It neither retries nor reports a missing response.</summary>
     public RaftQueueClient ConnectTo(Uri server, ParseResult parsed) =>
         new(Options([server], parsed) with { RequestTimeout = TimeSpan.FromSeconds(1), RetryFor = TimeSpan.Zero });
 
     private RaftQueueClientOptions Options(IReadOnlyList<Uri> servers, ParseResult parsed) =>
         new() { Servers = servers, Token = Token(parsed), CertificateAuthorities = Authorities(parsed) };
 
-    /// <summary>The addresses, at least one.</summary>
-    /// <exception cref="UsageException">An address is not one.</exception>
+    /// <summary>Returns the server addresses, of which there is at least one.</summary>
+    /// <exception cref="UsageException">An address is invalid.</exception>
     public List<Uri> Servers(ParseResult parsed) =>
         Parse(parsed.GetValue(_server) ?? FromEnvironment("RAFTQUEUE_SERVER") ?? DefaultServers);
 
-    /// <exception cref="UsageException">It cannot stand in a header.</exception>
+    /// <summary>Returns the token, or null if none is set.</summary>
+    /// <exception cref="UsageException">The token cannot be sent in an HTTP header.</exception>
     public string? Token(ParseResult parsed)
     {
         string? token = parsed.GetValue(_token) ?? FromEnvironment("RAFTQUEUE_TOKEN");
-        return token is null || token.All(static letter => letter is > ' ' and <= '~') ? token : throw new UsageException("--token has a space or another character that no token has.");
+        return token is null || token.All(static letter => letter is > ' ' and <= '~') ? token : throw new UsageException("--token must contain only printable ASCII characters and no spaces.");
     }
 
-    /// <summary>Null: those that this machine trusts.</summary>
-    /// <exception cref="UsageException">There is no certificate in the file.</exception>
+    /// <summary>Returns the trusted CA certificates, or null to use the system's trust store.</summary>
+    /// <exception cref="UsageException">The file contains no certificate.</exception>
     public X509Certificate2Collection? Authorities(ParseResult parsed)
     {
         if ((parsed.GetValue(_ca) ?? FromEnvironment("RAFTQUEUE_CA")) is not { } file) return null;
@@ -111,13 +113,13 @@ internal sealed class ClientSettings
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            throw new UsageException($"--ca is \"{file}\", which cannot be read: {exception.Message}");
+            throw new UsageException($"cannot read the --ca file \"{file}\": {exception.Message}");
         }
 
-        return authorities.Count > 0 ? authorities : throw new UsageException($"--ca is \"{file}\", which has no certificate in PEM form.");
+        return authorities.Count > 0 ? authorities : throw new UsageException($"the --ca file \"{file}\" contains no PEM certificate.");
     }
 
-    /// <summary>What the caller can do about a failure, if that is known.</summary>
+    /// <summary>Returns advice on how to resolve a failure, or null if there is none.</summary>
     public static string? HintFor(RaftQueueException? exception) => exception?.Code switch
     {
         "unauthorized" => HowToUnlock,
@@ -134,7 +136,7 @@ internal sealed class ClientSettings
             _toldAt = now;
         }
 
-        string met = error?.Message ?? $"no answer yet from {string.Join(", ", servers)}";
+        string met = error?.Message ?? $"no response yet from {string.Join(", ", servers)}";
         Colored.WriteError($"{met}; still trying");
         if (HintFor(error) is { } hint) Colored.WriteError($"{hint}");
     }
@@ -146,13 +148,13 @@ internal sealed class ClientSettings
         {
             if (!Uri.TryCreate(part, UriKind.Absolute, out Uri? uri) || uri.Scheme is not ("http" or "https"))
             {
-                throw new UsageException($"--server is \"{part}\"; it may be addresses like http://127.0.0.1:8001, separated by commas.");
+                throw new UsageException($"--server is \"{part}\"; expected comma-separated URLs such as http://127.0.0.1:8001.");
             }
 
             servers.Add(uri);
         }
 
-        return servers.Count > 0 ? servers : throw new UsageException("--server names no address.");
+        return servers.Count > 0 ? servers : throw new UsageException("--server must contain at least one address.");
     }
 
     private static string? FromEnvironment(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;

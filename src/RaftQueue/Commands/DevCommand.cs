@@ -3,21 +3,21 @@ using RaftQueue.Dev;
 
 namespace RaftQueue.Commands;
 
-/// <summary>A local cluster, a process for each node.</summary>
+/// <summary>Runs a local cluster with one process per node.</summary>
 internal static class DevCommand
 {
     private const int MostNodes = 9;
 
     public static Command Build()
     {
-        var nodes = new Option<int?>("--nodes") { Description = "How many nodes, 1 to 9. Default 3.", HelpName = "N" };
-        var port = new Option<int?>("--port") { Description = "HTTP on this port, the next, … Default 8001.", HelpName = "PORT" };
-        var peerPort = new Option<int?>("--peer-port") { Description = "The first port between the nodes. Default: 1,000 above --port.", HelpName = "PORT" };
-        var data = new Option<string>("--data") { Description = "Where the data is kept.", HelpName = "DIR", DefaultValueFactory = _ => ".raftqueue" };
-        var restart = new Option<bool>("--restart") { Description = "Start a node that died again after a second." };
-        var token = new Option<string?>("--token") { Description = "The nodes' AdminToken for this run. Default: none, nobody needs a token.", HelpName = "TOKEN" };
-        var faktory = new Option<int?>("--faktory") { Description = "Serve clients of Faktory on this port, the next, … (theirs is 7419). Default: none.", HelpName = "PORT" };
-        var command = new Command("dev", "A local cluster, one process per node.") { nodes, port, peerPort, data, restart, token, faktory };
+        var nodes = new Option<int?>("--nodes") { Description = "Number of nodes, 1 to 9. Default: 3.", HelpName = "N" };
+        var port = new Option<int?>("--port") { Description = "HTTP port of the first node. The other nodes use the following ports. Default: 8001.", HelpName = "PORT" };
+        var peerPort = new Option<int?>("--peer-port") { Description = "Peer (node-to-node) port of the first node. Default: --port plus 1000.", HelpName = "PORT" };
+        var data = new Option<string>("--data") { Description = "Directory for the cluster's data.", HelpName = "DIR", DefaultValueFactory = _ => ".raftqueue" };
+        var restart = new Option<bool>("--restart") { Description = "Restart a node one second after it exits." };
+        var token = new Option<string?>("--token") { Description = "Require this token (the nodes' AdminToken) for this run. Default: no authentication.", HelpName = "TOKEN" };
+        var faktory = new Option<int?>("--faktory") { Description = "Serve Faktory clients on this port of the first node, and on the following ports of the others. Faktory's usual port is 7419. Default: disabled.", HelpName = "PORT" };
+        var command = new Command("dev", "Run a local development cluster with one process per node.") { nodes, port, peerPort, data, restart, token, faktory };
         command.SetAction(async (parsed, _) =>
         {
             UsageException.ThrowUnlessWithin("--nodes", parsed.GetValue(nodes), 1, MostNodes);

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Durations as people write them: 250ms, 30s, 5m, 2h, 1d, and sums such as 1h30m.</summary>
+/// <summary>Parses and formats human-readable durations: 250ms, 30s, 5m, 2h, 1d, and combinations such as 1h30m.</summary>
 internal static partial class Durations
 {
     private static readonly (string Unit, long Milliseconds)[] Units =
@@ -18,12 +18,12 @@ internal static partial class Durations
         {
             string text = result.Tokens.Single().Value;
             TimeSpan? value = Parse(text);
-            if (value is null) result.AddError($"\"{text}\" is no duration; it may be 250ms, 30s, 5m, 2h, 1d or a sum such as 1h30m.");
+            if (value is null) result.AddError($"\"{text}\" is not a valid duration; use a value such as 250ms, 30s, 5m, 2h, 1d or 1h30m.");
             return value;
         },
     };
 
-    /// <summary>The shortest way to write it, in whole milliseconds.</summary>
+    /// <summary>Formats a duration in its shortest form, truncated to milliseconds.</summary>
     public static string Text(TimeSpan value)
     {
         long left = (long)value.TotalMilliseconds;
@@ -37,7 +37,7 @@ internal static partial class Durations
         return text;
     }
 
-    /// <summary>As people say it: the two largest units at most, such as 12s, 5m30s or 3d4h.</summary>
+    /// <summary>Formats a duration with at most its two largest units, such as 12s, 5m30s or 3d4h.</summary>
     public static string Rough(TimeSpan value)
     {
         long milliseconds = Math.Max(0, (long)value.TotalMilliseconds);
@@ -45,7 +45,7 @@ internal static partial class Durations
         return milliseconds == 0 ? "0s" : Text(TimeSpan.FromMilliseconds(milliseconds / finest * finest));
     }
 
-    /// <summary>Null when it is none.</summary>
+    /// <summary>Parses a duration. Returns null if it is invalid.</summary>
     public static TimeSpan? Parse(string text)
     {
         Match match = Sum().Match(text);

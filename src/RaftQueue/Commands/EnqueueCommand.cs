@@ -5,57 +5,57 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Enqueues one job, or a job for each line of the standard input.</summary>
+/// <summary>Enqueues one job, or one job for each line of standard input.</summary>
 internal static class EnqueueCommand
 {
-    private static readonly Argument<string> Queue = new("QUEUE") { Description = "The queue; created when it does not exist." };
+    private static readonly Argument<string> Queue = new("QUEUE") { Description = "The queue. It is created if it does not exist." };
 
     private static readonly Argument<string?> Payload = new("PAYLOAD")
     {
-        Description = "The payload as JSON; absent means null; - takes a job from each line of the standard input.",
+        Description = "The payload as JSON. Default: null. Use - to enqueue one job for each line of standard input.",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    internal static readonly Option<bool> Text = new("--text") { Description = "The payload is a string, not JSON." };
+    internal static readonly Option<bool> Text = new("--text") { Description = "Treat the payload as a plain string instead of JSON." };
 
-    internal static readonly Option<TimeSpan?> Delay = Durations.Option("--delay", "5m", "Due after this time.");
+    internal static readonly Option<TimeSpan?> Delay = Durations.Option("--delay", "5m", "Make the job due after this delay.");
 
     private static readonly Option<DateTimeOffset?> RunAt = Times.Option(
-        "--run-at", "Due at this time (RFC 3339; without an offset UTC).");
+        "--run-at", "Make the job due at this time (RFC 3339; UTC if there is no offset).");
 
-    internal static readonly Option<int?> Priority = new("--priority") { Description = "0 to 9, higher first.", HelpName = "N" };
+    internal static readonly Option<int?> Priority = new("--priority") { Description = "Priority from 0 to 9. Higher priorities run first.", HelpName = "N" };
 
     private static readonly Option<string?> UniqueKey = new("--unique-key")
     {
-        Description = "At most one unfinished job of the queue has this key.",
+        Description = "Deduplication key. At most one unfinished job in the queue can have this key.",
         HelpName = "KEY",
     };
 
-    private static readonly Option<string?> Group = new("--group") { Description = "Jobs of one group run one at a time, in order.", HelpName = "NAME" };
+    private static readonly Option<string?> Group = new("--group") { Description = "The job's group. Jobs in the same group run one at a time, in order.", HelpName = "NAME" };
 
-    private static readonly Option<string[]> Limits = new("--limit") { Description = "A named limit that must have room for it; may be repeated.", HelpName = "NAME" };
+    private static readonly Option<string[]> Limits = new("--limit") { Description = "A named limit that applies to the job. Can be repeated.", HelpName = "NAME" };
 
-    private static readonly Option<string[]> DependsOn = new("--depends-on") { Description = "A job that must succeed first; may be repeated.", HelpName = "ID" };
+    private static readonly Option<string[]> DependsOn = new("--depends-on") { Description = "The id of a job that must succeed first. Can be repeated.", HelpName = "ID" };
 
-    internal static readonly Option<string?> Type = new("--type") { Description = "What kind of job it is.", HelpName = "TYPE" };
+    internal static readonly Option<string?> Type = new("--type") { Description = "The job type.", HelpName = "TYPE" };
 
-    private static readonly Option<string[]> Tags = new("--tag") { Description = "A tag; may be repeated.", HelpName = "TAG" };
+    private static readonly Option<string[]> Tags = new("--tag") { Description = "A tag for the job. Can be repeated.", HelpName = "TAG" };
 
-    internal static readonly Option<int?> MaxAttempts = new("--max-attempts") { Description = "Attempts before the job is dead.", HelpName = "N" };
+    internal static readonly Option<int?> MaxAttempts = new("--max-attempts") { Description = "Maximum number of attempts before the job is marked dead.", HelpName = "N" };
 
-    private static readonly Option<long> Skip = new("--skip") { Description = "With -: skip so many lines, to go on after a failure.", HelpName = "N" };
+    private static readonly Option<long> Skip = new("--skip") { Description = "With -, skip this many input lines, to resume after a failure.", HelpName = "N" };
 
     private static readonly Option<string?> IdempotencyKey = new("--idempotency-key")
     {
-        Description = "The same command with the same key, within an hour, enqueues nothing twice.",
+        Description = "Makes the command safe to repeat: with the same key, it enqueues nothing twice within an hour.",
         HelpName = "KEY",
     };
 
     private static readonly Option<TimeSpan?> Wait = Durations.Option(
-        "--wait", "30s", "How long to wait for room in a full queue that has onFull: wait; 10s when absent, at most 1m.");
+        "--wait", "30s", "How long to wait for space if the queue is full and has onFull: wait. Default: 10s. Maximum: 1m.");
 
     public static Command Build() => ClientCommand.Build(
-        "enqueue", "Enqueues a job, or a job a line.",
+        "enqueue", "Enqueue a job, or one job per line of standard input.",
         [Queue, Payload, Text, Delay, RunAt, Priority, UniqueKey, Group, Limits, DependsOn, Type, Tags, MaxAttempts, Skip, IdempotencyKey, Wait], RunAsync);
 
     private static async Task<int> RunAsync(ClientCommand run)
@@ -67,7 +67,7 @@ internal static class EnqueueCommand
         string? key = parsed.GetValue(IdempotencyKey);
         if (payload == "-")
         {
-            if (template.Unique is not null) throw new UsageException("--unique-key with - would make one job of all lines.");
+            if (template.Unique is not null) throw new UsageException("--unique-key cannot be used with -, because all lines would be deduplicated into one job.");
             var lines = new LineEnqueue(run.Client, queue, template, parsed.GetValue(Text), run.IsJson, key, parsed.GetValue(Wait));
             return await lines.RunAsync(Console.OpenStandardInput(), parsed.GetValue(Skip));
         }
@@ -77,7 +77,7 @@ internal static class EnqueueCommand
         return ExitCode.Done;
     }
 
-    /// <summary>One line about an enqueued job.</summary>
+    /// <summary>Prints one line for an enqueued job.</summary>
     public static void Write(EnqueuedJob job, bool json)
     {
         bool? replaced = job.Duplicate ? job.Replaced : null;
@@ -87,8 +87,8 @@ internal static class EnqueueCommand
 
     private static NewJob Template(ParseResult parsed)
     {
-        if (parsed.GetValue(Delay) is not null && parsed.GetValue(RunAt) is not null) throw new UsageException("--delay and --run-at exclude each other.");
-        if (parsed.GetValue(Skip) < 0) throw new UsageException($"--skip is {parsed.GetValue(Skip)}; it may be 0 or more.");
+        if (parsed.GetValue(Delay) is not null && parsed.GetValue(RunAt) is not null) throw new UsageException("--delay and --run-at cannot be used together.");
+        if (parsed.GetValue(Skip) < 0) throw new UsageException($"--skip is {parsed.GetValue(Skip)}; it must be at least 0.");
         return new NewJob
         {
             Delay = parsed.GetValue(Delay),
@@ -113,7 +113,7 @@ internal static class EnqueueCommand
         }
         catch (Exception exception) when (exception is FormatException or ArgumentException)
         {
-            throw new UsageException($"PAYLOAD is not JSON ({exception.Message}); --text sends it as a string.");
+            throw new UsageException($"PAYLOAD is not valid JSON ({exception.Message}); use --text to send it as a string.");
         }
     }
 }

@@ -5,12 +5,12 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Shows what happens to jobs, as it happens.</summary>
+/// <summary>Streams job state changes.</summary>
 internal static class EventsCommand
 {
-    private static readonly Argument<string?> Queue = new("QUEUE") { Description = "Only of this queue.", Arity = ArgumentArity.ZeroOrOne };
+    private static readonly Argument<string?> Queue = new("QUEUE") { Description = "Show only events of this queue.", Arity = ArgumentArity.ZeroOrOne };
 
-    public static Command Build() => ClientCommand.Build("events", "What happens to jobs, as it happens, until Ctrl-C.", [Queue], RunAsync);
+    public static Command Build() => ClientCommand.Build("events", "Stream job state changes until Ctrl-C is pressed.", [Queue], RunAsync);
 
     private static async Task<int> RunAsync(ClientCommand run)
     {
@@ -22,7 +22,7 @@ internal static class EventsCommand
     {
         if (happened.IsGap)
         {
-            Colored.WriteError("some events were missed here.");
+            Colored.WriteError("some events were missed at this point.");
             return;
         }
 

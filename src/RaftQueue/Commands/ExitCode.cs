@@ -2,7 +2,7 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>What the process tells its caller.</summary>
+/// <summary>The exit codes of the process.</summary>
 internal static class ExitCode
 {
     public const int Done = 0;
@@ -10,7 +10,7 @@ internal static class ExitCode
     public const int WrongUsage = 2;
     public const int OutcomeUnknown = 3;
 
-    /// <summary>Says why it failed.</summary>
+    /// <summary>Prints an error and returns the failure exit code.</summary>
     public static int Fail(string why)
     {
         Colored.WriteError(why);

@@ -8,22 +8,24 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Asks one node whether it can serve: for containers' health checks, where no other HTTP client is at hand.</summary>
+/// <summary>
+/// Checks whether a node is ready. It is intended for health checks in containers that have no other HTTP client.
+/// </summary>
 internal static class HealthCommand
 {
     public static Command Build()
     {
-        var url = new Argument<string>("URL") { Description = "The node's address; without a path, /healthz/ready is asked." };
-        var command = new Command("health", "Exit 0 when a node is ready, 1 when it is not.") { url };
+        var url = new Argument<string>("URL") { Description = "The node's address. If it has no path, /healthz/ready is used." };
+        var command = new Command("health", "Check a node's health. Exits with 0 if the node is ready and 1 otherwise.") { url };
         var access = new ClientSettings();
-        var json = new Option<bool>("--json") { Description = "One JSON object." };
+        var json = new Option<bool>("--json") { Description = "Print the result as one JSON object." };
         access.AddAccessTo(command);
         command.Add(json);
         command.SetAction(async (parsed, _) =>
         {
             if (!Uri.TryCreate(parsed.GetValue(url), UriKind.Absolute, out Uri? address) || address.Scheme is not ("http" or "https"))
             {
-                throw new UsageException($"\"{parsed.GetValue(url)}\" is no address like http://127.0.0.1:8080.");
+                throw new UsageException($"\"{parsed.GetValue(url)}\" is not a valid URL; expected an address such as http://127.0.0.1:8080.");
             }
 
             using HttpClient http = Connect(access.Authorities(parsed));
@@ -39,7 +41,7 @@ internal static class HealthCommand
     public static HttpClient Connect(X509Certificate2Collection? authorities = null) =>
         new(ApiClient.OwnHandler(authorities)) { Timeout = TimeSpan.FromSeconds(2) };
 
-    /// <summary>Whether the node says that it is ready, and in which words.</summary>
+    /// <summary>Returns whether the node reports that it is ready, and a description of the result.</summary>
     public static async Task<(bool IsReady, string Answer)> AskAsync(HttpClient http, Uri address)
     {
         try

@@ -4,35 +4,37 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Brings the jobs of another queue from its Redis. Only a run loads the library that speaks with Redis.</summary>
+/// <summary>
+/// Imports the jobs of another queue system from its Redis. The Redis client library is loaded only when this command runs.
+/// </summary>
 internal static class ImportCommand
 {
-    private static readonly Argument<string> Source = new Argument<string>("SOURCE") { Description = "Whose jobs they are: sidekiq, resque, celery, rq or bullmq." }
+    private static readonly Argument<string> Source = new Argument<string>("SOURCE") { Description = "The system to import from: sidekiq, resque, celery, rq or bullmq." }
         .AcceptOnlyFromAmong("sidekiq", "resque", "celery", "rq", "bullmq");
 
     private static readonly Argument<string?> Address = new("ADDRESS")
     {
-        Description = "Its Redis, redis://[[USER]:PASSWORD@]HOST[:PORT][/DB], or rediss:// for TLS. Better as REDIS_URL where it has a password: others on this machine can read command lines.",
+        Description = "The Redis address: redis://[[USER]:PASSWORD@]HOST[:PORT][/DB], or rediss:// for TLS. If it contains a password, prefer REDIS_URL, because other users of this machine can read command lines.",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private static readonly Option<string[]> Queues = new("--queue") { Description = "Only jobs of this queue; may be repeated.", HelpName = "NAME" };
+    private static readonly Option<string[]> Queues = new("--queue") { Description = "Import only the jobs of this queue. Can be repeated.", HelpName = "NAME" };
 
-    private static readonly Option<bool> Delete = new("--delete") { Description = "Remove from Redis what the cluster has. Without it jobs are copied." };
+    private static readonly Option<bool> Delete = new("--delete") { Description = "Delete each job from Redis once the cluster has it. By default, jobs are only copied." };
 
-    private static readonly Option<bool> DryRun = new("--dry-run") { Description = "Only count what there is, and what would stay." };
+    private static readonly Option<bool> DryRun = new("--dry-run") { Description = "Only count the jobs that would and would not be imported." };
 
-    private static readonly Option<bool> Force = new("--force") { Description = "The workers that Redis knows of are dead: do not wait for them to say so." };
+    private static readonly Option<bool> Force = new("--force") { Description = "Import even if Redis still lists active workers. Use this only if they are dead." };
 
     public static Command Build() => ClientCommand.Build(
-        "import", "Moves the jobs of Sidekiq, Resque, Celery, RQ or BullMQ here from their Redis.", [Source, Address, Queues, Delete, DryRun, Force], RunAsync);
+        "import", "Import jobs from the Redis of Sidekiq, Resque, Celery, RQ or BullMQ.", [Source, Address, Queues, Delete, DryRun, Force], RunAsync);
 
     private static async Task<int> RunAsync(ClientCommand run)
     {
         ParseResult parsed = run.Parsed;
         string source = parsed.GetValue(Source)!;
         string? address = parsed.GetValue(Address) ?? Environment.GetEnvironmentVariable("REDIS_URL");
-        RedisAddress redis = RedisAddress.Parse(address ?? "") ?? throw new UsageException($"ADDRESS is {(address is null ? "missing" : "none")}; it may be like redis://127.0.0.1:6379/0, or stand in REDIS_URL.");
+        RedisAddress redis = RedisAddress.Parse(address ?? "") ?? throw new UsageException($"ADDRESS is {(address is null ? "missing" : "invalid")}; pass a URL such as redis://127.0.0.1:6379/0, or set REDIS_URL.");
         await using Importer importer = await Importer.ConnectAsync(source, redis);
         var progress = new ProgressLine(TimeSpan.FromSeconds(10));
         var options = new ImportOptions
@@ -47,9 +49,9 @@ internal static class ImportCommand
         };
         if (!options.DryRun)
         {
-            if (!options.Delete && !importer.CanCopy) throw new UsageException($"jobs of {source} have no ids, so they cannot be copied, only moved: with --delete.");
+            if (!options.Delete && !importer.CanCopy) throw new UsageException($"{source} jobs have no ids, so they can only be moved, not copied; use --delete.");
             if (!parsed.GetValue(Force) && await importer.FindWorkerAsync() is { } worker)
-                return ExitCode.Fail($"{worker} is still at work, and would do the same jobs. Stop all workers of {source} first; --force if it is dead.");
+                return ExitCode.Fail($"{worker} is still at work and would process the same jobs. Stop all {source} workers first, or use --force if it is dead.");
         }
 
         try
@@ -91,12 +93,12 @@ internal static class ImportCommand
             table.Add([queue, .. moved.Select(Cell.Some), Cell.Some(tally.Schedules), Cell.Some(tally.Known), notMoved]);
         }
 
-        if (!json) table.Write("there are no jobs");
+        if (!json) table.Write("No jobs found.");
         foreach ((string queue, QueueTally tally) in queues)
         {
             foreach ((string reason, StayingJobs jobs) in tally.Staying)
                 Colored.WriteError($"{queue}: {Words.Count(jobs.Count, "job")} not moved, for example {jobs.FirstId}: {reason}");
-            if (tally.HasPriorities && !options.DryRun) Console.Error.WriteLine($"{queue} has priorities, 9 first; give new jobs one, too");
+            if (tally.HasPriorities && !options.DryRun) Console.Error.WriteLine($"{queue} uses priorities (9 runs first); set a priority on new jobs too");
         }
 
         return queues.Values.Any(static tally => tally.Staying.Count > 0) ? ExitCode.Failed : ExitCode.Done;

@@ -3,12 +3,12 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>What goes through many jobs, as a purge does, and is waited for.</summary>
+/// <summary>Waits for an operation that processes many jobs, such as a purge.</summary>
 internal static class OperationCommand
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Waits until the operation is done and tells what it did.</summary>
+    /// <summary>Waits until the operation is done, and prints its result.</summary>
     public static async Task<int> FollowAsync(ClientCommand run, string id)
     {
         var progress = new ProgressLine(period: null);
@@ -24,10 +24,10 @@ internal static class OperationCommand
             await Task.Delay(LookEvery);
         }
 
-        Colored.WriteError($"operation {id} is forgotten.");
+        Colored.WriteError($"the record of operation {id} has expired, so its outcome is unknown.");
         return ExitCode.OutcomeUnknown;
     }
 
     private static void Write(OperationInfo operation) =>
-        Console.Out.WriteLine(Words.Count(operation.Changed, "job") + (operation.Skipped > 0 ? $", {operation.Skipped} left because their unique key is taken" : ""));
+        Console.Out.WriteLine(Words.Count(operation.Changed, "job") + (operation.Skipped > 0 ? $", {operation.Skipped} skipped because their unique key is in use" : ""));
 }

@@ -8,18 +8,21 @@ using RaftQueue.Top;
 
 namespace RaftQueue.Commands;
 
-/// <summary>The command `raftqueue`: parses, runs, and turns what happened into an exit code and one line.</summary>
+/// <summary>
+/// The <c>raftqueue</c> command. It parses the command line, runs the subcommand, and converts failures into an exit code and a
+/// one-line message.
+/// </summary>
 internal static class RaftQueueCommand
 {
     public static async Task<int> RunAsync(string[] args)
     {
-        // Everything behind `--` belongs to the command that `work` runs, word for word.
+        // Everything after `--` is passed verbatim to the command that `work` runs.
         int dashes = args is ["work", ..] ? Array.IndexOf(args, "--") : -1;
         string[] childCommand = dashes < 0 ? [] : args[(dashes + 1)..];
         string[] own = dashes < 0 ? args : args[..dashes];
         if (own is ["help", .. string[] about]) own = [.. about, "--help"];
 
-        // A server's settings are its own to read: `--RaftQueue:NodeId=2` is no option that could be declared here.
+        // The server parses its own settings, because an option such as `--RaftQueue:NodeId=2` cannot be declared here.
         bool asksForHelp = own.Any(arg => arg is "-h" or "-?" or "--help");
         if (own is ["serve", ..] && !asksForHelp) return await ServeCommand.RunAsync(own[1..]);
         if (own is ["restore", [not '-', ..] file, .. string[] settings] && !asksForHelp) return RaftQueueRestore.Run(file, settings);
@@ -35,7 +38,10 @@ internal static class RaftQueueCommand
         return await InvokeAsync(parsed);
     }
 
-    /// <summary>The parser would take the next word for the value in <c>--type= mail</c>, and so for instance cancel other jobs than those of a queue.</summary>
+    /// <summary>
+    /// Makes empty option values explicit. Otherwise the parser would use the next word as the value in <c>--type= mail</c>, and
+    /// a command could cancel jobs outside the intended queue.
+    /// </summary>
     private static IEnumerable<string> WithEmptyValues(string[] args)
     {
         int end = Array.IndexOf(args, "--") is var dashes and >= 0 ? dashes : args.Length;
@@ -63,7 +69,7 @@ internal static class RaftQueueCommand
         }
     }
 
-    /// <summary>One line about a failed request, and the exit code for it.</summary>
+    /// <summary>Prints a failed request's error and returns the matching exit code.</summary>
     public static int Report(RaftQueueException exception)
     {
         Colored.WriteError($"{exception.Code}: {exception.Message.ReplaceLineEndings(" ")}");
@@ -75,7 +81,7 @@ internal static class RaftQueueCommand
 
     internal static RootCommand Build(string[] childCommand)
     {
-        var root = new RootCommand("A job queue that several nodes keep by Raft: replicated, durable, with nothing beside it.")
+        var root = new RootCommand("RaftQueue: a durable, Raft-replicated job queue that needs no external database.")
         {
             DevCommand.Build(),
             ServeCommand.Build(),

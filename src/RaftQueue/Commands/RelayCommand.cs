@@ -8,25 +8,25 @@ using RaftQueue.Relay;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Enqueues the jobs that applications have written to the outbox in their database.</summary>
+/// <summary>Enqueues the jobs that applications have written to the outbox table in their database.</summary>
 internal static class RelayCommand
 {
     private const string Variable = "RAFTQUEUE_DATABASE";
 
     private static readonly Argument<string?> Database = new("DATABASE")
     {
-        Description = $"Where the outbox is: postgres://USER:PASSWORD@HOST/NAME or mysql://… Better as {Variable}: others on this machine can read command lines.",
+        Description = $"The database that holds the outbox: postgres://USER:PASSWORD@HOST/NAME or mysql://… Prefer {Variable}, because other users of this machine can read command lines.",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
     private static readonly Option<bool> Drain = new("--drain") { Description = "Stop when the outbox is empty." };
 
-    private static readonly Option<string?> PrintSchema = new("--print-schema") { Description = "Print the SQL that makes the tables, for postgres or mysql, and do nothing else.", HelpName = "KIND" };
+    private static readonly Option<string?> PrintSchema = new("--print-schema") { Description = "Print the SQL that creates the outbox tables for postgres or mysql, and exit.", HelpName = "KIND" };
 
     public static Command Build()
     {
         PrintSchema.AcceptOnlyFromAmong("postgres", "mysql");
-        var command = new Command("relay", "Enqueues the jobs that applications write to a table of their database, each in the transaction that it belongs to.")
+        var command = new Command("relay", "Relay jobs from a transactional outbox table in PostgreSQL or MySQL to the cluster.")
         {
             Database,
             Drain,
@@ -46,7 +46,7 @@ internal static class RelayCommand
             return ExitCode.Done;
         }
 
-        string address = parsed.GetValue(Database) ?? Environment.GetEnvironmentVariable(Variable) ?? throw new UsageException($"no DATABASE, and {Variable} is not set.");
+        string address = parsed.GetValue(Database) ?? Environment.GetEnvironmentVariable(Variable) ?? throw new UsageException($"DATABASE is missing, and {Variable} is not set.");
         await using DbDataSource database = DatabaseAddress.Open(address);
         using RaftQueueClient client = settings.ConnectSilently(parsed);
         using MeterProvider? metrics = string.IsNullOrEmpty(Environment.GetEnvironmentVariable("OTEL_EXPORTER_OTLP_ENDPOINT"))

@@ -3,17 +3,17 @@ using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Makes the data directory of one node of a new cluster from a backup.</summary>
+/// <summary>Creates the data directory of one node of a new cluster from a backup.</summary>
 internal static class RestoreCommand
 {
     public static Command Build()
     {
-        var file = new Argument<string>("FILE") { Description = "What 'raftqueue backup' made." };
+        var file = new Argument<string>("FILE") { Description = "A backup file created by 'raftqueue backup'." };
         var config = new Option<string>("--config") { Description = "The node's settings file. Its DataDirectory must be empty.", HelpName = "FILE" };
         var command = new Command(
             "restore",
-            "Makes a node's data directory from a backup. A new cluster begins with it: run this for every node with the same file, then start them."
-            + " Other settings come as for 'serve'.")
+            "Create a node's data directory from a backup. To start a new cluster, run this for every node with the same file, and then start the nodes."
+            + " Other settings are read as for 'serve'.")
         {
             file, config,
         };

@@ -7,19 +7,25 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Commands;
 
 /// <summary>
-/// Puts a new process of the same program in the place of this one (execve): same number, arguments, environment, input and output, and
-/// nothing else of it. For a node whose state in memory is of no use any more while its next start mends what is on the disk, so that it
-/// need not wait for somebody who starts it.
+/// Replaces this process with a new instance of the same program (execve). Only the process id, arguments, environment and
+/// standard streams are preserved. A node uses this when its in-memory state is unusable but a restart will repair the data on
+/// disk, so that it does not depend on an external supervisor.
 /// </summary>
 internal static unsafe partial class SelfRestart
 {
-    /// <summary>Tells the new process when, in Unix seconds.</summary>
+    /// <summary>Passes the time of the restart to the new process, in Unix seconds.</summary>
     private const string Variable = "RAFTQUEUE_STARTED_AGAIN";
 
-    /// <summary>Who fails again so soon is not mended by it: that is for somebody to look at.</summary>
+    /// <summary>
+    /// The minimum time between restarts. If a node fails again sooner, restarting does not help and an operator has to
+    /// investigate.
+    /// </summary>
     private const long LeastSeconds = 60;
 
-    /// <summary>Returns only when there is no new process: on another system, too soon after the last one, or because the call failed.</summary>
+    /// <summary>
+    /// Restarts the process. Returns only if that is not possible: on a platform other than Linux, too soon after the last
+    /// restart, or if the call fails.
+    /// </summary>
     public static void Try()
     {
         if (!Platform.IsLinux) return;
@@ -33,10 +39,12 @@ internal static unsafe partial class SelfRestart
         foreach (System.Collections.DictionaryEntry each in Environment.GetEnvironmentVariables()) variables.Add($"{each.Key}={each.Value}");
         Console.Out.Flush();
         Execute(program, NativeList(arguments), NativeList(variables));
-        Console.Error.WriteLine($"raftqueue: {program} cannot be started again: errno {Marshal.GetLastPInvokeError()}");
+        Console.Error.WriteLine($"raftqueue: cannot restart {program}: errno {Marshal.GetLastPInvokeError()}");
     }
 
-    /// <summary>Ends with a null, as execve wants it. Never freed: the process is over.</summary>
+    /// <summary>
+    /// Builds a null-terminated array for execve. It is never freed, because the process is about to be replaced.
+    /// </summary>
     private static byte** NativeList(IReadOnlyCollection<string> values)
     {
         byte** list = (byte**)NativeMemory.AllocZeroed((nuint)values.Count + 1, (nuint)sizeof(byte*));

@@ -3,19 +3,22 @@ using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Runs one node until it is told to stop.</summary>
+/// <summary>Runs one node until it is signaled to stop.</summary>
 internal static class ServeCommand
 {
-    /// <summary>Makes the node stop when its standard input ends: how `dev` takes its nodes with it, whatever becomes of it.</summary>
+    /// <summary>
+    /// Makes the node stop when its standard input is closed. This is how the nodes of <c>dev</c> stop when <c>dev</c> exits for
+    /// any reason.
+    /// </summary>
     public const string StopWithInput = "--stop-with-input";
 
-    /// <summary>How long a node may take to stop after its parent is gone.</summary>
+    /// <summary>How long a node may take to stop after its parent has exited.</summary>
     private static readonly TimeSpan OrphanPatience = TimeSpan.FromSeconds(15);
 
-    /// <summary>For the help page; the settings are read by the server.</summary>
+    /// <summary>Builds the command for the help page only. The server parses the settings itself.</summary>
     public static Command Build() => new(
         "serve",
-        "Runs one node. Settings also come from the environment (RaftQueue__NodeId=2) and the command line (--RaftQueue:NodeId=2).")
+        "Run one node. Settings can also be given as environment variables (RaftQueue__NodeId=2) or on the command line (--RaftQueue:NodeId=2).")
     {
         new Option<string>("--config") { Description = "The settings file.", HelpName = "FILE" },
     };
@@ -42,6 +45,6 @@ internal static class ServeCommand
         input.CopyTo(Stream.Null);
         stop.Cancel();
         Thread.Sleep(OrphanPatience);
-        Environment.FailFast("The parent process is gone and the node did not stop.");
+        Environment.FailFast("The parent process has exited and the node did not stop in time.");
     }
 }

@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace RaftQueue.Commands;
 
-/// <summary>SIGINT and SIGTERM as two tokens: the first signal asks to stop, the second to stop at once.</summary>
+/// <summary>
+/// Exposes SIGINT, SIGTERM and SIGHUP as two tokens. The first signal requests a graceful stop, and the second an immediate one.
+/// </summary>
 internal sealed class StopSignals : IDisposable
 {
     private readonly CancellationTokenSource _stop = new();

@@ -3,12 +3,15 @@ using System.Globalization;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Points in time as RFC 3339 has them. The framework's own parser takes "8 March" for the first of March 2008, and "1.5" for the fifth of January.</summary>
+/// <summary>
+/// Parses and formats RFC 3339 timestamps. The framework's default parser is too lenient: it reads "8 March" as March 1, 2008,
+/// and "1.5" as January 5.
+/// </summary>
 internal static class Times
 {
     private static readonly string[] Formats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK"];
 
-    /// <summary>An option that holds a time; without an offset it is UTC.</summary>
+    /// <summary>Creates an option whose value is a timestamp. A value without an offset is UTC.</summary>
     public static Option<DateTimeOffset?> Option(string name, string description) => new(name)
     {
         Description = description,
@@ -17,7 +20,7 @@ internal static class Times
         {
             string text = result.Tokens.Single().Value;
             if (DateTimeOffset.TryParseExact(text, Formats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)) return time;
-            result.AddError($"\"{text}\" is no time; it may be 2030-01-31T12:00:00Z, or 2030-01-31T12:00:00+01:00.");
+            result.AddError($"\"{text}\" is not a valid time; use a value such as 2030-01-31T12:00:00Z or 2030-01-31T12:00:00+01:00.");
             return null;
         },
     };

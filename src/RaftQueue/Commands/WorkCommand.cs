@@ -5,7 +5,7 @@ using RaftQueue.Work;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Leases jobs and runs a command on each.</summary>
+/// <summary>Leases jobs and runs a command for each one.</summary>
 internal static class WorkCommand
 {
     private static readonly TimeSpan DefaultGrace = TimeSpan.FromSeconds(25);
@@ -13,46 +13,46 @@ internal static class WorkCommand
 
     private static readonly Argument<string[]> Queues = new("QUEUE")
     {
-        Description = "Queues in strict order: all the first has, then the next. Or each with a weight, mail=3 reports=1, to share the work out.",
+        Description = "The queues, in strict priority order: a queue is used only if the earlier ones have no ready jobs. To share the work instead, give each a weight: mail=3 reports=1.",
         Arity = ArgumentArity.OneOrMore,
     };
 
     private static readonly Option<int> Concurrency = new("--concurrency")
     {
-        Description = "Commands that run at once.",
+        Description = "Number of commands to run concurrently.",
         HelpName = "N",
         DefaultValueFactory = _ => 1,
     };
 
     private static readonly Option<int?> LeaseMs = new("--lease-ms")
     {
-        Description = "How long a job is held between extensions; the default is the queue's.",
+        Description = "Lease duration in milliseconds. The lease is extended while the command runs. Default: the queue's setting.",
         HelpName = "MS",
     };
 
     private static readonly Option<TimeSpan?> Grace = Durations.Option(
-        "--grace", "25s", "How long commands may run on after SIGTERM or Ctrl-C; then they are ended and their jobs handed back. Default 25s.");
+        "--grace", "25s", "How long running commands may continue after SIGTERM or Ctrl-C. They are then terminated and their jobs are returned to the queue. Default: 25s.");
 
-    private static readonly Option<bool> Once = new("--once") { Description = "Stop after one job; exit 1 when it failed." };
+    private static readonly Option<bool> Once = new("--once") { Description = "Stop after one job. Exit with 1 if it failed." };
 
-    private static readonly Option<bool> Drain = new("--drain") { Description = "Stop when no job is ready any more; a paused queue counts as empty." };
+    private static readonly Option<bool> Drain = new("--drain") { Description = "Stop when no more jobs are ready. A paused queue counts as empty." };
 
-    private static readonly Option<string?> Name = new("--worker") { Description = "The worker's name; the default is host and process id.", HelpName = "NAME" };
+    private static readonly Option<string?> Name = new("--worker") { Description = "The worker's name. Default: the host name and process id.", HelpName = "NAME" };
 
     public static Command Build(string[] childCommand) => ClientCommand.Build(
         "work",
-        "Runs a command for each job of a queue; the payload comes on its standard input.",
+        "Run a command for each job in a queue, with the payload on its standard input.",
         [Queues, Concurrency, LeaseMs, Grace, Once, Drain, Name],
         run => RunAsync(run, childCommand));
 
     private static async Task<int> RunAsync(ClientCommand run, string[] childCommand)
     {
         ParseResult parsed = run.Parsed;
-        if (childCommand.Length == 0) throw new UsageException("no command; it comes after the queues: raftqueue work QUEUE -- COMMAND");
+        if (childCommand.Length == 0) throw new UsageException("missing command; put it after the queues: raftqueue work QUEUE -- COMMAND");
         UsageException.ThrowUnlessWithin("--concurrency", parsed.GetValue(Concurrency), 1, 1000);
         UsageException.ThrowUnlessWithin("--lease-ms", parsed.GetValue(LeaseMs), 100, 43_200_000);
         TimeSpan grace = parsed.GetValue(Grace) ?? DefaultGrace;
-        if (grace > LongestGrace) throw new UsageException("--grace may be a day at most.");
+        if (grace > LongestGrace) throw new UsageException("--grace must be at most 1d.");
         using var followUps = new FollowUpFiles();
         var child = new ChildCommand(childCommand, followUps);
         child.Check();
@@ -61,7 +61,7 @@ internal static class WorkCommand
         var jobs = new WorkRun(child, followUps, childCommand[0], run.IsJson, abort, signals.Stop);
         using CancellationTokenRegistration stopping = signals.Stop.Register(() =>
         {
-            if (jobs.Running > 0) Console.Error.WriteLine($"raftqueue: stopping; what runs ({jobs.Running}) has {grace.TotalSeconds:0.#} s to finish, another signal ends it now");
+            if (jobs.Running > 0) Console.Error.WriteLine($"raftqueue: stopping; waiting up to {grace.TotalSeconds:0.#} s for {jobs.Running} running command(s); send another signal to terminate them now");
             abort.CancelAfter(grace);
         });
         var options = new WorkerOptions
@@ -75,14 +75,14 @@ internal static class WorkCommand
             OnError = error => Colored.WriteError($"{error.Code}: {error.Message.ReplaceLineEndings(" ")}"),
         };
         if (parsed.GetValue(Name) is { } name) options = options with { Name = name };
-        TellPerson($"waiting for jobs of {string.Join(", ", options.Queues)}; Ctrl-C stops");
+        TellPerson($"waiting for jobs in {string.Join(", ", options.Queues)}; press Ctrl-C to stop");
         await new Worker(run.Client, options, jobs.HandleAsync).RunAsync(signals.Stop, abort.Token);
         TellPerson($"{jobs.Succeeded} succeeded, {jobs.Failed} failed, {jobs.HandedBack} handed back");
         if (jobs.CannotStart is { } why) return ExitCode.Fail(why);
         return parsed.GetValue(Once) && jobs.Failed + jobs.HandedBack > 0 ? ExitCode.Failed : ExitCode.Done;
     }
 
-    /// <summary>A log has a line for each job and needs no more.</summary>
+    /// <summary>Prints a message only on a terminal. A log already has one line per job and needs nothing else.</summary>
     private static void TellPerson(string text)
     {
         if (!Console.IsErrorRedirected) Console.Error.WriteLine($"raftqueue: {text}");

@@ -4,8 +4,8 @@ using RaftQueue.Server.Hosting;
 namespace RaftQueue.Dev;
 
 /// <summary>
-/// Starts the nodes of a local cluster, reports what becomes of them, and stops them all. A node that dies stays dead, so that an
-/// experiment with kill -9 shows what it is meant to show; unless restarts are asked for.
+/// Starts the nodes of a local cluster, reports their exits, and stops them. Unless restarts are requested, a node that dies is
+/// not restarted, so that an experiment with kill -9 has a visible effect.
 /// </summary>
 internal sealed class DevCluster(DevFiles files, bool restart)
 {
@@ -17,13 +17,16 @@ internal sealed class DevCluster(DevFiles files, bool restart)
     private readonly Dictionary<int, NodeProcess> _running = [];
     private int _badExits;
 
-    /// <summary>Runs until <paramref name="stop"/> or until no node is left; <paramref name="abort"/> kills what has not stopped.</summary>
+    /// <summary>
+    /// Runs until <paramref name="stop"/> is cancelled or all nodes have exited. <paramref name="abort"/> kills the nodes that
+    /// have not stopped yet.
+    /// </summary>
     public async Task<int> RunAsync(CancellationToken stop, CancellationToken abort)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Task[] nodes = [.. Enumerable.Range(1, files.Nodes).Select(node => KeepAsync(node, stop))];
         foreach (int node in Enumerable.Range(1, files.Nodes)) Say($"node {node}  {files.Http(node)}{(files.Faktory(node) is { } faktory ? $"  Faktory tcp://{faktory}" : "")}  log {files.LogFile(node)}");
-        Say("Ctrl-C stops all nodes.");
+        Say("Press Ctrl-C to stop all nodes.");
         Task announcing = AnnounceAsync(ended.Token);
         Task allEnded = Task.WhenAll(nodes);
         await Task.WhenAny(allEnded, Task.Delay(Timeout.InfiniteTimeSpan, stop));
@@ -32,7 +35,7 @@ internal sealed class DevCluster(DevFiles files, bool restart)
         await announcing;
         if (wasAsked) await StopAsync(allEnded, abort);
         await allEnded;
-        if (!wasAsked) Say("no node is left");
+        if (!wasAsked) Say("all nodes have exited");
         return wasAsked && _badExits == 0 ? ExitCode.Done : ExitCode.Failed;
     }
 
@@ -48,7 +51,8 @@ internal sealed class DevCluster(DevFiles files, bool restart)
             lock (_lock) _running.Remove(node);
             if (code != ExitCode.Done || !stop.IsCancellationRequested) Report(process, code);
 
-            // Exit code 2 is a wrong setting or a refused directory: another start would say the same, as a removed node would.
+            // Exit code 2 means an invalid setting or a rejected data directory, so a restart would fail the same way. The same
+            // applies to a removed node.
             if (!restart || code is ExitCode.WrongUsage || IsRemoved(process)) return;
             await Task.Delay(RestartAfter, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -59,8 +63,8 @@ internal sealed class DevCluster(DevFiles files, bool restart)
     private void Report(NodeProcess process, int code)
     {
         string signal = code > 128 ? $" (signal {code - 128})" : "";
-        Say($"node {process.Node}  process {process.ProcessId} ended with exit code {code}{signal}");
-        if ((code > 128 || code == ExitCode.Done) && !restart && !IsRemoved(process)) Say($"node {process.Node}  starts again with: {Environment.ProcessPath} serve {string.Join(' ', files.ServeArguments(process.Node))}   (dev --restart does it by itself)");
+        Say($"node {process.Node}  process {process.ProcessId} exited with code {code}{signal}");
+        if ((code > 128 || code == ExitCode.Done) && !restart && !IsRemoved(process)) Say($"node {process.Node}  to restart it, run: {Environment.ProcessPath} serve {string.Join(' ', files.ServeArguments(process.Node))}   (dev --restart does this automatically)");
         if (code is ExitCode.Failed or ExitCode.WrongUsage or 134)
         {
             foreach (string line in process.Tail.TakeLast(5)) Say($"node {process.Node}  | {line}");
@@ -82,13 +86,13 @@ internal sealed class DevCluster(DevFiles files, bool restart)
         {
             foreach (NodeProcess process in _running.Values)
             {
-                Say($"node {process.Node}  did not stop in time and is killed");
+                Say($"node {process.Node}  did not stop in time; killing it");
                 process.Kill();
             }
         }
     }
 
-    /// <summary>Says when all nodes are ready, which is also when the cluster has a leader.</summary>
+    /// <summary>Prints a message when all nodes are ready, which implies that the cluster has a leader.</summary>
     private async Task AnnounceAsync(CancellationToken ended)
     {
         using HttpClient http = HealthCommand.Connect();
@@ -105,9 +109,9 @@ internal sealed class DevCluster(DevFiles files, bool restart)
         Say($"dashboard  {files.Http(1)}");
         if (ClientSettings.DefaultServers.StartsWith(files.Http(1).ToString().TrimEnd('/'), StringComparison.Ordinal)) return;
 
-        // Other commands would go to another cluster on this machine, or to none.
+        // With non-default ports, other commands would connect to a different local cluster or to none.
         string servers = string.Join(',', Enumerable.Range(1, files.Nodes).Select(node => files.Http(node).ToString().TrimEnd('/')));
-        Say($"for raftqueue in other terminals:  export RAFTQUEUE_SERVER={servers}");
+        Say($"to use this cluster from other terminals:  export RAFTQUEUE_SERVER={servers}");
     }
 
     private static void Say(string line)

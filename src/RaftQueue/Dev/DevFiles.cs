@@ -6,8 +6,9 @@ using RaftQueue.Commands;
 namespace RaftQueue.Dev;
 
 /// <summary>
-/// The directory of a local cluster: dev.json says what it was made as, nodeN.json is a node's settings file, nodeN its data
-/// directory and nodeN.log what it printed. Addresses stay as they were made, because the cluster's log holds the members.
+/// The directory of a local cluster. dev.json records the options that it was created with. For each node, nodeN.json is the
+/// settings file, nodeN the data directory, and nodeN.log the output. The addresses cannot change later, because the members are
+/// stored in the cluster's log.
 /// </summary>
 internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Directory = "")
 {
@@ -16,7 +17,9 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
     private static readonly JsonSerializerOptions Strict = new(JsonSerializerDefaults.Web) { RespectRequiredConstructorParameters = true };
 
-    /// <summary>The first port for clients of Faktory; null: none. It is of this run, and not written down.</summary>
+    /// <summary>
+    /// Gets the first port for Faktory clients, or null if disabled. It applies only to this run and is not saved.
+    /// </summary>
     public int? FaktoryPort { get; private init; }
 
     public string ConfigFile(int node) => Path.Combine(Directory, $"node{node}.json");
@@ -25,21 +28,23 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
 
     public Uri Http(int node) => new($"http://127.0.0.1:{Port + node - 1}");
 
-    /// <summary>Where a node serves clients of Faktory; null: nowhere.</summary>
+    /// <summary>Returns the address at which a node serves Faktory clients, or null if disabled.</summary>
     public string? Faktory(int node) => FaktoryPort is { } first ? $"127.0.0.1:{first + node - 1}" : null;
 
-    /// <summary>What <c>raftqueue serve</c> is started with for a node.</summary>
+    /// <summary>Returns the arguments of <c>raftqueue serve</c> for a node.</summary>
     public string[] ServeArguments(int node) =>
         Faktory(node) is { } faktory ? ["--config", ConfigFile(node), $"--RaftQueue:Faktory={faktory}"] : ["--config", ConfigFile(node)];
 
-    /// <summary>Opens the directory of an earlier run, or makes a new one.</summary>
-    /// <param name="directory">Where.</param>
-    /// <param name="nodes">How many nodes; null means three, or as before.</param>
-    /// <param name="port">The first HTTP port; null means 8001, or as before.</param>
-    /// <param name="peerPort">The first port between nodes; null means 1,000 above <paramref name="port"/>, or as before.</param>
-    /// <param name="faktoryPort">The first port for clients of Faktory; null for none.</param>
-    /// <exception cref="UsageException">The directory was made with other numbers.</exception>
-    /// <exception cref="IOException">A port is taken; nothing was written.</exception>
+    /// <summary>
+    /// Opens the directory of an earlier run, or creates a new one. For an existing directory, a null node count or port keeps
+    /// the saved value.
+    /// </summary>
+    /// <param name="nodes">The number of nodes. The default is 3.</param>
+    /// <param name="port">The first HTTP port. The default is 8001.</param>
+    /// <param name="peerPort">The first peer port. The default is <paramref name="port"/> plus 1,000.</param>
+    /// <param name="faktoryPort">The first port for Faktory clients, or null to disable them.</param>
+    /// <exception cref="UsageException">The directory was created with different values.</exception>
+    /// <exception cref="IOException">A port is in use. Nothing was written.</exception>
     public static DevFiles Open(string directory, int? nodes, int? port, int? peerPort, int? faktoryPort)
     {
         directory = Path.GetFullPath(directory);
@@ -72,7 +77,7 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
         }
         catch (JsonException exception)
         {
-            throw new UsageException($"{file} is not what 'raftqueue dev' wrote: {exception.Message}");
+            throw new UsageException($"{file} is not a valid 'raftqueue dev' file: {exception.Message}");
         }
     }
 
@@ -80,20 +85,23 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
     {
         if (asked is not null && asked != before)
         {
-            throw new UsageException($"{option} is {asked}, but {directory} holds a cluster that was made with {before}; leave it out, or give another --data.");
+            throw new UsageException($"{option} is {asked}, but the cluster in {directory} was created with {before}; omit the option, or use a different --data directory.");
         }
     }
 
-    /// <summary>Looks before any node starts: each would say it for itself, at length, and a cluster that runs here already would pass for this one.</summary>
+    /// <summary>
+    /// Checks the ports before any node starts. Otherwise each node would print its own long error, and a cluster that is already
+    /// running on these ports would be mistaken for this one.
+    /// </summary>
     private void CheckPorts(string otherData)
     {
         HashSet<int> taken = [.. IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Select(listener => listener.Port)];
         foreach (int port in Enumerable.Range(FaktoryPort ?? 0, FaktoryPort is null ? 0 : Nodes).Where(taken.Contains))
-            throw new IOException($"port {port} is taken, perhaps by Faktory itself; nothing was started. Try --faktory {port + OtherPortsAbove}");
+            throw new IOException($"port {port} is in use, perhaps by Faktory itself; nothing was started. Try --faktory {port + OtherPortsAbove}");
         foreach (int port in Enumerable.Range(Port, Nodes).Concat(Enumerable.Range(PeerPort, Nodes)).Where(taken.Contains))
         {
             throw new IOException(
-                $"port {port} is taken, perhaps by another 'raftqueue dev'; nothing was started. Try --port {Port + OtherPortsAbove}{otherData}");
+                $"port {port} is in use, perhaps by another 'raftqueue dev'; nothing was started. Try --port {Port + OtherPortsAbove}{otherData}");
         }
     }
 
@@ -115,7 +123,7 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
 
     private string Peer(int node) => $"127.0.0.1:{PeerPort + node - 1}";
 
-    /// <summary>For nobody else's eyes.</summary>
+    /// <summary>Writes a JSON file that only its owner can read.</summary>
     private static void Write<T>(string file, T content)
     {
         var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };

@@ -3,8 +3,8 @@ using System.Text;
 namespace RaftQueue.Dev;
 
 /// <summary>
-/// What a node prints, in a file beside its data. A full disk costs lines and nothing else: the node prints on, and the next line that is
-/// written is told how many are missing. Any thread.
+/// Writes a node's output to a file next to its data directory. If the disk is full, lines are dropped but the node keeps
+/// running, and the next successful write reports how many lines are missing. Thread-safe.
 /// </summary>
 internal sealed class NodeLog(Stream file) : IDisposable
 {

@@ -4,8 +4,8 @@ using RaftQueue.Commands;
 namespace RaftQueue.Dev;
 
 /// <summary>
-/// One node as a process of its own. Its standard input is a pipe that this process holds open: when this process ends, however it
-/// ends, the node sees the end of its input and stops.
+/// A node that runs as a child process. Its standard input is a pipe that this process holds open. When this process exits for
+/// any reason, the node sees the end of its input and stops.
 /// </summary>
 internal sealed class NodeProcess : IDisposable
 {
@@ -26,7 +26,7 @@ internal sealed class NodeProcess : IDisposable
 
     public int ProcessId => _process.Id;
 
-    /// <summary>The last lines that the node printed.</summary>
+    /// <summary>Gets the last lines that the node printed.</summary>
     public IReadOnlyList<string> Tail
     {
         get
@@ -45,14 +45,16 @@ internal sealed class NodeProcess : IDisposable
             RedirectStandardError = true,
         };
 
-        // Run as `dotnet raftqueue.dll`, the process is dotnet and the program its first argument.
+        // When run as `dotnet raftqueue.dll`, the executable is dotnet and the program must be its first argument.
         if (Path.GetFileNameWithoutExtension(start.FileName) == "dotnet") start.ArgumentList.Add(Path.Combine(AppContext.BaseDirectory, "raftqueue.dll"));
         foreach (string argument in (string[])["serve", .. files.ServeArguments(node), ServeCommand.StopWithInput]) start.ArgumentList.Add(argument);
         Process process = Process.Start(start) ?? throw new IOException($"{start.FileName} did not start.");
         return new NodeProcess(node, process, files.LogFile(node));
     }
 
-    /// <summary>Waits for the node's end and gives its exit code; 128 plus the signal's number when a signal ended it.</summary>
+    /// <summary>
+    /// Waits for the node to exit and returns its exit code, which is 128 plus the signal number if a signal terminated it.
+    /// </summary>
     public async Task<int> EndedAsync()
     {
         await _process.WaitForExitAsync();
@@ -60,7 +62,7 @@ internal sealed class NodeProcess : IDisposable
         return _process.ExitCode;
     }
 
-    /// <summary>Asks the node to stop: hands over leadership, finishes what is under way, exits.</summary>
+    /// <summary>Requests a graceful stop. The node transfers leadership, completes in-flight requests, and exits.</summary>
     public void AskToStop()
     {
         try
@@ -69,7 +71,7 @@ internal sealed class NodeProcess : IDisposable
         }
         catch (IOException) when (_process.HasExited)
         {
-            // It stopped before it was asked.
+            // The node has already exited.
         }
     }
 

@@ -2,7 +2,9 @@ using System.CommandLine;
 
 namespace RaftQueue.Help;
 
-/// <summary>Prints what has a shell complete command lines: it asks `raftqueue [suggest:POSITION] LINE`, which System.CommandLine answers.</summary>
+/// <summary>
+/// Prints a shell completion script. The script runs <c>raftqueue [suggest:POSITION] LINE</c>, which System.CommandLine handles.
+/// </summary>
 internal static class CompletionCommand
 {
     private const string Bash = """
@@ -35,7 +37,7 @@ internal static class CompletionCommand
     {
         var shell = new Argument<string>("SHELL") { Description = "bash, zsh or fish." };
         shell.AcceptOnlyFromAmong("bash", "zsh", "fish");
-        var command = new Command("completion", "Prints a script that has your shell complete commands, options and names of queues.") { shell };
+        var command = new Command("completion", "Print a shell completion script for commands, options and queue names.") { shell };
         command.SetAction(parsed => Console.Out.WriteLine(parsed.GetValue(shell) switch { "bash" => Bash, "zsh" => Zsh, _ => Fish }));
         return command;
     }

@@ -1,6 +1,6 @@
 namespace RaftQueue.Help;
 
-/// <summary>What stands at the end of each help page.</summary>
+/// <summary>The examples at the end of each help page.</summary>
 internal static class Examples
 {
     private static readonly Dictionary<string, string[]> All = new(StringComparer.Ordinal)
@@ -16,7 +16,7 @@ internal static class Examples
         ["raftqueue job retry"] = ["raftqueue job retry 0000000000000g000000000001", "raftqueue job retry 0000000000000g000000000001 --json"],
         ["raftqueue job change"] = ["raftqueue job change 0000000000000g000000000001 --priority 9", """raftqueue job change 0000000000000g000000000001 '{"to":"bob@example.org"}'"""],
         ["raftqueue jobs"] = ["raftqueue jobs mail --state dead", "raftqueue jobs --retrying", "raftqueue jobs --state ready --state leased --newest --limit 10"],
-        ["raftqueue jobs move"] = ["raftqueue jobs move mail --state dead --to mail-by-hand", "raftqueue jobs move mail --tag newsletter --to newsletters"],
+        ["raftqueue jobs move"] = ["raftqueue jobs move mail --state dead --to mail-review", "raftqueue jobs move mail --tag newsletter --to newsletters"],
         ["raftqueue jobs retry"] = ["raftqueue jobs retry mail --state dead", "raftqueue jobs retry --type invoice"],
         ["raftqueue jobs cancel"] = ["raftqueue jobs cancel mail --state scheduled", "raftqueue jobs cancel --tag campaign-7"],
         ["raftqueue jobs delete"] = ["raftqueue jobs delete mail --state dead", "raftqueue jobs delete --all"],

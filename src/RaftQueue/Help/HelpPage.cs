@@ -4,7 +4,7 @@ using System.CommandLine.Invocation;
 
 namespace RaftQueue.Help;
 
-/// <summary>The help page that System.CommandLine makes, with remarks and examples at its end.</summary>
+/// <summary>Extends the help page that System.CommandLine generates with remarks and examples.</summary>
 internal sealed class HelpPage(HelpAction original) : SynchronousCommandLineAction
 {
     private const string WorkRemarks = """
@@ -20,7 +20,7 @@ internal sealed class HelpPage(HelpAction original) : SynchronousCommandLineActi
 
         """;
 
-    /// <summary>Replaces the help pages of a command and all below it.</summary>
+    /// <summary>Replaces the help pages of the root command and all its subcommands.</summary>
     public static void Install(RootCommand root)
     {
         HelpOption option = root.Options.OfType<HelpOption>().Single();
@@ -53,7 +53,10 @@ internal sealed class HelpPage(HelpAction original) : SynchronousCommandLineActi
         foreach (string example in Examples.Of(name)) output.WriteLine($"  {example}");
     }
 
-    /// <summary>The usage of <c>raftqueue job cancel ID</c> would begin with <c>raftqueue job &lt;ID&gt; cancel</c>.</summary>
+    /// <summary>
+    /// Removes the parent commands' arguments from the usage line. Otherwise the usage of <c>raftqueue job cancel ID</c> would
+    /// start with <c>raftqueue job &lt;ID&gt; cancel</c>.
+    /// </summary>
     private static string WithoutArgumentsOfParents(string page, string name)
     {
         string last = name[(name.LastIndexOf(' ') + 1)..];

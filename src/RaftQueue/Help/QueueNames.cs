@@ -6,17 +6,20 @@ using RaftQueue.Commands;
 
 namespace RaftQueue.Help;
 
-/// <summary>Wherever a command line names a queue, the shell can complete its name, and a mistyped option is not taken for one.</summary>
+/// <summary>
+/// Adds shell completion to every queue name on the command line, and prevents a mistyped option from being accepted as a queue
+/// name.
+/// </summary>
 internal static class QueueNames
 {
-    /// <summary>Whoever presses the key waits no longer for a cluster.</summary>
+    /// <summary>The maximum time that tab completion waits for the cluster.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     public static void Install(Command command)
     {
         foreach (Argument argument in command.Arguments.Where(argument => argument.Name == "QUEUE"))
         {
-            argument.HelpName ??= argument.Name; // else help asks for the names and shows them
+            argument.HelpName ??= argument.Name; // otherwise the help page would fetch and list the queue names
             argument.CompletionSources.Add(Complete);
             argument.Validators.Add(RefuseOptions);
         }
@@ -28,7 +31,7 @@ internal static class QueueNames
     private static void RefuseOptions(ArgumentResult result)
     {
         if (result.Tokens.FirstOrDefault(token => token.Value.StartsWith("--", StringComparison.Ordinal)) is { } wrong)
-            result.AddError($"there is no option {wrong.Value}.");
+            result.AddError($"unknown option {wrong.Value}.");
     }
 
     private static IEnumerable<CompletionItem> Complete(CompletionContext context)
@@ -41,7 +44,7 @@ internal static class QueueNames
         }
         catch (Exception exception) when (exception is RaftQueueException or OperationCanceledException or UsageException)
         {
-            return []; // a shell that completes a line has no place for errors
+            return []; // shell completion has no way to display errors
         }
     }
 }

@@ -7,7 +7,7 @@ using RaftQueue.Relay;
 
 namespace RaftQueue.Help;
 
-/// <summary>What is said about a command line that cannot be understood.</summary>
+/// <summary>Reports a command line that cannot be parsed.</summary>
 internal static class WrongUsage
 {
     public static void Tell(ParseResult parsed)
@@ -16,9 +16,9 @@ internal static class WrongUsage
         IReadOnlyList<string> unknown = parsed.UnmatchedTokens;
         if (unknown.Count > 0)
         {
-            // What follows a wrong word is mostly unknown because of it.
+            // Report only the first unknown word, because it is usually the reason why the rest is unknown.
             string[] meant = Suggestions(parsed);
-            Colored.WriteError($"'{command}' has no '{DatabaseAddress.WithoutPasswords(unknown[0])}'.{(meant.Length > 0 ? $" Did you mean {string.Join(" or ", meant.Select(name => $"'{name}'"))}?" : "")}");
+            Colored.WriteError($"unknown command or option '{DatabaseAddress.WithoutPasswords(unknown[0])}' for '{command}'.{(meant.Length > 0 ? $" Did you mean {string.Join(" or ", meant.Select(name => $"'{name}'"))}?" : "")}");
         }
         else if (parsed is { CommandResult.Command: RootCommand, Tokens.Count: 0 })
         {
@@ -33,7 +33,10 @@ internal static class WrongUsage
         Console.Error.WriteLine($"Try '{command} --help'.");
     }
 
-    /// <summary>The names nearest to the first unknown word. System.CommandLine finds them, but only prints them: each on a line of its own, below a sentence.</summary>
+    /// <summary>
+    /// Returns the names closest to the first unknown word. System.CommandLine computes them but only prints them, one per line
+    /// below a sentence, so they are parsed from its output.
+    /// </summary>
     private static string[] Suggestions(ParseResult parsed)
     {
         using var text = new StringWriter();

@@ -6,8 +6,8 @@ using RaftQueue.Output;
 namespace RaftQueue.Lines;
 
 /// <summary>
-/// Enqueues a job a line, batch after batch. Batches are confirmed one by one and in order, so when it ends early it can say up to
-/// which line everything is enqueued.
+/// Enqueues one job per input line, in batches. Batches are confirmed one at a time and in order, so after a failure it can
+/// report the line up to which all jobs are enqueued.
 /// </summary>
 internal sealed class LineEnqueue(RaftQueueClient client, string queue, NewJob template, bool text, bool json, string? key, TimeSpan? wait)
 {
@@ -21,11 +21,11 @@ internal sealed class LineEnqueue(RaftQueueClient client, string queue, NewJob t
     private long _duplicates;
     private readonly ProgressLine _progress = new(TimeSpan.FromSeconds(1));
 
-    /// <param name="input">The lines.</param>
-    /// <param name="skip">Lines that an earlier run has confirmed.</param>
+    /// <summary>Enqueues the lines of the input and returns the exit code.</summary>
+    /// <param name="skip">The number of lines that an earlier run has already enqueued.</param>
     public async Task<int> RunAsync(Stream input, long skip)
     {
-        // A key names a batch by its first line, so the batches of a repeat must be cut at the same lines.
+        // A batch's idempotency key includes its first line number, so a repeated run must split the batches at the same lines.
         bool isKeyed = key is not null;
         var reader = new LineReader(input, isKeyed ? JobsOfAKeyedBatch : MostJobs, isKeyed ? int.MaxValue : MostBytes, wholeBatches: isKeyed);
         long read = 0;
@@ -71,13 +71,15 @@ internal sealed class LineEnqueue(RaftQueueClient client, string queue, NewJob t
         {
             _progress.End();
             int code = RaftQueueCommand.Report(exception);
-            string open = code == ExitCode.OutcomeUnknown ? $", the {jobs.Count} after them may or may not be" : "";
-            Colored.WriteError($"{Confirmed()}{open}. Go on with --skip {_confirmedLines}.");
+            string open = code == ExitCode.OutcomeUnknown ? $"; the next {jobs.Count} may or may not have been enqueued" : "";
+            Colored.WriteError($"{Confirmed()}{open}. Resume with --skip {_confirmedLines}.");
             return code;
         }
     }
 
-    /// <summary>Makes a job of a line; says what is wrong with it otherwise. Empty lines are no jobs, unless lines are plain text.</summary>
+    /// <summary>
+    /// Adds the job for a line, or returns an error message. Blank lines are skipped unless the lines are plain text.
+    /// </summary>
     private string? Add(byte[] line, long number, List<NewJob> jobs)
     {
         try
@@ -97,7 +99,7 @@ internal sealed class LineEnqueue(RaftQueueClient client, string queue, NewJob t
     {
         _progress.End();
         Colored.WriteError(why);
-        Colored.WriteError($"{Confirmed()}; nothing behind that line is.");
+        Colored.WriteError($"{Confirmed()}; that line and the following ones were not enqueued.");
         return ExitCode.Failed;
     }
 

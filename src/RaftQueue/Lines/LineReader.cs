@@ -4,18 +4,20 @@ using System.IO.Pipelines;
 namespace RaftQueue.Lines;
 
 /// <summary>
-/// Reads lines of a stream as bytes, in batches of what has arrived: a batch never waits for more input once it holds a line, so
-/// that a slow producer's jobs are enqueued as they come. A line is bounded.
+/// Reads the lines of a stream as bytes, in batches. Once a batch has one line, it does not wait for more input (unless full
+/// batches are requested), so a slow producer's jobs are enqueued as they arrive. The line length is limited.
 /// </summary>
 internal sealed class LineReader(Stream input, int mostLines, int mostBytes, bool wholeBatches)
 {
-    /// <summary>The longest line: a payload's limit with room for the server's setting to be raised.</summary>
+    /// <summary>
+    /// The maximum line length. It exceeds the default payload limit, because the server's setting may be raised.
+    /// </summary>
     public const int MostLineBytes = 8 << 20;
 
     private readonly PipeReader _pipe = PipeReader.Create(input, new StreamPipeReaderOptions(bufferSize: 64 * 1024));
     private bool _ended;
 
-    /// <summary>The next lines without their line breaks; empty at the end of the input.</summary>
+    /// <summary>Returns the next lines without their line breaks, or an empty list at the end of the input.</summary>
     /// <exception cref="IOException">A line is too long.</exception>
     public async Task<IReadOnlyList<byte[]>> ReadAsync()
     {
@@ -47,7 +49,7 @@ internal sealed class LineReader(Stream input, int mostLines, int mostBytes, boo
         return lines;
     }
 
-    /// <summary>Moves whole lines from the buffer into the list; true when the batch is full.</summary>
+    /// <summary>Moves complete lines from the buffer to the list. Returns true if the batch is full.</summary>
     private bool Take(ref ReadOnlySequence<byte> buffer, List<byte[]> lines, ref int bytes)
     {
         while (buffer.PositionOf((byte)'\n') is { } end)

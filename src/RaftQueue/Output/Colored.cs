@@ -1,14 +1,17 @@
 namespace RaftQueue.Output;
 
 /// <summary>
-/// Text in colours. The framework leaves them out where the output is no terminal or NO_COLOR is set, and knows how the terminal wants them. Control
-/// characters are made visible: the text may come from a job, and a terminal would obey them.
+/// Writes colored text. The framework omits colors if the output is not a terminal or NO_COLOR is set, and chooses the right
+/// escape sequences. Control characters are made visible, because the text may come from a job and a terminal would interpret
+/// them.
 /// </summary>
 internal static class Colored
 {
     private static readonly Lock OneAtATime = new();
 
-    /// <summary>The same text, where each control character but tabs and line ends is a picture of it, as ␛ for Escape.</summary>
+    /// <summary>
+    /// Replaces each control character, except tabs and line breaks, with its visible symbol, such as ␛ for Escape.
+    /// </summary>
     public static string Visible(string text) => text.Any(IsControl) ? string.Concat(text.ReplaceLineEndings("\n").Select(letter => IsControl(letter) ? Picture(letter) : letter)) : text;
 
     public static void Write(TextWriter writer, string text, ConsoleColor? color)
@@ -21,7 +24,10 @@ internal static class Colored
         }
     }
 
-    /// <summary>Writes a line of which the middle has a colour. In a file it stays whole, whatever else is written there.</summary>
+    /// <summary>
+    /// Writes a line whose middle part is colored. Redirected output is written in a single call, so that it is not interleaved
+    /// with other writes.
+    /// </summary>
     public static void WriteLine(TextWriter writer, string before, string text, ConsoleColor? color, string after = "")
     {
         after = Visible(after);
@@ -39,11 +45,11 @@ internal static class Colored
         }
     }
 
-    /// <summary>What went wrong, on a line of its own.</summary>
+    /// <summary>Writes an error message to standard error.</summary>
     public static void WriteError(string message) => WriteLine(Console.Error, "", "raftqueue:", ConsoleColor.Red, $" {message}");
 
     private static bool IsControl(char letter) => char.IsControl(letter) && letter is not ('\t' or '\n');
 
-    /// <summary>Unicode has pictures of the ASCII ones.</summary>
+    /// <summary>Unicode has visible symbols for the ASCII control characters.</summary>
     private static char Picture(char letter) => letter < ' ' ? (char)('\u2400' + letter) : letter == '\x7f' ? '\u2421' : '\ufffd';
 }

@@ -1,13 +1,15 @@
 namespace RaftQueue.Output;
 
-/// <summary>A line about what is under way, on standard error: over itself on a terminal, else from time to time.</summary>
-/// <param name="period">How often it is written where it cannot be written over; null for never.</param>
+/// <summary>
+/// A progress line on standard error. On a terminal it is updated in place, and otherwise it is written periodically.
+/// </summary>
+/// <param name="period">The interval between lines if standard error is redirected, or null to write none.</param>
 internal sealed class ProgressLine(TimeSpan? period)
 {
     private long _shownAt = Environment.TickCount64;
     private int _width;
 
-    /// <summary>Whether another line would be shown now.</summary>
+    /// <summary>Gets whether the line should be updated now.</summary>
     public bool IsDue => !Console.IsErrorRedirected || (period is { } wait && Environment.TickCount64 - _shownAt >= wait.TotalMilliseconds);
 
     public void Show(string line)
@@ -23,7 +25,7 @@ internal sealed class ProgressLine(TimeSpan? period)
         _width = line.Length;
     }
 
-    /// <summary>Takes the line away.</summary>
+    /// <summary>Erases the line.</summary>
     public void End()
     {
         if (_width > 0) Console.Error.Write("\r" + new string(' ', _width) + "\r");

@@ -1,19 +1,21 @@
 namespace RaftQueue.Output;
 
-/// <summary>Rows in columns that are as wide as they must be. A column in which nothing stands is left out.</summary>
+/// <summary>A text table whose columns are sized to their content. Empty columns are omitted.</summary>
 internal sealed class TextTable(params string[] header)
 {
     private const string Gap = "  ";
 
-    /// <summary>No column is cut to less, nor to less than its name.</summary>
+    /// <summary>A column is never narrowed below this width or the width of its header.</summary>
     private const int LeastWidth = 8;
 
     private readonly List<Cell[]> _rows = [];
 
     public void Add(params Cell[] row) => _rows.Add(row);
 
-    /// <summary>Writes it to the standard output, on a terminal no wider than that.</summary>
-    /// <param name="whenEmpty">What a person is told where there are no rows; a program that reads the output finds nothing.</param>
+    /// <summary>Writes the table to standard output, limited to the width of the terminal.</summary>
+    /// <param name="whenEmpty">
+    /// The message to show if there are no rows. It goes to standard error, so a program that reads the output sees nothing.
+    /// </param>
     public void Write(string whenEmpty = "")
     {
         if (_rows.Count > 0) Write(Console.Out, Console.IsOutputRedirected ? int.MaxValue : Console.WindowWidth);
@@ -46,7 +48,10 @@ internal sealed class TextTable(params string[] header)
         }
     }
 
-    /// <summary>Takes from the columns that have most to give, but never from the first: its names and ids are what other commands ask for.</summary>
+    /// <summary>
+    /// Narrows the columns with the most spare width. The first column is never narrowed, because other commands take its names
+    /// and ids as input.
+    /// </summary>
     private static void Narrow(int[] widths, int[] least, int width)
     {
         for (int over = widths.Sum() + Gap.Length * (widths.Length - 1) - width; over > 0 && widths.Length > 1; over--)

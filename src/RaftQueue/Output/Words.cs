@@ -2,6 +2,6 @@ namespace RaftQueue.Output;
 
 internal static class Words
 {
-    /// <summary><c>1 job</c>, <c>2 jobs</c>.</summary>
+    /// <summary>Formats a count with its noun, such as <c>1 job</c> or <c>2 jobs</c>.</summary>
     public static string Count(long count, string noun) => $"{count} {noun}{(count == 1 ? "" : "s")}";
 }

@@ -6,16 +6,20 @@ using RaftQueue.Commands;
 
 namespace RaftQueue.Relay;
 
-/// <summary>The address of a database, such as <c>postgres://user:password@host:5432/name?sslmode=require</c>. What is said about a wrong one never repeats it.</summary>
+/// <summary>
+/// Parses a database URL, such as <c>postgres://user:password@host:5432/name?sslmode=require</c>. Error messages never repeat the
+/// URL.
+/// </summary>
 internal static partial class DatabaseAddress
 {
-    private const string Form = "postgres://USER:PASSWORD@HOST/NAME or mysql://USER:PASSWORD@HOST/NAME; in a password / ? # @ : and % are written %2F %3F %23 %40 %3A %25";
+    private const string Form = "postgres://USER:PASSWORD@HOST/NAME or mysql://USER:PASSWORD@HOST/NAME; in a password, write / ? # @ : % as %2F %3F %23 %40 %3A %25";
 
-    /// <summary>Nothing is connected yet.</summary>
-    /// <exception cref="UsageException">It is not an address, or has an option that the driver does not know.</exception>
+    /// <summary>Creates a data source without connecting.</summary>
+    /// <exception cref="UsageException">The URL is invalid, or has an option that the driver does not support.</exception>
     public static DbDataSource Open(string address)
     {
-        // A password with one of these letters ends the address early, and the rest of it would be taken for something that may be told.
+        // An unescaped delimiter in the password ends that part of the URL early, and the rest of the password could then leak
+        // into an error message.
         if (!Uri.TryCreate(address, UriKind.Absolute, out Uri? uri) || uri.Fragment.Length > 0 || uri.PathAndQuery.Contains('@', StringComparison.Ordinal)) throw Wrong();
         return uri.Scheme switch
         {
@@ -25,7 +29,7 @@ internal static partial class DatabaseAddress
         };
     }
 
-    /// <summary>A text that may repeat what was typed, without the passwords of addresses in it.</summary>
+    /// <summary>Removes the credentials from any URLs in a message that may echo the user's input.</summary>
     public static string WithoutPasswords(string text) => Password().Replace(text, "://…@");
 
     private static T Fill<T>(T builder, Uri uri, string host, string user)
@@ -45,18 +49,19 @@ internal static partial class DatabaseAddress
             string value = Uri.UnescapeDataString(parts.ElementAtOrDefault(1) ?? "");
             try
             {
-                builder[isSsl ? "SSL Mode" : name] = isSsl ? value.Replace("-", "", StringComparison.Ordinal) : value; // verify-full is VerifyFull there
+                // the drivers spell verify-full as VerifyFull
+                builder[isSsl ? "SSL Mode" : name] = isSsl ? value.Replace("-", "", StringComparison.Ordinal) : value;
             }
             catch (Exception exception) when (exception is ArgumentException or FormatException or InvalidCastException)
             {
-                throw new UsageException($"DATABASE has the option \"{name}\", which the driver does not know or not with this value.");
+                throw new UsageException($"the DATABASE option \"{name}\" is unknown to the driver or has an invalid value.");
             }
         }
 
         return builder;
     }
 
-    private static UsageException Wrong() => new($"DATABASE is no address of a database; it may be {Form}.");
+    private static UsageException Wrong() => new($"DATABASE is not a valid database URL; expected {Form}.");
 
     [GeneratedRegex(@"://[^\s']*@", RegexOptions.None, matchTimeoutMilliseconds: 1000)]
     private static partial Regex Password();

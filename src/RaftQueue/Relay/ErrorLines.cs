@@ -3,7 +3,7 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Relay;
 
-/// <summary>A log whose entries are lines of the standard error output, like all else that a command says.</summary>
+/// <summary>A logger that writes each entry as one line to standard error, like a command's other messages.</summary>
 internal sealed class ErrorLines : ILogger
 {
     public IDisposable? BeginScope<TState>(TState state)

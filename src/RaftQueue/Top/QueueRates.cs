@@ -2,5 +2,7 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Top;
 
-/// <summary>A queue, and how many of its jobs were enqueued, succeeded and failed each second since the look before.</summary>
+/// <summary>
+/// A queue with the rates per second at which its jobs were enqueued, succeeded and failed since the previous sample.
+/// </summary>
 internal sealed record QueueRates(QueueInfo Info, double Enqueued, double Succeeded, double Failed);

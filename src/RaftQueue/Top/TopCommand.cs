@@ -5,14 +5,14 @@ using Spectre.Console;
 
 namespace RaftQueue.Top;
 
-/// <summary>A live screen of the cluster. Where there is no terminal, one picture.</summary>
+/// <summary>Shows a live view of the cluster, or a single snapshot if there is no terminal.</summary>
 internal static class TopCommand
 {
     private const int WidthInFile = 200;
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
 
     public static Command Build() => ClientCommand.Build(
-        "top", "A live screen: queues with their rates, who works on what, and the nodes; q or Ctrl-C ends it.", [], RunAsync);
+        "top", "Show a live view of the queues and their rates, running jobs, and nodes. Press q or Ctrl-C to quit.", [], RunAsync);
 
     private static async Task<int> RunAsync(ClientCommand run)
     {
@@ -21,7 +21,7 @@ internal static class TopCommand
         bool isLive = !Console.IsOutputRedirected && !Console.IsInputRedirected && !run.IsJson;
         if (isLive) return await ShowAsync(source, first);
 
-        // Rates need two looks.
+        // Computing rates requires two samples.
         await Task.Delay(Period);
         TopPicture picture = await source.ReadAsync();
         AnsiConsole.Profile.Width = WidthInFile;
@@ -33,7 +33,8 @@ internal static class TopCommand
     private static async Task<int> ShowAsync(TopSource source, TopPicture picture)
     {
         using var signals = new StopSignals();
-        AnsiConsole.Write(new ControlCode("\e[?1049h\e[H")); // a screen of its own; what stood on the terminal comes back
+        // use the alternate screen, so that the terminal's content is restored on exit
+        AnsiConsole.Write(new ControlCode("\e[?1049h\e[H"));
         try
         {
             await AnsiConsole.Live(TopScreen.Draw(picture, Console.WindowHeight)).Overflow(VerticalOverflow.Crop).StartAsync(async live =>
@@ -47,7 +48,7 @@ internal static class TopCommand
         }
         catch (OperationCanceledException) when (signals.Stop.IsCancellationRequested)
         {
-            // Ctrl-C while a node was asked.
+            // Ctrl-C was pressed during a request.
         }
         finally
         {
@@ -57,7 +58,7 @@ internal static class TopCommand
         return ExitCode.Done;
     }
 
-    /// <summary>Waits for the next look; false when there is to be none.</summary>
+    /// <summary>Waits until the next refresh. Returns false if the user quits.</summary>
     private static async Task<bool> WaitAsync(CancellationToken stop)
     {
         for (long end = Environment.TickCount64 + (long)Period.TotalMilliseconds; Environment.TickCount64 < end;)

@@ -2,10 +2,12 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Top;
 
-/// <summary>The cluster at one moment.</summary>
-/// <param name="Queues">The busiest first.</param>
-/// <param name="Running">Jobs that are leased, the one that has run longest first.</param>
-/// <param name="Cluster">As the leader sees it, if it can be asked: only it knows how far the others are.</param>
+/// <summary>A snapshot of the cluster.</summary>
+/// <param name="Queues">The queues, busiest first.</param>
+/// <param name="Running">The leased jobs, longest-running first.</param>
+/// <param name="Cluster">
+/// The leader's view if it is reachable, because only the leader knows the progress of the other members.
+/// </param>
 internal sealed record TopPicture(IReadOnlyList<QueueRates> Queues, IReadOnlyList<Job> Running, ClusterInfo Cluster)
 {
     public object ToJson() => new

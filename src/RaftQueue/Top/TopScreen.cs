@@ -7,14 +7,14 @@ using Spectre.Console.Rendering;
 
 namespace RaftQueue.Top;
 
-/// <summary>Draws a <see cref="TopPicture"/>: nodes, queues, and what runs.</summary>
+/// <summary>Renders a <see cref="TopPicture"/>: nodes, queues and running jobs.</summary>
 internal static class TopScreen
 {
-    /// <summary>Titles, heads of tables and empty lines.</summary>
+    /// <summary>The number of lines used by titles, table headers and blank lines.</summary>
     private const int OtherLines = 10;
 
-    /// <param name="picture">What there is to see.</param>
-    /// <param name="height">Lines that there is room for.</param>
+    /// <summary>Renders a snapshot.</summary>
+    /// <param name="height">The number of lines available.</param>
     public static IRenderable Draw(TopPicture picture, int height)
     {
         int nodes = picture.Cluster.Shards.Sum(shard => shard.Members.Count);
@@ -22,7 +22,7 @@ internal static class TopScreen
         int queues = Math.Min(picture.Queues.Count, Math.Max(room / 2, room - picture.Running.Count));
         int running = Math.Min(picture.Running.Count, room - queues);
         return new Rows(
-            new Text($"cluster {picture.Cluster.ClusterId}, {picture.Queues.Count} queues; q ends it", new Style(decoration: Decoration.Dim)),
+            new Text($"cluster {picture.Cluster.ClusterId}, {picture.Queues.Count} queues; press q to quit", new Style(decoration: Decoration.Dim)),
             Nodes(picture.Cluster), Text.Empty, Queues(picture.Queues.Take(queues)), Text.Empty, Running(picture.Running.Take(running)));
     }
 
@@ -37,7 +37,7 @@ internal static class TopScreen
             {
                 string role = Role(shard, member) + (cluster.Shards.Count > 1 ? $" of shard {shard.Id}" : "");
                 bool isKnown = shard.Role == "leader" || member.Id == cluster.NodeId;
-                Text lag = !member.Reachable ? new Text("not reachable", Color.Red) : new Text(isKnown && member.Lag is { } time ? $"{time.TotalMilliseconds:0} ms" : "-");
+                Text lag = !member.Reachable ? new Text("unreachable", Color.Red) : new Text(isKnown && member.Lag is { } time ? $"{time.TotalMilliseconds:0} ms" : "-");
                 table.AddRow(new Text($"{member.Id}"), new Text(role, role.StartsWith("leader", StringComparison.Ordinal) ? Color.Green : Style.Plain), new Text(member.Http ?? "-"), lag);
             }
         }
@@ -48,7 +48,7 @@ internal static class TopScreen
     private static Table Queues(IEnumerable<QueueRates> queues)
     {
         Table table = New("QUEUE", "READY", "LEASED", "SCHEDULED", "RETRYING", "DEAD", "IN/S", "DONE/S", "FAILED/S", "NOW");
-        table.Columns[^1].NoWrap = false; // so it is this one that gives way on a narrow terminal
+        table.Columns[^1].NoWrap = false; // so that this column shrinks on a narrow terminal
         for (int column = 1; column < 9; column++) table.Columns[column].RightAligned();
         foreach (QueueRates queue in queues)
         {

@@ -4,7 +4,7 @@ using RaftQueue.Commands;
 
 namespace RaftQueue.Top;
 
-/// <summary>Asks the cluster for one picture after the other.</summary>
+/// <summary>Takes successive snapshots of the cluster.</summary>
 internal sealed class TopSource(ClientCommand run)
 {
     private const int MostJobs = 50;
@@ -39,7 +39,7 @@ internal sealed class TopSource(ClientCommand run)
         QueueInfo before = _before.GetValueOrDefault(now.Name, now);
         return new QueueRates(now, PerSecond(info => info.EnqueuedTotal), PerSecond(info => info.SucceededTotal), PerSecond(info => info.FailedTotal));
 
-        // The totals begin again when a queue was gone in between.
+        // The totals restart from zero if a queue was removed between two samples.
         double PerSecond(Func<QueueInfo, long> total) => Math.Max(0, total(now) - total(before)) / seconds;
     }
 }

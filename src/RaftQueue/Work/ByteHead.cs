@@ -2,13 +2,16 @@ using System.Buffers;
 
 namespace RaftQueue.Work;
 
-/// <summary>Keeps the first bytes of a stream. Thread-safe: what a command left behind may print on while its output is taken.</summary>
+/// <summary>
+/// Keeps the first bytes of a stream. Thread-safe, because a command's leftover child processes may still be writing while the
+/// output is read.
+/// </summary>
 internal sealed class ByteHead(int size)
 {
     private readonly Lock _lock = new();
     private readonly ArrayBufferWriter<byte> _bytes = new();
 
-    /// <summary>Whether there were more bytes than are kept.</summary>
+    /// <summary>Gets whether the stream had more bytes than are kept.</summary>
     public bool IsCut { get; private set; }
 
     public void Add(ReadOnlySpan<byte> bytes)

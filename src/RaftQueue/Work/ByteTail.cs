@@ -2,7 +2,10 @@ using System.Text;
 
 namespace RaftQueue.Work;
 
-/// <summary>Keeps the last bytes of a stream. One writer; what a command left behind may print on while they are taken.</summary>
+/// <summary>
+/// Keeps the last bytes of a stream. It supports one writer and concurrent reads, because a command's leftover child processes
+/// may still be writing.
+/// </summary>
 internal sealed class ByteTail(int size)
 {
     private volatile byte[] _bytes = [];
@@ -15,7 +18,7 @@ internal sealed class ByteTail(int size)
 
     public byte[] ToArray() => _bytes;
 
-    /// <summary>Text of bytes whose first character may have been cut in two.</summary>
+    /// <summary>Decodes UTF-8 bytes that may start in the middle of a character.</summary>
     public static string Text(ReadOnlySpan<byte> bytes)
     {
         int start = 0;

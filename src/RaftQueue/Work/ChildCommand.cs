@@ -8,34 +8,39 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Work;
 
 /// <summary>
-/// Runs a command on a job: a string payload goes to its standard input as plain text, other JSON as JSON, bytes as they are, and
-/// replaces {} in its arguments. It can be ended together with all that it started: see <see cref="ProcessSession"/>.
+/// Runs a command for a job. The payload is written to its standard input (a string as plain text, other JSON as JSON, and bytes
+/// unchanged) and replaces {} in its arguments. The command can be terminated with all its descendants; see
+/// <see cref="ProcessSession"/>.
 /// </summary>
 internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles followUps)
 {
     private const int MostOutput = 1 << 20;
     private const int MostError = 4096;
 
-    /// <summary>How long a finished command's output may stay open in the hands of what it left behind.</summary>
+    /// <summary>How long to wait after a command exits for leftover child processes to close its output pipes.</summary>
     private static readonly TimeSpan PipePatience = TimeSpan.FromSeconds(2);
 
-    /// <summary>Looks whether there is what every job needs, before the first one comes. Windows and macOS tell only at a start.</summary>
-    /// <exception cref="Win32Exception">It cannot be started.</exception>
+    /// <summary>
+    /// Verifies that the command can be started, before the first job arrives. On Windows and macOS, this is detected only by
+    /// starting it.
+    /// </summary>
+    /// <exception cref="Win32Exception">The command cannot be started.</exception>
     public void Check()
     {
-        // Where a job names the program, only the job can tell.
+        // If the program name comes from the payload, it cannot be checked in advance.
         if (Platform.IsLinux && !command[0].Contains("{}", StringComparison.Ordinal)) _ = ProcessSession.Begin(command[0]);
     }
 
+    /// <summary>Runs the command for a job.</summary>
     /// <exception cref="Win32Exception">The command cannot be started.</exception>
-    /// <exception cref="OperationCanceledException">It was ended, and all that it started.</exception>
+    /// <exception cref="OperationCanceledException">The command and its descendants were terminated.</exception>
     public async Task<ChildResult> RunAsync(Job job, CancellationToken cancel)
     {
         byte[] input = Input(job, out string placeholder);
         using Process process = Start(job, placeholder);
         var output = new ByteHead(MostOutput);
         var error = new ByteTail(MostError);
-        using Stream ownError = Console.OpenStandardError(); // the command's log goes where the worker's does
+        using Stream ownError = Console.OpenStandardError(); // the command's standard error is forwarded to the worker's
         Task reading = Task.WhenAll(
             ReadAsync(process.StandardOutput.BaseStream, output.Add),
             ReadAsync(process.StandardError.BaseStream, bytes =>
@@ -47,7 +52,7 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
         await process.WaitForExitAsync(cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         bool hasExited = process.HasExited;
 
-        // The job may run again, and nothing of this run may go on beside the next one.
+        // The job may run again, so no process of this attempt may overlap with the next one.
         if (!hasExited || process.ExitCode != 0) await EndAsync(process);
         if (!hasExited) throw new OperationCanceledException(cancel);
         await Task.WhenAny(reading, Task.Delay(PipePatience, CancellationToken.None));
@@ -75,9 +80,10 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
         start.RedirectStandardInput = true;
         start.RedirectStandardOutput = true;
         start.RedirectStandardError = true;
-        if (OperatingSystem.IsWindows()) start.CreateNewProcessGroup = true; // Ctrl-C is for the worker, which gives the command time
+        // Ctrl-C must reach only the worker, which gives the command a grace period
+        if (OperatingSystem.IsWindows()) start.CreateNewProcessGroup = true;
         foreach (string argument in command.Skip(1)) start.ArgumentList.Add(argument.Replace("{}", placeholder, StringComparison.Ordinal));
-        // Tokens and secrets open the whole cluster, and the command may be anything.
+        // Remove tokens and secrets, because they grant access to the whole cluster and the command is not trusted.
         foreach (string name in start.Environment.Keys.Where(name => name is "RAFTQUEUE_TOKEN" || name.StartsWith("RaftQueue__", StringComparison.OrdinalIgnoreCase)).ToArray())
             start.Environment.Remove(name);
         start.Environment["RAFTQUEUE_JOB_ID"] = job.Id;
@@ -98,7 +104,7 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
     private static async Task EndAsync(Process process)
     {
         if (Platform.IsLinux) await ProcessSession.EndAsync(process.Id);
-        else process.Kill(entireProcessTree: true); // what a process left behind that has ended is not found there
+        else process.Kill(entireProcessTree: true); // this misses the descendants of processes that have already exited
     }
 
     private static async Task ReadAsync(Stream stream, Action<ReadOnlySpan<byte>> take)
@@ -110,7 +116,7 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
         }
         catch (Exception exception) when (exception is IOException or ObjectDisposedException)
         {
-            // The process was given up while something that it started still held the pipe.
+            // The process was abandoned while one of its descendants still held the pipe.
         }
     }
 
@@ -123,7 +129,7 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
         }
         catch (Exception exception) when (exception is IOException or ObjectDisposedException)
         {
-            // A command need not read its input.
+            // A command is not required to read its input.
         }
     }
 }

@@ -19,15 +19,18 @@ internal sealed class FollowUpFiles : IDisposable
     private static readonly ClientJson Strict =
         new(new JsonSerializerOptions(ClientJson.Default.Options) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow });
 
-    /// <summary>Nobody else can read or write there.</summary>
+    /// <summary>A temporary directory that only this user can access.</summary>
     private readonly Lazy<string> _directory = new(() => Directory.CreateTempSubdirectory("raftqueue-").FullName);
 
-    /// <summary>Where an attempt's command is to write them; there is no file yet. Null where this program may write no temporary files.</summary>
+    /// <summary>
+    /// Returns the path to which an attempt's command may write follow-up jobs. The file does not exist yet. Returns null if
+    /// temporary files cannot be written.
+    /// </summary>
     public string? Begin(Job job, string variable)
     {
         try
         {
-            // A machine that tidies up its temporary files takes a directory that was not used for long.
+            // Recreate the directory, because a temporary file cleaner may have removed it after a long idle time.
             if (OperatingSystem.IsWindows()) Directory.CreateDirectory(_directory.Value);
             else Directory.CreateDirectory(_directory.Value, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
             return FileOf(job, variable);
@@ -38,8 +41,8 @@ internal sealed class FollowUpFiles : IDisposable
         }
     }
 
-    /// <summary>Reads an attempt's jobs, none where its command wrote no file.</summary>
-    /// <exception cref="FormatException">One is no job; the message says why.</exception>
+    /// <summary>Reads an attempt's follow-up jobs. Returns an empty list if the command wrote no file.</summary>
+    /// <exception cref="FormatException">The file contains an invalid job.</exception>
     public async Task<IReadOnlyList<NewJob>> ReadAsync(Job job, string variable)
     {
         var jobs = new List<NewJob>();
@@ -59,7 +62,7 @@ internal sealed class FollowUpFiles : IDisposable
         return jobs;
     }
 
-    /// <summary>The attempt is over.</summary>
+    /// <summary>Deletes the files of a finished attempt.</summary>
     public void Forget(Job job)
     {
         if (!_directory.IsValueCreated) return;

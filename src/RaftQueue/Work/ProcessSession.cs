@@ -7,8 +7,8 @@ using System.Runtime.Versioning;
 namespace RaftQueue.Work;
 
 /// <summary>
-/// A command that `setsid` made the leader of a session, and all that it started: a session holds on to them whatever became of their
-/// parents, also those that made process groups of their own, as `timeout` does.
+/// Controls a command that <c>setsid</c> has made a session leader, together with all its descendants. A process stays in the
+/// session even if its parent exits or it creates its own process group, as <c>timeout</c> does.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal static partial class ProcessSession
@@ -23,16 +23,18 @@ internal static partial class ProcessSession
     private static readonly TimeSpan GiveUpAfter = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>How to start a command as the leader of a session.</summary>
-    /// <exception cref="Win32Exception">It cannot be started.</exception>
+    /// <summary>Returns the start info for running a command as a session leader.</summary>
+    /// <exception cref="Win32Exception">The command cannot be started.</exception>
     public static ProcessStartInfo Begin(string file)
     {
         _ = Find(file, "");
         return new ProcessStartInfo(FindSetsid(), ["--", file]);
     }
 
-    /// <summary>Asks all processes of the session to end, and kills those that have not after two seconds.</summary>
-    /// <param name="leader">The process that `setsid` became.</param>
+    /// <summary>
+    /// Sends SIGTERM to all processes in the session, and kills those that are still running after two seconds.
+    /// </summary>
+    /// <param name="leader">The id of the process that was started through <c>setsid</c>.</param>
     public static async Task EndAsync(int leader)
     {
         long begin = Environment.TickCount64;
@@ -42,8 +44,8 @@ internal static partial class ProcessSession
             long passed = Environment.TickCount64 - begin;
             if (passed >= GiveUpAfter.TotalMilliseconds)
             {
-                // It belongs to another user, or hangs in the kernel.
-                await Console.Error.WriteLineAsync($"raftqueue: these processes of a command cannot be ended: {string.Join(' ', left)}");
+                // The remaining processes belong to another user or are stuck in the kernel.
+                await Console.Error.WriteLineAsync($"raftqueue: could not terminate these processes of a command: {string.Join(' ', left)}");
                 return;
             }
 
@@ -52,10 +54,13 @@ internal static partial class ProcessSession
         }
     }
 
-    private static string FindSetsid() => Find("setsid", " (package util-linux), with which 'raftqueue work' runs commands,");
+    private static string FindSetsid() => Find("setsid", " (from util-linux), which 'raftqueue work' uses to run commands,");
 
-    /// <summary>Where a program is. `setsid` looks in the same places, but its complaint could not be told from one of the command.</summary>
-    /// <exception cref="Win32Exception">There is none that may be run.</exception>
+    /// <summary>
+    /// Locates a program. <c>setsid</c> searches the same directories, but its error could not be distinguished from a failure of
+    /// the command.
+    /// </summary>
+    /// <exception cref="Win32Exception">No executable file was found.</exception>
     private static string Find(string file, string remark)
     {
         bool isPath = file.Contains('/');
@@ -63,7 +68,7 @@ internal static partial class ProcessSession
         string[] found = [.. directories.Select(directory => Path.Combine(directory, file)).Where(File.Exists)];
         if (found.FirstOrDefault(place => Access(place, MayExecute) == 0) is { } program) return program;
         throw found.Length > 0
-            ? new Win32Exception(NotAllowed, $"{file}{remark} may not be executed")
+            ? new Win32Exception(NotAllowed, $"{file}{remark} is not executable")
             : new Win32Exception(NotFound, $"{file}{remark} was not found{(isPath ? "" : " in PATH")}");
     }
 
@@ -80,10 +85,11 @@ internal static partial class ProcessSession
             }
             catch (IOException)
             {
-                continue; // It has ended.
+                continue; // The process has exited.
             }
 
-            // NUMBER (NAME) STATE PARENT GROUP SESSION …; the name may hold anything. For a moment `setsid` has not made the session yet.
+            // The format is PID (NAME) STATE PARENT GROUP SESSION …, and the name may contain any character. The leader is also
+            // matched by id, because `setsid` may not have created the session yet.
             string[] fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ', 5);
             bool hasEnded = fields[0] is "Z" or "X";
             if (!hasEnded && (process == leader || fields[3] == leader.ToString(CultureInfo.InvariantCulture))) members.Add(process);

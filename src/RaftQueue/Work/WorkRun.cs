@@ -5,26 +5,26 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Work;
 
-/// <summary>Turns what the command did into the job's outcome, and reports each job on a line.</summary>
+/// <summary>Converts a command's result into the job's outcome, and prints one line per job.</summary>
 internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, string name, bool json, CancellationTokenSource abort, CancellationToken stop)
 {
     private const int NotFound = 2;
     private const int NotAllowed = 13;
     private const int MostResultBytes = 1 << 20;
 
-    // These are counted by Interlocked.
+    // These counters are updated with Interlocked.
     public int Succeeded;
 
-    /// <summary>Jobs that did not end well.</summary>
+    /// <summary>The number of jobs that did not succeed.</summary>
     public int Failed;
 
-    /// <summary>Jobs that go to another worker, or to this one later, as if they had not been leased.</summary>
+    /// <summary>The number of jobs returned to the queue as if they had not been leased.</summary>
     public int HandedBack;
 
-    /// <summary>Commands that run now.</summary>
+    /// <summary>The number of commands that are currently running.</summary>
     public int Running;
 
-    /// <summary>Why the command itself cannot be run; the worker has given up then.</summary>
+    /// <summary>Gets the reason why the command cannot be started at all. If it is set, the worker has stopped.</summary>
     public string? CannotStart { get; private set; }
 
     public async Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancel)
@@ -37,7 +37,7 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
         }
         catch (Win32Exception exception) when (exception.NativeErrorCode is NotFound or NotAllowed && !name.Contains("{}", StringComparison.Ordinal))
         {
-            // No job will fare better: hand this one back rather than spend its attempts.
+            // Every other job would fail too, so release this one instead of using up its attempts.
             CannotStart = exception.Message;
             await abort.CancelAsync();
             return JobOutcome.HandBack();
@@ -89,7 +89,7 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
 
     private JobOutcome Judge(Job job, ChildResult result)
     {
-        // Who stops a service may signal all its processes, and so the command as well: that is no failure of the job.
+        // A service manager may signal all processes of the service, including the command. That is not a failure of the job.
         if (stop.IsCancellationRequested && result.Exit is 130 or 143) return JobOutcome.HandBack();
         string error = ByteTail.Text(result.Error);
         if (result.Exit != 0) return JobOutcome.Failed(error.Length > 0 ? error : $"exit code {result.Exit}");
@@ -98,12 +98,15 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
         if (!isJson) value = JsonText.FromString(output);
         if (!result.IsOutputCut && Encoding.UTF8.GetByteCount(value.Text) <= MostResultBytes) return JobOutcome.Done(value);
 
-        // It has succeeded all the same, and a second run would print as much.
-        Console.Error.WriteLine($"raftqueue: {job.Id}: the command printed more than a result may hold (1 MiB); the rest is cut");
+        // The job still succeeded, and a retry would print just as much.
+        Console.Error.WriteLine($"raftqueue: {job.Id}: the command's output exceeds the result limit of 1 MiB and was truncated");
         return JobOutcome.Done(Cut(output));
     }
 
-    /// <summary>As much of the beginning as a result may hold in JSON, where a line's end takes two bytes and a control character six.</summary>
+    /// <summary>
+    /// Returns a prefix of the text that fits the result limit when encoded as JSON, where a line break takes two bytes and a
+    /// control character six.
+    /// </summary>
     private static JsonText Cut(string text)
     {
         while (true)
@@ -116,7 +119,10 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
         }
     }
 
-    /// <summary>The line of an error that says most: the one above a stack of .NET, Java or JavaScript, else the last.</summary>
+    /// <summary>
+    /// Returns the most informative line of an error: the line above a .NET, Java or JavaScript stack trace, or else the last
+    /// line.
+    /// </summary>
     internal static string Headline(string text)
     {
         string[] lines = text.Trim().Split('\n');

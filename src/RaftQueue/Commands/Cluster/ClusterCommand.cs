@@ -4,13 +4,16 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Shows the cluster as the node that answers sees it. How far the others are its leaders alone know, who are asked for that.</summary>
+/// <summary>
+/// Shows the cluster as seen by the responding node. Only leaders know the progress of the other members, so they are queried
+/// too.
+/// </summary>
 internal static class ClusterCommand
 {
     public static Command Build()
     {
         Command command = ClientCommand.Build(
-            "cluster", "Leader, log positions and members, as the node that answers sees them.", [],
+            "cluster", "Show the leader, log positions and members, as seen by the responding node.", [],
             static run => run.IsJson ? run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, static _ => { }) : ShowAsync(run));
         command.Add(ClusterMembersCommand.BuildAdd());
         command.Add(ClusterMembersCommand.BuildRemove());
@@ -29,20 +32,21 @@ internal static class ClusterCommand
         return ExitCode.Done;
     }
 
-    /// <param name="cluster">As the node that was asked sees it.</param>
-    /// <param name="told">The same by all nodes that answered.</param>
+    /// <summary>Prints the cluster's state.</summary>
+    /// <param name="cluster">The view of the node that was queried first.</param>
+    /// <param name="told">The views of all nodes that responded.</param>
     private static void Write(ClusterInfo cluster, ClusterInfo[] told)
     {
-        Console.Out.WriteLine($"cluster {cluster.ClusterId}, as node {cluster.NodeId} sees it (version {cluster.Version})");
+        Console.Out.WriteLine($"cluster {cluster.ClusterId}, as seen by node {cluster.NodeId} (version {cluster.Version})");
         foreach (ShardInfo shard in cluster.Shards)
         {
-            string leader = shard.Leader is { } id ? $"node {id}" : "not known";
+            string leader = shard.Leader is { } id ? $"node {id}" : "unknown";
             Console.Out.WriteLine(
                 $"shard {shard.Id}: leader {leader}, term {shard.Term}, committed {shard.CommitIndex}, applied {shard.AppliedIndex}, log ends at {shard.LastIndex}");
             if (shard.Transfer is { } transfer) Write($"state at {transfer.Index}", transfer);
-            if (shard.IsStateUnconfirmed) Console.Out.WriteLine("  IN DOUBT: the state is another than a voter's, no majority is known to agree on any, nobody is served");
-            if (shard.LacksLog) Console.Out.WriteLine("  some of the log was lost by damage; until it is back this node does not lead, and votes only for one that has all of it");
-            if (shard.Repair is { } repair) Write("damaged pages of its own", repair);
+            if (shard.IsStateUnconfirmed) Console.Out.WriteLine("  IN DOUBT: this node's state differs from a voter's and no majority is known to agree on one state; no requests are served");
+            if (shard.LacksLog) Console.Out.WriteLine("  part of the log was lost to corruption; until it is recovered, this node does not lead and votes only for nodes that have all of it");
+            if (shard.Repair is { } repair) Write("repair of corrupt pages", repair);
 
             ShardInfo? atLeader = told.SelectMany(node => node.Shards).FirstOrDefault(other => other.Id == shard.Id && other.Role == "leader");
             var table = new TextTable("  NODE", "ROLE", "HTTP", "MATCH", "LAG", "REACHABLE");
@@ -56,7 +60,7 @@ internal static class ClusterCommand
             }
 
             table.Write();
-            if (atLeader is null && shard.Leader is not null) Console.Out.WriteLine("  The leader alone knows how far the others are, and did not answer.");
+            if (atLeader is null && shard.Leader is not null) Console.Out.WriteLine("  The leader did not respond, so the progress of the other members is unknown.");
         }
     }
 

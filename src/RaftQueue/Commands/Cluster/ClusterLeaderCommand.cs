@@ -3,14 +3,14 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Makes a node the leader.</summary>
+/// <summary>Transfers leadership to a node.</summary>
 internal static class ClusterLeaderCommand
 {
     public static Command Build()
     {
-        var node = new Argument<int>("NODE") { Description = "The id of the node that is to lead." };
-        var shard = new Option<int?>("--shard") { Description = "Only this shard. Default: all.", HelpName = "N" };
-        return ClientCommand.Build("leader", "Makes a node the leader, and waits until it is.", [node, shard], async run =>
+        var node = new Argument<int>("NODE") { Description = "The id of the node that should become the leader." };
+        var shard = new Option<int?>("--shard") { Description = "Transfer only this shard. Default: all shards.", HelpName = "N" };
+        return ClientCommand.Build("leader", "Transfer leadership to a node and wait until it is the leader.", [node, shard], async run =>
         {
             int to = run.Parsed.GetValue(node);
             int? one = run.Parsed.GetValue(shard);

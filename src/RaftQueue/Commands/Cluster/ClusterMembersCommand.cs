@@ -4,7 +4,7 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Adds a node and waits until it votes, and removes one.</summary>
+/// <summary>The commands that add a node, waiting until it is a voter, and that remove a node.</summary>
 internal static class ClusterMembersCommand
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(250);
@@ -12,24 +12,24 @@ internal static class ClusterMembersCommand
 
     public static Command BuildAdd()
     {
-        var node = new Argument<int>("NODE") { Description = "The NodeId of the new node, which no node had before." };
-        var peer = new Option<string>("--peer") { Description = "Where the other nodes reach it.", HelpName = "HOST:PORT", Required = true };
-        var http = new Option<string>("--http") { Description = "Where its users reach it.", HelpName = "URL", Required = true };
-        return ClientCommand.Build("add", "Adds a node that is started with the setting Join, and waits until it votes.", [node, peer, http], async run =>
+        var node = new Argument<int>("NODE") { Description = "The NodeId of the new node. It must never have been used before." };
+        var peer = new Option<string>("--peer") { Description = "The address at which the other nodes reach the new node.", HelpName = "HOST:PORT", Required = true };
+        var http = new Option<string>("--http") { Description = "The URL at which clients reach the new node.", HelpName = "URL", Required = true };
+        return ClientCommand.Build("add", "Add a node that runs with the Join setting, and wait until it becomes a voter.", [node, peer, http], async run =>
         {
             int id = run.Parsed.GetValue(node);
             string address = run.Parsed.GetValue(http)!;
-            if (!Uri.TryCreate(address, UriKind.Absolute, out Uri? users)) throw new UsageException($"--http is \"{address}\"; it must be an address such as http://node4:8080.");
+            if (!Uri.TryCreate(address, UriKind.Absolute, out Uri? users)) throw new UsageException($"--http is \"{address}\"; expected a URL such as http://node4:8080.");
             await run.Client.AddMemberAsync(id, run.Parsed.GetValue(peer)!, users);
             await AwaitVoterAsync(run, id);
-            return await run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, _ => Console.Out.WriteLine($"node {id} is a member and votes"));
+            return await run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, _ => Console.Out.WriteLine($"node {id} is now a voting member"));
         });
     }
 
     public static Command BuildRemove()
     {
-        var node = new Argument<int>("NODE") { Description = "The id of the node, which may be running or gone for ever." };
-        return ClientCommand.Build("remove", "Takes a node out of the cluster; its process ends.", [node], async run =>
+        var node = new Argument<int>("NODE") { Description = "The id of the node. It may be running or permanently lost." };
+        return ClientCommand.Build("remove", "Remove a node from the cluster. Its process then exits.", [node], async run =>
         {
             int id = run.Parsed.GetValue(node);
             if (await run.Client.RemoveMemberAsync(id))
@@ -50,8 +50,8 @@ internal static class ClusterMembersCommand
             if (progress.IsDue)
             {
                 progress.Show(isHere
-                    ? $"node {id} is a learner and catches up …"
-                    : $"node {id} is added and not here yet: start it with Join true and the present Members …");
+                    ? $"node {id} is a learner and is catching up …"
+                    : $"node {id} was added but is not connected yet: start it with Join set to true and the current Members …");
             }
 
             await Task.Delay(LookEvery);

@@ -4,25 +4,25 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Shows a job, cancels or changes it, or has it done again.</summary>
+/// <summary>Shows, cancels, changes or retries a job.</summary>
 internal static class JobCommand
 {
-    private static readonly Argument<string> Ids = new("ID") { Description = "The job's id; - takes an id from each line of the standard input." };
+    private static readonly Argument<string> Ids = new("ID") { Description = "The job's id. Use - to read one id per line from standard input." };
 
     private static readonly Option<TimeSpan?> Wait = Durations.Option(
-        "--wait", "5s", "Wait so long for the job to finish, to a minute.");
+        "--wait", "5s", "Wait up to this long for the job to finish. Maximum: 1m.");
 
-    private static readonly Argument<string?> Payload = new("PAYLOAD") { Description = "The new payload as JSON; absent leaves it as it is.", Arity = ArgumentArity.ZeroOrOne };
+    private static readonly Argument<string?> Payload = new("PAYLOAD") { Description = "The new payload as JSON. If omitted, the payload is unchanged.", Arity = ArgumentArity.ZeroOrOne };
 
     private const int MostOthers = 20;
 
     public static Command Build()
     {
-        Command command = ClientCommand.Build("job", "Shows a job.", [Ids, Wait], ShowAllAsync);
-        command.Add(BuildChange("cancel", "Cancels a job; one that runs is asked to stop.", static (run, id) => run.Client.CancelAsync(id)));
-        command.Add(BuildChange("retry", "Makes a finished job, dead or not, ready again.", static (run, id) => run.Client.RetryAsync(id)));
+        Command command = ClientCommand.Build("job", "Show a job.", [Ids, Wait], ShowAllAsync);
+        command.Add(BuildChange("cancel", "Cancel a job. A running job is asked to stop.", static (run, id) => run.Client.CancelAsync(id)));
+        command.Add(BuildChange("retry", "Make a finished job ready again, whether it succeeded, is dead or was cancelled.", static (run, id) => run.Client.RetryAsync(id)));
         command.Add(BuildChange(
-            "change", "Gives a job that nobody works on another payload, priority or time.",
+            "change", "Change the payload, priority or due time of a job that is not running.",
             static (run, id) => run.Client.ChangeAsync(id, Changed(run.Parsed)),
             Payload, EnqueueCommand.Text, EnqueueCommand.Priority, EnqueueCommand.Delay));
         return command;
@@ -54,10 +54,9 @@ internal static class JobCommand
         }
     }
 
-    /// <param name="name">The command's name.</param>
-    /// <param name="description">What it does.</param>
-    /// <param name="change">Returns the job as it is then, null when there is none.</param>
-    /// <param name="more">Arguments and options behind the id.</param>
+    /// <summary>Builds a subcommand that modifies one job.</summary>
+    /// <param name="change">Returns the updated job, or null if it does not exist.</param>
+    /// <param name="more">The arguments and options that follow the id.</param>
     private static Command BuildChange(string name, string description, Func<ClientCommand, string, Task<Job?>> change, params Symbol[] more)
     {
         var id = new Argument<string>("ID") { Description = "The job's id." };
@@ -121,7 +120,7 @@ internal static class JobCommand
             ("result", job.Result?.Text),
             ("progress", job.Progress?.Text),
             ("error", job.Error),
-            ("leased by", job.Lease is { } lease ? $"{lease.Worker ?? "somebody"} until {Times.Text(lease.ExpiresAt)}, fence {lease.Fence}" : null),
+            ("leased by", job.Lease is { } lease ? $"{lease.Worker ?? "an unnamed worker"} until {Times.Text(lease.ExpiresAt)}, fence {lease.Fence}" : null),
         };
         foreach ((string name, string? value) in lines)
         {
@@ -136,7 +135,10 @@ internal static class JobCommand
 
     private static bool IsAwaited(Job job, JobDependency other) => other.IsOpen && job.State == JobState.Blocked;
 
-    /// <summary>Null for none; there may be ten thousand, of which the first ones tell enough.</summary>
+    /// <summary>
+    /// Formats a list of job ids, or returns null if it is empty. Only the first ids are shown, because there may be ten
+    /// thousand.
+    /// </summary>
     private static string? Others(IEnumerable<string> ids)
     {
         string[] all = [.. ids];

@@ -6,22 +6,22 @@ using RaftQueue.Work;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Lists jobs by what they are, and changes all that fit.</summary>
+/// <summary>Lists the jobs that match a filter, and changes them in bulk.</summary>
 internal sealed class JobsCommand
 {
     private const string ShownFields = "queue,type,group,state,limit,attempt,maxAttempts,createdAt,movedTo,error";
 
-    private readonly Argument<string?> _queue = new("QUEUE") { Description = "Only jobs of this queue.", Arity = ArgumentArity.ZeroOrOne };
-    private readonly Option<string[]> _state = new("--state") { Description = "Only jobs in this state; several times for any of several.", HelpName = "STATE" };
+    private readonly Argument<string?> _queue = new("QUEUE") { Description = "Only jobs in this queue.", Arity = ArgumentArity.ZeroOrOne };
+    private readonly Option<string[]> _state = new("--state") { Description = "Only jobs in this state. Repeat to match any of several states.", HelpName = "STATE" };
     private readonly Option<string?> _type = new("--type") { Description = "Only jobs of this type.", HelpName = "TYPE" };
-    private readonly Option<string[]> _tag = new("--tag") { Description = "Only jobs with this tag; several times for all of several.", HelpName = "TAG" };
-    private readonly Option<string?> _group = new("--group") { Description = "Only jobs of this group.", HelpName = "NAME" };
-    private readonly Option<string?> _uniqueKey = new("--unique-key") { Description = "Only the jobs that were enqueued with this key.", HelpName = "KEY" };
-    private readonly Option<string?> _worker = new("--worker") { Description = "Only jobs that this worker has, or had last.", HelpName = "NAME" };
+    private readonly Option<string[]> _tag = new("--tag") { Description = "Only jobs with this tag. Repeat to require several tags.", HelpName = "TAG" };
+    private readonly Option<string?> _group = new("--group") { Description = "Only jobs in this group.", HelpName = "NAME" };
+    private readonly Option<string?> _uniqueKey = new("--unique-key") { Description = "Only jobs that were enqueued with this unique key.", HelpName = "KEY" };
+    private readonly Option<string?> _worker = new("--worker") { Description = "Only jobs whose current or last lease belongs to this worker.", HelpName = "NAME" };
 
-    private readonly Option<bool> _retrying = new("--retrying") { Description = "Only jobs that wait for another attempt after one that failed." };
+    private readonly Option<bool> _retrying = new("--retrying") { Description = "Only jobs that are waiting to be retried after a failed attempt." };
 
-    /// <summary>With the word that the dashboard has for leased jobs.</summary>
+    /// <summary>The accepted state names, including "running", which the dashboard uses for leased jobs.</summary>
     private static readonly Dictionary<string, JobState> States =
         new(Enum.GetValues<JobState>().Where(state => state != JobState.Unknown).Select(state => KeyValuePair.Create(JobCommand.Word(state), state)), StringComparer.Ordinal) { ["running"] = JobState.Leased };
 
@@ -30,14 +30,14 @@ internal sealed class JobsCommand
     public static Command Build()
     {
         var listing = new JobsCommand();
-        var limit = new Option<int>("--limit") { Description = "At most so many.", HelpName = "N", DefaultValueFactory = _ => 100 };
-        var newest = new Option<bool>("--newest") { Description = "The newest first." };
-        Command command = ClientCommand.Build("jobs", "Lists jobs, the oldest first.", [.. listing.Symbols, newest, limit], run =>
+        var limit = new Option<int>("--limit") { Description = "Maximum number of jobs to list.", HelpName = "N", DefaultValueFactory = _ => 100 };
+        var newest = new Option<bool>("--newest") { Description = "List the newest jobs first." };
+        Command command = ClientCommand.Build("jobs", "List jobs, oldest first.", [.. listing.Symbols, newest, limit], run =>
             listing.ListAsync(run, run.Parsed.GetValue(newest), run.Parsed.GetValue(limit)));
-        command.Add(BuildChange("retry", "Makes all dead and cancelled jobs that fit ready again.", BulkAction.Retry));
-        command.Add(BuildChange("cancel", "Cancels all jobs that fit and are not finished.", BulkAction.Cancel));
-        command.Add(BuildChange("delete", "Deletes all finished jobs that fit.", BulkAction.Delete));
-        command.Add(BuildChange("move", "Moves all jobs that fit, and wait or are dead, to another queue.", BulkAction.Move));
+        command.Add(BuildChange("retry", "Make all matching dead and cancelled jobs ready again.", BulkAction.Retry));
+        command.Add(BuildChange("cancel", "Cancel all matching unfinished jobs.", BulkAction.Cancel));
+        command.Add(BuildChange("delete", "Delete all matching finished jobs.", BulkAction.Delete));
+        command.Add(BuildChange("move", "Move all matching waiting or dead jobs to another queue.", BulkAction.Move));
         return command;
     }
 
@@ -46,15 +46,15 @@ internal sealed class JobsCommand
     private static Command BuildChange(string name, string description, BulkAction action)
     {
         var chosen = new JobsCommand();
-        var all = new Option<bool>("--all") { Description = "All jobs of all queues; needed where nothing else says which are meant." };
-        var to = new Option<string>("--to") { Description = "The queue that they go to.", HelpName = "QUEUE", Required = true };
+        var all = new Option<bool>("--all") { Description = "Select all jobs in all queues. Required if no queue or filter is given." };
+        var to = new Option<string>("--to") { Description = "The destination queue.", HelpName = "QUEUE", Required = true };
         Symbol[] own = action == BulkAction.Move ? [all, to] : [all];
         return ClientCommand.Build(name, description, [.. chosen.Symbols, .. own], async run =>
         {
             bool isAll = run.Parsed.GetValue(all);
             JobFilter filter = chosen.Filter(run.Parsed);
             if (!isAll && filter.ToQuery().Length == 0)
-                throw new UsageException("which jobs? Name a QUEUE, or use an option such as --state or --type; --all means the jobs of all queues.");
+                throw new UsageException("no jobs selected. Specify a QUEUE or a filter such as --state or --type, or use --all for the jobs of all queues.");
             string id = await run.Client.ChangeJobsAsync(filter, action, isAll, action == BulkAction.Move ? run.Parsed.GetValue(to) : null);
             return await OperationCommand.FollowAsync(run, id);
         });
@@ -86,7 +86,7 @@ internal sealed class JobsCommand
         }
 
         if (!run.IsJson) table.Write("No jobs.");
-        if (shown > limit) Console.Error.WriteLine("raftqueue: there are more; see --limit.");
+        if (shown > limit) Console.Error.WriteLine("raftqueue: more jobs match; use --limit to list more.");
         return ExitCode.Done;
     }
 

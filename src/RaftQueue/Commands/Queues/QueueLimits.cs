@@ -3,12 +3,15 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>A queue's limits in few words, and what they or a pause keep from being done.</summary>
+/// <summary>Summarizes a queue's limits, and the jobs that a limit or a pause is holding back.</summary>
 internal static class QueueLimits
 {
     private const int MaxLimitsShown = 3;
 
-    /// <summary>Such as <c>5 at once, 10/s, 1000 jobs, limit stripe</c>; empty when there are none.</summary>
+    /// <summary>
+    /// Formats the limits, for example <c>5 at once, 10/s, 1000 jobs, limit stripe</c>. Returns an empty string if there are
+    /// none.
+    /// </summary>
     public static string Text(QueueInfo queue)
     {
         var words = new List<string>();
@@ -21,8 +24,8 @@ internal static class QueueLimits
     }
 
     /// <summary>
-    /// What holds jobs back now; empty when nothing does. The queue's own rate is not named: whether jobs wait for it or for a
-    /// worker is not to be seen.
+    /// Describes what is currently holding jobs back, or returns an empty string. The queue's own rate limit is never named,
+    /// because it is impossible to know whether jobs are waiting for it or for a worker.
     /// </summary>
     public static string Held(QueueInfo queue)
     {

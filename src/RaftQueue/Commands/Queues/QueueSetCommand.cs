@@ -6,39 +6,39 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Changes a queue's limits and what its jobs get by default. What is not given stays.</summary>
+/// <summary>Changes a queue's limits and job defaults. Omitted options are unchanged.</summary>
 internal static class QueueSetCommand
 {
     private const string None = "none";
 
-    private static readonly Argument<string> Queue = new("QUEUE") { Description = "The queue; created when it does not exist." };
+    private static readonly Argument<string> Queue = new("QUEUE") { Description = "The queue. It is created if it does not exist." };
 
-    internal static readonly Option<string?> Rate = new("--rate") { Description = "How fast its jobs are leased; none for no limit.", HelpName = "10/s" };
+    internal static readonly Option<string?> Rate = new("--rate") { Description = "Maximum rate at which jobs are leased, or none for no limit.", HelpName = "10/s" };
 
-    internal static readonly Option<int?> Burst = new("--burst") { Description = "How many may be leased at once; default: a tenth of what --rate names.", HelpName = "N" };
+    internal static readonly Option<int?> Burst = new("--burst") { Description = "Maximum number of jobs leased in one burst. Default: a tenth of the count in --rate.", HelpName = "N" };
 
-    private static readonly Option<string[]> Limit = new("--limit") { Description = "A named limit for all jobs of the queue, in addition to their own; may be repeated.", HelpName = "NAME" };
+    private static readonly Option<string[]> Limit = new("--limit") { Description = "A named limit that applies to all jobs in the queue, in addition to their own limits. Can be repeated.", HelpName = "NAME" };
 
-    /// <summary>The others: each sets one value.</summary>
+    /// <summary>The remaining options, each of which sets a single value.</summary>
     private static readonly Setting[] Settings =
     [
-        new("--concurrency", "N", "How many of its jobs are leased at once.", "concurrency", Number),
-        new("--group-concurrency", "N", "How many jobs of one group run at once; default: 1.", "groupConcurrency", Number),
-        new("--max-jobs", "N", "How many unfinished jobs it may have; above that new ones are refused.", "maxJobs", Number),
-        new("--keep-finished", "N", "How many finished jobs stay readable.", "keepFinished", Number),
-        new("--timeout", "5m", "The longest run of one attempt, for jobs that bring none of their own.", "defaults/timeoutMs", Duration),
-        new("--max-attempts", "N", "Attempts before a job is dead, for jobs that bring none of their own.", "defaults/maxAttempts", Number),
-        new("--group", "NAME", "The group of jobs that bring none of their own: they run one at a time.", "defaults/group", static text => JsonValue.Create(text)),
-        new("--lease", "30s", "How long a job is held between extensions, for workers that do not say.", "defaults/leaseMs", Duration),
+        new("--concurrency", "N", "Maximum number of jobs that are leased concurrently.", "concurrency", Number),
+        new("--group-concurrency", "N", "Maximum number of jobs in one group that run concurrently. Default: 1.", "groupConcurrency", Number),
+        new("--max-jobs", "N", "Maximum number of unfinished jobs. New jobs beyond it are rejected.", "maxJobs", Number),
+        new("--keep-finished", "N", "Number of finished jobs to retain.", "keepFinished", Number),
+        new("--timeout", "5m", "Default time limit for one attempt of a job.", "defaults/timeoutMs", Duration),
+        new("--max-attempts", "N", "Default number of attempts before a job is marked dead.", "defaults/maxAttempts", Number),
+        new("--group", "NAME", "Default group for jobs. Jobs in the same group run one at a time.", "defaults/group", static text => JsonValue.Create(text)),
+        new("--lease", "30s", "Default lease duration, for workers that do not specify one.", "defaults/leaseMs", Duration),
     ];
 
     public static Command Build() => ClientCommand.Build(
-        "set", "Sets limits of a queue. What is not given stays as it is; 'none' takes a limit away.", [Queue, Rate, Burst, Limit, .. Settings.Select(setting => setting.Option)], RunAsync);
+        "set", "Set a queue's limits and defaults. Omitted options are unchanged, and the value 'none' removes a setting.", [Queue, Rate, Burst, Limit, .. Settings.Select(setting => setting.Option)], RunAsync);
 
     private static async Task<int> RunAsync(ClientCommand run)
     {
         JsonObject change = Change(run.Parsed);
-        if (change.Count == 0) throw new UsageException("nothing to set; such as --concurrency 5, --rate 10/s or --max-jobs 1000.");
+        if (change.Count == 0) throw new UsageException("nothing to set; pass an option such as --concurrency 5, --rate 10/s or --max-jobs 1000.");
         QueueInfo queue = await run.Client.ChangeQueueAsync(run.Parsed.GetValue(Queue)!, JsonText.Parse(change.ToJsonString()));
         return await run.ShowAsync($"v1/queues/{Uri.EscapeDataString(queue.Name)}", ClientJson.Default.QueueInfo, static now =>
         {
@@ -54,7 +54,7 @@ internal static class QueueSetCommand
         foreach (Setting setting in Settings)
         {
             if (parsed.GetValue(setting.Option) is not { } text) continue;
-            JsonNode? value = text == None ? null : setting.Read(text) ?? throw new UsageException($"{setting.Name} is \"{text}\"; it may be {(setting.Example == "N" ? "a number" : $"such as {setting.Example}")}, or none.");
+            JsonNode? value = text == None ? null : setting.Read(text) ?? throw new UsageException($"{setting.Name} is \"{text}\"; expected {(setting.Example == "N" ? "a number" : $"a value such as {setting.Example}")}, or none.");
             JsonObject target = change;
             string[] path = setting.Path.Split('/');
             if (path.Length > 1) target = (JsonObject)(change[path[0]] ??= new JsonObject());
@@ -63,7 +63,7 @@ internal static class QueueSetCommand
 
         string? rate = parsed.GetValue(Rate);
         int? burst = parsed.GetValue(Burst);
-        if (rate == None && burst is not null) throw new UsageException("--burst goes with a rate.");
+        if (rate == None && burst is not null) throw new UsageException("--burst requires a rate.");
         if (rate is not null) change["rate"] = JsonSerializer.SerializeToNode(Rates.Read(rate), ClientJson.Default.QueueRate);
         if (burst is not null) ((JsonObject)(change["rate"] ??= new JsonObject()))["burst"] = burst;
         if (parsed.GetValue(Limit) is { Length: > 0 } limits)
@@ -75,11 +75,12 @@ internal static class QueueSetCommand
 
     private static JsonValue? Duration(string text) => Durations.Parse(text) is { } value ? JsonValue.Create((long)value.TotalMilliseconds) : null;
 
-    /// <param name="Name">The option.</param>
-    /// <param name="Example">A value of it.</param>
-    /// <param name="Description">For the help page.</param>
-    /// <param name="Path">Where the value stands in the queue's settings.</param>
-    /// <param name="Read">Returns null for what is no value.</param>
+    /// <summary>An option that sets one queue setting.</summary>
+    /// <param name="Name">The option's name.</param>
+    /// <param name="Example">An example value.</param>
+    /// <param name="Description">The text for the help page.</param>
+    /// <param name="Path">The path of the value in the queue's settings.</param>
+    /// <param name="Read">Parses a value, and returns null if it is invalid.</param>
     private sealed record Setting(string Name, string Example, string Description, string Path, Func<string, JsonValue?> Read)
     {
         public Option<string?> Option { get; } = new(Name) { Description = Description, HelpName = Example };

@@ -4,33 +4,32 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Lists the queues with their counts.</summary>
+/// <summary>Lists the queues with their job counts.</summary>
 internal static class QueuesCommand
 {
     public static Command Build()
     {
-        Command command = ClientCommand.Build("queues", "The queues, how many jobs are where, and what limits hold back.", [], static run =>
+        Command command = ClientCommand.Build("queues", "List the queues with their job counts and limits.", [], static run =>
             run.ShowListAsync("v1/queues", "queues", ClientJson.Default.QueueInfo, WriteTable));
-        var force = new Option<bool>("--force") { Description = "Also while it has jobs that are not finished." };
-        command.Add(BuildChange("purge", "Deletes all jobs of a queue that are not leased.", static async (run, queue) =>
+        var force = new Option<bool>("--force") { Description = "Delete the queue even if it has unfinished jobs." };
+        command.Add(BuildChange("purge", "Delete all jobs in a queue that are not leased.", static async (run, queue) =>
             await run.Client.PurgeAsync(queue) is { } id ? await OperationCommand.FollowAsync(run, id) : null));
-        command.Add(BuildChange("redrive", "Makes the dead jobs of a queue ready again.", static async (run, queue) =>
+        command.Add(BuildChange("redrive", "Make the dead jobs in a queue ready again.", static async (run, queue) =>
             await run.Client.RedriveAsync(queue) is { } id ? await OperationCommand.FollowAsync(run, id) : null));
-        command.Add(BuildChange("pause", "Leases no job of a queue until it is resumed; all else goes on.", static async (run, queue) =>
+        command.Add(BuildChange("pause", "Stop leasing a queue's jobs until it is resumed. Everything else, including enqueuing, still works.", static async (run, queue) =>
             await ConfirmAsync(run, await run.Client.PauseAsync(queue))));
-        command.Add(BuildChange("resume", "Leases the jobs of a paused queue again.", static async (run, queue) =>
+        command.Add(BuildChange("resume", "Resume leasing the jobs of a paused queue.", static async (run, queue) =>
             await run.Client.ResumeAsync(queue) is { } resumed ? await ConfirmAsync(run, resumed) : null));
         command.Add(QueueSetCommand.Build());
-        Command delete = BuildChange("delete", "Deletes a queue with its settings and all its jobs.", async (run, queue) =>
+        Command delete = BuildChange("delete", "Delete a queue with its settings and all its jobs.", async (run, queue) =>
             await run.Client.DeleteQueueAsync(queue, run.Parsed.GetValue(force)) ? ExitCode.Done : null);
         delete.Add(force);
         command.Add(delete);
         return command;
     }
 
-    /// <param name="name">The command's name.</param>
-    /// <param name="description">What it does.</param>
-    /// <param name="change">Returns the exit code, null when there is no such queue.</param>
+    /// <summary>Builds a subcommand that modifies one queue.</summary>
+    /// <param name="change">Returns the exit code, or null if the queue does not exist.</param>
     private static Command BuildChange(string name, string description, Func<ClientCommand, string, Task<int?>> change)
     {
         var queue = new Argument<string>("QUEUE") { Description = "The queue's name." };
@@ -57,6 +56,6 @@ internal static class QueuesCommand
                 queue.OldestReadyAge is { } age && counts.Ready > 0 ? Durations.Rough(age) : "", QueueLimits.Text(queue), new Cell(QueueLimits.Held(queue), ConsoleColor.Yellow));
         }
 
-        table.Write("No queues yet. 'raftqueue enqueue QUEUE PAYLOAD' makes one.");
+        table.Write("No queues yet. Create one with 'raftqueue enqueue QUEUE PAYLOAD'.");
     }
 }

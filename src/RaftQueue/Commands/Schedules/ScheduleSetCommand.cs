@@ -3,35 +3,35 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Sets up a recurring schedule, or changes one.</summary>
+/// <summary>Creates or updates a recurring schedule.</summary>
 internal static class ScheduleSetCommand
 {
     private static readonly Argument<string> Name = new("NAME") { Description = "The schedule's name." };
 
     private static readonly Argument<string?> Payload = new("PAYLOAD")
     {
-        Description = "The payload of each job as JSON; absent leaves it as it is, for a new schedule null.",
+        Description = "The payload of each job as JSON. If omitted, it is unchanged, or null for a new schedule.",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
     private static readonly Option<string?> Cron = new("--cron")
     {
-        Description = "Minute, hour, day of the month, month, day of the week; or @daily and the like.",
+        Description = "A cron expression (minute, hour, day of month, month, day of week), or a shortcut such as @daily.",
         HelpName = "\"0 5 * * *\"",
     };
 
-    private static readonly Option<string?> TimeZone = new("--time-zone") { Description = "By whose clock --cron goes; UTC by default.", HelpName = "Europe/Berlin" };
+    private static readonly Option<string?> TimeZone = new("--time-zone") { Description = "The time zone for --cron. Default: UTC.", HelpName = "Europe/Berlin" };
 
-    private static readonly Option<TimeSpan?> Every = Durations.Option("--every", "10m", "A period, in place of --cron.");
+    private static readonly Option<TimeSpan?> Every = Durations.Option("--every", "10m", "Run at this fixed interval instead of using --cron.");
 
-    private static readonly Option<string?> Queue = new("--queue") { Description = "The queue that gets the jobs. Needed for a new schedule.", HelpName = "QUEUE" };
+    private static readonly Option<string?> Queue = new("--queue") { Description = "The queue to enqueue the jobs in. Required for a new schedule.", HelpName = "QUEUE" };
 
-    private static readonly Option<MissedRuns?> Missed = new("--missed") { Description = "Times that nobody was there for: one job for all of them (default), skip them, or all.", HelpName = "one|skip|all" };
+    private static readonly Option<MissedRuns?> Missed = new("--missed") { Description = "How to handle missed runs: enqueue one job for all of them (one, the default), no job (skip), or one job for each (all).", HelpName = "one|skip|all" };
 
-    private static readonly Option<ScheduleOverlap?> Overlap = new("--overlap") { Description = "While the last job is unfinished: allow another one (default), or skip it.", HelpName = "allow|skip" };
+    private static readonly Option<ScheduleOverlap?> Overlap = new("--overlap") { Description = "Whether to enqueue a job while the previous one is unfinished: allow (the default) or skip.", HelpName = "allow|skip" };
 
     public static Command Build() => ClientCommand.Build(
-        "set", "Sets up a schedule, or changes the one of this name: what is left out stays as it is.",
+        "set", "Create or update a schedule. Omitted options are unchanged.",
         [
             Name, Payload, Cron, TimeZone, Every, Queue, Missed, Overlap,
             EnqueueCommand.Text, EnqueueCommand.Type, EnqueueCommand.Priority, EnqueueCommand.MaxAttempts,
@@ -45,16 +45,16 @@ internal static class ScheduleSetCommand
         return await SchedulesCommand.ConfirmAsync(run, await run.Client.PutScheduleAsync(name, schedule));
     }
 
-    /// <param name="parsed">What is to be.</param>
-    /// <param name="now">The schedule as it is; null for a new one.</param>
+    /// <summary>Merges the command-line options into a schedule.</summary>
+    /// <param name="now">The current schedule, or null for a new one.</param>
     private static NewSchedule Changed(ParseResult parsed, ScheduleInfo? now)
     {
         string? cron = parsed.GetValue(Cron);
         TimeSpan? every = parsed.GetValue(Every);
-        if (cron is not null && every is not null) throw new UsageException("--cron and --every exclude each other.");
-        if (now is null && cron is null && every is null) throw new UsageException("a new schedule needs --cron or --every.");
+        if (cron is not null && every is not null) throw new UsageException("--cron and --every cannot be used together.");
+        if (now is null && cron is null && every is null) throw new UsageException("a new schedule requires --cron or --every.");
         bool isNewTime = cron is not null || every is not null;
-        return new NewSchedule(parsed.GetValue(Queue) ?? now?.Queue ?? throw new UsageException("a new schedule needs --queue."))
+        return new NewSchedule(parsed.GetValue(Queue) ?? now?.Queue ?? throw new UsageException("a new schedule requires --queue."))
         {
             Cron = isNewTime ? cron : now?.Cron,
             TimeZone = parsed.GetValue(TimeZone) ?? (every is null ? now?.TimeZone : null),

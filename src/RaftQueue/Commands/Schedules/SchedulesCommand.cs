@@ -5,17 +5,17 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Lists recurring schedules, sets them up and steers them.</summary>
+/// <summary>Lists, creates and manages recurring schedules.</summary>
 internal static class SchedulesCommand
 {
     private static readonly Argument<string> Name = new("NAME") { Description = "The schedule's name." };
 
     public static Command Build()
     {
-        Command command = ClientCommand.Build("schedules", "The recurring schedules and when they run next.", [], static run =>
+        Command command = ClientCommand.Build("schedules", "List the recurring schedules and their next run times.", [], static run =>
             run.ShowListAsync("v1/schedules", "schedules", ClientJson.Default.ScheduleInfo, WriteTable));
         command.Add(ScheduleSetCommand.Build());
-        command.Add(ClientCommand.Build("show", "Shows a schedule.", [Name], static async run =>
+        command.Add(ClientCommand.Build("show", "Show a schedule.", [Name], static async run =>
         {
             try
             {
@@ -26,20 +26,20 @@ internal static class SchedulesCommand
                 return NotFound(run);
             }
         }));
-        command.Add(ClientCommand.Build("run", "Enqueues a job of the schedule now.", [Name], static async run =>
+        command.Add(ClientCommand.Build("run", "Enqueue the schedule's job now.", [Name], static async run =>
         {
             if (await run.Client.RunScheduleAsync(NameOf(run)) is not { } job) return NotFound(run);
             EnqueueCommand.Write(job, run.IsJson);
             return ExitCode.Done;
         }));
-        command.Add(BuildChange("pause", "Has a schedule make no jobs until it is resumed.", static (client, name) => client.PauseScheduleAsync(name)));
-        command.Add(BuildChange("resume", "Has a paused schedule go on.", static (client, name) => client.ResumeScheduleAsync(name)));
-        command.Add(ClientCommand.Build("delete", "Deletes a schedule; its jobs stay.", [Name], static async run =>
+        command.Add(BuildChange("pause", "Pause a schedule, so that it creates no jobs until it is resumed.", static (client, name) => client.PauseScheduleAsync(name)));
+        command.Add(BuildChange("resume", "Resume a paused schedule.", static (client, name) => client.ResumeScheduleAsync(name)));
+        command.Add(ClientCommand.Build("delete", "Delete a schedule. The jobs that it has created are kept.", [Name], static async run =>
             await run.Client.DeleteScheduleAsync(NameOf(run)) ? ExitCode.Done : NotFound(run)));
         return command;
     }
 
-    /// <summary>One line: what it is called and when it runs next.</summary>
+    /// <summary>Prints one line with the schedule's name and next run time.</summary>
     public static Task<int> ConfirmAsync(ClientCommand run, ScheduleInfo schedule)
     {
         if (run.IsJson) return run.ShowAsync($"v1/schedules/{Uri.EscapeDataString(schedule.Name)}", ClientJson.Default.ScheduleInfo, Write);
@@ -65,7 +65,7 @@ internal static class SchedulesCommand
             table.Add(schedule.Name, When(schedule), schedule.Queue, Local(next), Utc(next), remark);
         }
 
-        table.Write("No schedules yet. 'raftqueue schedules set' makes one.");
+        table.Write("No schedules yet. Create one with 'raftqueue schedules set'.");
     }
 
     private static void Write(ScheduleInfo schedule)

@@ -1,6 +1,6 @@
 namespace RaftQueue.Client;
 
-/// <summary>An enqueue of one job or of a batch, for the filters around it.</summary>
+/// <summary>The context that enqueue filters receive when a job or a batch of jobs is enqueued.</summary>
 public sealed class EnqueueContext
 {
     internal EnqueueContext(string queue, IReadOnlyList<NewJob> jobs)
@@ -11,15 +11,15 @@ public sealed class EnqueueContext
 
     public string Queue { get; }
 
-    /// <summary>What is enqueued. A filter may put other jobs in their places, as many as there were.</summary>
+    /// <summary>Gets or sets the jobs to enqueue. A filter may replace jobs, but must not change their number.</summary>
     public IReadOnlyList<NewJob> Jobs { get; set; }
 
     /// <summary>
-    /// What came of each job; null until the next step has returned. Empty for a job that is enqueued when another one ends (<see cref="JobRun.Then"/>) or
-    /// when a transaction of an outbox commits: it is not there yet.
+    /// Gets the result for each job, or null until the next step of the pipeline has returned. The list is empty for a job that
+    /// is enqueued later, when another job finishes (<see cref="JobRun.Then"/>) or an outbox transaction commits.
     /// </summary>
     public IReadOnlyList<EnqueuedJob>? Enqueued { get; internal set; }
 
-    /// <summary>Gives all jobs a header, which their handler finds in <see cref="Job.Headers"/>.</summary>
+    /// <summary>Sets a header on every job. Handlers can read it from <see cref="Job.Headers"/>.</summary>
     public void SetHeader(string name, string value) => Jobs = [.. Jobs.Select(job => job.WithHeader(name, value))];
 }

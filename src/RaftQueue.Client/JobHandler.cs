@@ -1,6 +1,9 @@
 namespace RaftQueue.Client;
 
-/// <summary>Works on a leased job. An exception is a failed attempt, and the job's error: type, message and where it came from.</summary>
+/// <summary>
+/// Processes a leased job. If the handler throws, the attempt fails, and the exception's type, message and stack trace become the
+/// job's error.
+/// </summary>
 /// <param name="run">The job and its lease.</param>
-/// <param name="cancel">The lease was lost, the job is to be cancelled, or the worker is to stop at once.</param>
+/// <param name="cancel">Signaled when the lease is lost, cancellation of the job is requested, or the worker is aborted.</param>
 public delegate Task<JobOutcome> JobHandler(JobRun run, CancellationToken cancel);

@@ -1,44 +1,49 @@
 namespace RaftQueue.Client;
 
-/// <summary>What a handler makes of a job.</summary>
+/// <summary>The result of a handler, which determines what happens to the job next.</summary>
 public abstract record JobOutcome
 {
     private JobOutcome()
     {
     }
 
-    /// <summary>The job is done.</summary>
+    /// <summary>Returns an outcome that completes the job successfully, with an optional result.</summary>
     public static JobOutcome Done(JsonText? result = null) => new Success(result);
 
-    /// <summary>The attempt failed: again after <paramref name="delay"/>, or the job's back-off.</summary>
+    /// <summary>
+    /// Returns an outcome that fails this attempt. If attempts remain, the job is retried after <paramref name="delay"/>, or
+    /// after its configured backoff if no delay is given.
+    /// </summary>
     public static JobOutcome Failed(string error, TimeSpan? delay = null) => new Failure(error, delay, Final: false);
 
-    /// <summary>The job can never succeed: it is dead, whatever attempts are left.</summary>
+    /// <summary>Returns an outcome that fails the job permanently, even if attempts remain.</summary>
     public static JobOutcome Dead(string error) => new Failure(error, Delay: null, Final: true);
 
-    /// <summary>Not now: the job goes back and the attempt does not count.</summary>
+    /// <summary>Returns an outcome that releases the job back to its queue without counting the attempt.</summary>
     public static JobOutcome HandBack(TimeSpan? delay = null) => new Return(delay);
 
-    /// <summary>This run is done, and the same job runs again after <paramref name="delay"/>.</summary>
+    /// <summary>
+    /// Returns an outcome that completes this run successfully and runs the same job again after <paramref name="delay"/>.
+    /// </summary>
     public static JobOutcome Again(TimeSpan delay, JsonText? payload = null) => new Repeat(delay, payload);
 
-    /// <summary>Whether the job is acked or rescheduled.</summary>
+    /// <summary>Gets whether the outcome acks or reschedules the job.</summary>
     public bool IsSuccess => this is Success or Repeat;
 
-    /// <summary>Whether the job goes back without having used an attempt.</summary>
+    /// <summary>Gets whether the outcome releases the job without counting the attempt.</summary>
     public bool IsHandBack => this is Return;
 
-    /// <summary>Why the attempt failed; null when it did not.</summary>
+    /// <summary>Gets the error message of a failed attempt, or null if the attempt did not fail.</summary>
     public string? FailureText => (this as Failure)?.Error;
 
-    /// <summary>What is enqueued in the same step, if anything.</summary>
+    /// <summary>The jobs to enqueue atomically with this outcome, if any.</summary>
     internal IReadOnlyList<NewJob>? FollowUps { get; init; }
 
     internal sealed record Success(JsonText? Result) : JobOutcome;
 
     internal sealed record Failure(string Error, TimeSpan? Delay, bool Final) : JobOutcome
     {
-        /// <summary>What the handler threw, if that is why it failed.</summary>
+        /// <summary>The exception that the handler threw, if that caused the failure.</summary>
         public Exception? Exception { get; init; }
     }
 

@@ -1,6 +1,6 @@
 namespace RaftQueue.Client;
 
-/// <summary>A leased job in a handler's hands.</summary>
+/// <summary>A leased job that a handler is processing.</summary>
 public sealed class JobRun
 {
     private readonly List<FollowUp> _followUps = [];
@@ -15,24 +15,27 @@ public sealed class JobRun
 
     public Job Job { get; }
 
-    /// <summary>The lease's token.</summary>
+    /// <summary>Gets the lease token.</summary>
     public string Token { get; }
 
-    /// <summary>Grows with every lease of the shard: pass it to systems that must refuse a late writer.</summary>
+    /// <summary>
+    /// Gets the fencing token, which increases with every lease in the shard. Pass it to downstream systems that must reject
+    /// writes from a worker whose lease has expired.
+    /// </summary>
     public long Fence => Job.Lease!.Fence;
 
     /// <summary>
-    /// A node said so, or none has answered for long after the lease's end: whatever the handler does now does not count, and the job may
-    /// run elsewhere.
+    /// Gets whether the lease is lost: either a node reported the loss, or no node has responded for a long time after the lease
+    /// expired. The handler's outcome is then ignored, and another worker may be running the job.
     /// </summary>
     public bool IsLeaseLost => (Volatile.Read(ref _state) & 1) != 0;
 
-    /// <summary>Somebody asked for the job's cancellation.</summary>
+    /// <summary>Gets whether cancellation of the job has been requested.</summary>
     public bool IsCancelRequested => (Volatile.Read(ref _state) & 2) != 0;
 
     /// <summary>
-    /// Shown to whoever looks at the job; at most 4 KiB. A change is sent within about a second. A job that ends sooner shows none: what a
-    /// finished job has to tell is its result.
+    /// Gets or sets the progress that clients see when they read the job, at most 4 KiB. Changes are sent within about a second,
+    /// so a job that finishes sooner reports no progress. Use the job's result for final output.
     /// </summary>
     public JsonText? Progress
     {

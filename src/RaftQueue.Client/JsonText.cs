@@ -7,29 +7,29 @@ using System.Text.Json.Serialization.Metadata;
 namespace RaftQueue.Client;
 
 /// <summary>
-/// A JSON value as text, kept as it was written: big integers, <c>1.0</c>, the order of keys and duplicate keys survive a way
-/// through the queue. The default value is <c>null</c>.
+/// A JSON value that is stored as its original text, so that large integers, <c>1.0</c>, key order and duplicate keys pass
+/// through the queue unchanged. The default value is JSON <c>null</c>.
 /// </summary>
 [JsonConverter(typeof(JsonTextConverter))]
 public readonly record struct JsonText
 {
-    internal const string NeedsReflection = "A trimmed or native program passes the JsonTypeInfo of the type.";
+    internal const string NeedsReflection = "In trimmed or Native AOT applications, use the overload that accepts a JsonTypeInfo.";
 
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     private readonly string? _text;
 
-    /// <summary>Takes over text that is known to be one JSON value.</summary>
+    /// <summary>Wraps text that is already known to be exactly one JSON value.</summary>
     internal JsonText(string text) => _text = text;
 
-    /// <summary>The text of the value.</summary>
+    /// <summary>Gets the JSON text.</summary>
     public string Text => _text ?? "null";
 
-    /// <summary>Whether the value is <c>null</c>.</summary>
+    /// <summary>Gets whether the value is JSON <c>null</c>.</summary>
     public bool IsNull => Text == "null";
 
-    /// <summary>A JSON string that holds this text. Lone surrogates are not text and are refused.</summary>
-    /// <exception cref="ArgumentException">The text holds a lone surrogate.</exception>
+    /// <summary>Creates a JSON string that contains the given text.</summary>
+    /// <exception cref="ArgumentException">The text contains an unpaired surrogate.</exception>
     public static JsonText FromString(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -38,9 +38,9 @@ public readonly record struct JsonText
     }
 
     /// <summary>
-    /// What objects are written and read with unless a program says otherwise: camelCase, as in web APIs. A constructor's parameter that is
-    /// neither nullable nor has a default has to be there, as <c>required</c> members have: a job for another type is an error, and no object of
-    /// zeros.
+    /// The default serializer options: camelCase, as in web APIs. Like <c>required</c> members, constructor parameters that are
+    /// not nullable and have no default must be present, so that a payload of another type causes an error instead of an object
+    /// with default values.
     /// </summary>
     [field: AllowNull]
     private static JsonSerializerOptions Web
@@ -61,11 +61,11 @@ public readonly record struct JsonText
         }
     }
 
-    /// <summary>Any value as JSON.</summary>
+    /// <summary>Serializes a value to JSON using reflection.</summary>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
     public static JsonText From<T>(T value, JsonSerializerOptions? options = null) => new(JsonSerializer.Serialize(value, options ?? Web));
 
-    /// <summary>A value by way of source-generated serialization.</summary>
+    /// <summary>Serializes a value to JSON using source-generated metadata.</summary>
     public static JsonText From<T>(T value, JsonTypeInfo<T> type) => new(JsonSerializer.Serialize(value, type));
 
     /// <summary>Serializes a job's payload with the properties of its runtime type.</summary>
@@ -89,12 +89,14 @@ public readonly record struct JsonText
             : new JsonText(JsonSerializer.Serialize(payload, declared.Options.GetTypeInfo(type)));
     }
 
-    /// <summary>Checks that the text is exactly one JSON value.</summary>
-    /// <exception cref="FormatException">It is not; the message says where.</exception>
+    /// <summary>Parses text that contains exactly one JSON value.</summary>
+    /// <exception cref="FormatException">The text is not one valid JSON value. The message includes the position.</exception>
     public static JsonText Parse(string text) =>
         TryParse(text, out JsonText value, out string? error) ? value : throw new FormatException(error);
 
-    /// <summary>As <see cref="Parse"/>, without an exception. Space around the value is dropped.</summary>
+    /// <summary>
+    /// Like <see cref="Parse"/>, but returns false instead of throwing. Whitespace around the value is removed.
+    /// </summary>
     public static bool TryParse(string text, out JsonText value, [NotNullWhen(false)] out string? error)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -113,7 +115,7 @@ public readonly record struct JsonText
         }
     }
 
-    /// <summary>Whether the value is a JSON string, and which.</summary>
+    /// <summary>Returns true and the decoded string if the value is a JSON string.</summary>
     public bool TryGetString([NotNullWhen(true)] out string? value)
     {
         value = null;
@@ -122,12 +124,12 @@ public readonly record struct JsonText
         return value is not null;
     }
 
-    /// <summary>The value as an object.</summary>
-    /// <exception cref="JsonException">It does not fit the type.</exception>
+    /// <summary>Deserializes the value using reflection.</summary>
+    /// <exception cref="JsonException">The JSON is not compatible with the type.</exception>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
     public T? To<T>(JsonSerializerOptions? options = null) => JsonSerializer.Deserialize<T>(Text, options ?? Web);
 
-    /// <summary>The value by way of source-generated serialization.</summary>
+    /// <summary>Deserializes the value using source-generated metadata.</summary>
     public T? To<T>(JsonTypeInfo<T> type) => JsonSerializer.Deserialize(Text, type);
 
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]

@@ -4,36 +4,40 @@ using System.Text.Json;
 
 namespace RaftQueue.Client;
 
-/// <summary>Many jobs, and one for when all are done.</summary>
 public sealed partial class RaftQueueClient
 {
-    /// <summary>What one job may wait for.</summary>
+    /// <summary>The maximum number of jobs that one job can depend on.</summary>
     private const int MostDependencies = 10_000;
 
     /// <summary>
-    /// Enqueues up to 10,000 jobs, and one that starts when all of them have succeeded and finds their results in <see cref="Job.Dependencies"/>. Returns what
-    /// became of that one. With fewer than 1,000 jobs of at most 7 MiB, and the last one for the same queue, all are enqueued in one step or none.
-    /// <para>
-    /// Else the jobs go in several requests, and the last one at the end: if the program dies in between, some jobs run and nothing follows them. To be safe from
-    /// that, repeat the call with the same <paramref name="idempotencyKey"/>, or give all jobs unique keys. A job that finishes early must stay readable
-    /// (<see cref="JobSettings.Keep"/>) until the last one is enqueued.
-    /// </para>
+    /// Enqueues up to 10,000 jobs and a continuation job that starts when all of them have succeeded. The continuation can read
+    /// their results from <see cref="Job.Dependencies"/>.
     /// </summary>
-    /// <param name="queue">The queue; created when it does not exist.</param>
-    /// <param name="jobs">The jobs that can run at once, side by side.</param>
+    /// <remarks>
+    /// <para>The call is atomic if there are fewer than 1,000 jobs, their total size is at most 7 MiB, and the continuation uses
+    /// the same queue.</para> <para>Otherwise the jobs are sent in several requests, followed by the continuation. If the process
+    /// crashes in between, some jobs run without a continuation. To recover, repeat the call with the same
+    /// <paramref name="idempotencyKey"/>, or give every job a unique key. Jobs that finish early must be retained
+    /// (<see cref="JobSettings.Keep"/>) until the continuation is enqueued.</para>
+    /// </remarks>
+    /// <param name="queue">The queue name. The queue is created if it does not exist.</param>
+    /// <param name="jobs">The jobs, which can run concurrently.</param>
     /// <param name="whenAllAreDone">
-    /// The last job, for the same queue unless its <see cref="NewJob.Queue"/> names another. If one of the others dies it dies as well, unless its
-    /// <see cref="NewJob.OnDependencyFailure"/> says otherwise.
+    /// The continuation. It uses the same queue unless its <see cref="NewJob.Queue"/> is set. If one of the jobs dies, the
+    /// continuation also dies, unless its <see cref="NewJob.OnDependencyFailure"/> specifies otherwise.
     /// </param>
     /// <param name="idempotencyKey">
-    /// A key of the caller's own, of at most 120 characters: a repeat with the same jobs, also by another process, goes on where the first call ended and enqueues
-    /// nothing twice. The servers remember it for an hour, unless told otherwise.
+    /// An optional key of at most 120 characters. Repeating the call with the same key and jobs, even from another process,
+    /// resumes where the first call stopped and creates no duplicates. By default, the cluster retains the key for an hour.
     /// </param>
-    /// <param name="cancel">Ends the waiting, not the request under way: some or all jobs may be enqueued.</param>
-    /// <exception cref="ArgumentException">The last job would wait for more than 10,000 others. Nothing is enqueued.</exception>
+    /// <param name="cancel">Cancels the wait. Some or all of the jobs may still be enqueued.</param>
+    /// <returns>The enqueue result of the continuation.</returns>
+    /// <exception cref="ArgumentException">
+    /// The continuation would have more than 10,000 dependencies. Nothing was enqueued.
+    /// </exception>
     /// <exception cref="RaftQueueException">
-    /// The servers refused a request, or could not be reached in time. Nothing is enqueued unless <see cref="RaftQueueException.IsOutcomeUnknown"/> says that some
-    /// jobs are, or may be.
+    /// A request was rejected, or the cluster could not be reached in time. Nothing was enqueued unless
+    /// <see cref="RaftQueueException.IsOutcomeUnknown"/> is true.
     /// </exception>
     public async Task<EnqueuedJob> BatchAsync(
         string queue, IReadOnlyList<NewJob> jobs, NewJob whenAllAreDone, string? idempotencyKey = null, CancellationToken cancel = default)
@@ -41,7 +45,7 @@ public sealed partial class RaftQueueClient
         ArgumentNullException.ThrowIfNull(jobs);
         ArgumentNullException.ThrowIfNull(whenAllAreDone);
         List<string> dependsOn = [.. whenAllAreDone.DependsOn ?? []];
-        if (dependsOn.Count + jobs.Count > MostDependencies) throw new ArgumentException($"A job can wait for at most {MostDependencies} others.", nameof(jobs));
+        if (dependsOn.Count + jobs.Count > MostDependencies) throw new ArgumentException($"A job can depend on at most {MostDependencies} other jobs.", nameof(jobs));
         string lastQueue = whenAllAreDone.Queue ?? queue;
         NewJob last = whenAllAreDone with { Queue = null };
         if (jobs.Count == 0) return await EnqueueAsync(lastQueue, last, idempotencyKey, cancel: cancel).ConfigureAwait(false);
@@ -66,26 +70,28 @@ public sealed partial class RaftQueueClient
         }
         catch (RaftQueueException exception) when (dependsOn.Count > before && !exception.IsOutcomeUnknown)
         {
-            string text = $"{dependsOn.Count - before} of {jobs.Count} jobs are enqueued, and not the one for when all are done: {exception.Message}";
+            string text = $"{dependsOn.Count - before} of {jobs.Count} jobs were enqueued, but the continuation was not: {exception.Message}";
             throw new RaftQueueException(exception.Code, text, exception) { Status = exception.Status, RetryAfter = exception.RetryAfter, IsOutcomeUnknown = true };
         }
     }
 
     /// <summary>
-    /// Enqueues a job that starts when another one has succeeded: <c>await client.ContinueWithAsync(video.Id, "mail", new Ready(video.Id))</c>. To wait for
-    /// several, or to run after a failure as well, see <see cref="NewJob.DependsOn"/>.
+    /// Enqueues a job that starts after another job has succeeded: <c>await client.ContinueWithAsync(video.Id, "mail", new
+    /// Ready(video.Id))</c>. To wait for several jobs, or to also run after a failure, see <see cref="NewJob.DependsOn"/>.
     /// </summary>
-    /// <param name="jobId">The job that comes before, of any queue.</param>
-    /// <param name="queue">The queue of the new one; created when it does not exist.</param>
-    /// <param name="payload">Written as <see cref="RaftQueueClientOptions.Json"/> says.</param>
-    /// <param name="options">All else that the new job is to have.</param>
-    /// <param name="cancel">Ends the waiting, not the request: the job may be enqueued all the same.</param>
-    /// <exception cref="RaftQueueException">The server refused the job, also where there is none of this id (any more), or could not be reached in time.</exception>
+    /// <param name="jobId">The id of the job to wait for, which can be in any queue.</param>
+    /// <param name="queue">The queue of the new job. The queue is created if it does not exist.</param>
+    /// <param name="payload">The payload, which is serialized with <see cref="RaftQueueClientOptions.Json"/>.</param>
+    /// <param name="options">Additional settings for the new job.</param>
+    /// <param name="cancel">Cancels the wait. The job may still be enqueued.</param>
+    /// <exception cref="RaftQueueException">
+    /// The server rejected the job, for example because <paramref name="jobId"/> does not exist, or could not be reached in time.
+    /// </exception>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
     public Task<EnqueuedJob> ContinueWithAsync<T>(string jobId, string queue, T payload, NewJob? options = null, CancellationToken cancel = default) =>
         EnqueueAsync(queue, payload, (options ?? new NewJob()) with { DependsOn = [.. options?.DependsOn ?? [], jobId] }, cancel);
 
-    /// <summary>The jobs as requests can hold them.</summary>
+    /// <summary>Splits the jobs into chunks that each fit into one request.</summary>
     private static List<List<NewJob>> PartsOf(IReadOnlyList<NewJob> jobs)
     {
         var parts = new List<List<NewJob>>();

@@ -2,33 +2,36 @@ using System.Globalization;
 
 namespace RaftQueue.Client;
 
-/// <content>What operators change.</content>
 public sealed partial class RaftQueueClient
 {
-    /// <summary>Makes a node the leader; returns when it leads.</summary>
-    /// <param name="node">The node's id.</param>
-    /// <param name="shard">The only shard that is meant; null for all.</param>
-    /// <param name="cancel">Ends the waiting, not the request.</param>
-    /// <exception cref="RaftQueueException">Code <c>wrong_state</c>: the node cannot lead now; <c>invalid_request</c>: there is no such node.</exception>
+    /// <summary>Transfers leadership to a node, and completes when that node is the leader.</summary>
+    /// <param name="node">The node id.</param>
+    /// <param name="shard">The shard to transfer, or null for all shards.</param>
+    /// <param name="cancel">Cancels the wait. The request may still complete.</param>
+    /// <exception cref="RaftQueueException">
+    /// The node cannot become the leader now (<c>wrong_state</c>) or does not exist (<c>invalid_request</c>).
+    /// </exception>
     public Task MoveLeaderAsync(int node, int? shard = null, CancellationToken cancel = default) =>
         _api.SendAsync(Post("v1/cluster/leader", new LeaderRequest(node, shard), ClientJson.Default.LeaderRequest, key: null), cancel);
 
     /// <summary>
-    /// Adds a node, which is a learner at first and becomes a voter by itself when it has caught up (<see cref="ClusterMember.Role"/>). It is started with
-    /// the setting <c>Join</c>, before or after this.
+    /// Adds a node to the cluster. The node joins as a learner and is promoted to a voter once it has caught up (see
+    /// <see cref="ClusterMember.Role"/>). Start the node with the <c>Join</c> setting, either before or after this call.
     /// </summary>
-    /// <param name="node">Its id, which no other node has.</param>
-    /// <param name="peer">Where the other nodes reach it, <c>host:port</c>.</param>
-    /// <param name="http">Where users reach it.</param>
-    /// <param name="cancel">Ends the waiting, not the request.</param>
+    /// <param name="node">The id of the new node, which must be unique in the cluster.</param>
+    /// <param name="peer">The address that other nodes connect to, as <c>host:port</c>.</param>
+    /// <param name="http">The address that clients connect to.</param>
+    /// <param name="cancel">Cancels the wait. The request may still complete.</param>
     public Task AddMemberAsync(int node, string peer, Uri http, CancellationToken cancel = default)
     {
         var member = new MemberRequest(node, peer, http.ToString().TrimEnd('/'));
         return _api.SendAsync(Post("v1/cluster/members", member, ClientJson.Default.MemberRequest, key: null), cancel);
     }
 
-    /// <summary>Takes a node out of the cluster; its process ends. False when there is no such node.</summary>
-    /// <exception cref="RaftQueueException">Code <c>wrong_state</c>: without it no majority would be left that answers.</exception>
+    /// <summary>
+    /// Removes a node from the cluster, which causes its process to exit. Returns false if the node does not exist.
+    /// </summary>
+    /// <exception cref="RaftQueueException">Removing the node would leave no reachable majority (<c>wrong_state</c>).</exception>
     public Task<bool> RemoveMemberAsync(int node, CancellationToken cancel = default) =>
         DeleteAsync(string.Create(CultureInfo.InvariantCulture, $"v1/cluster/members/{node}"), "not_found", cancel);
 }

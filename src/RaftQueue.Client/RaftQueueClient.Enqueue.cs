@@ -7,31 +7,35 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace RaftQueue.Client;
 
-/// <summary>Enqueues.</summary>
 public sealed partial class RaftQueueClient
 {
-    /// <summary>What one request may hold.</summary>
+    /// <summary>The maximum number of jobs in one request.</summary>
     private const int MostJobs = 1000;
     private const int MostBytes = 7 << 20;
 
     private readonly ConcurrentDictionary<string, Gatherer<NewJob, EnqueuedJob>> _enqueues = new(StringComparer.Ordinal);
 
-    /// <summary>
-    /// Enqueues one job. When the call returns, the job is on the disks of a majority. Calls for one queue that are made at the same time share
-    /// requests, so many callers are served much faster than one by one; one caller alone never waits for others.
-    /// </summary>
-    /// <param name="queue">The queue; created when it does not exist.</param>
-    /// <param name="job">The job.</param>
+    /// <summary>Enqueues a job. When the call completes, a majority of the nodes have written the job to disk.</summary>
+    /// <remarks>
+    /// Concurrent calls for the same queue are batched into shared requests, which is much faster than sending them one by one. A
+    /// call is never delayed to fill a batch.
+    /// </remarks>
+    /// <param name="queue">The queue name. The queue is created if it does not exist.</param>
+    /// <param name="job">The job to enqueue.</param>
     /// <param name="idempotencyKey">
-    /// A key of the caller's own, so that even another process may repeat the call, which is then a request of its own; absent means a fresh one.
+    /// A key that makes it safe to repeat the call, even from another process. A call with a key is not batched. If null, a key
+    /// is generated.
     /// </param>
-    /// <param name="wait">How long to wait for room where the queue is full and lets wait (<c>onFull: wait</c>), up to a minute; absent means 10 seconds.</param>
-    /// <param name="cancel">Ends the waiting, not the request: the job may be enqueued all the same.</param>
+    /// <param name="wait">
+    /// How long to wait for capacity if the queue is full and has <c>onFull: wait</c>. The default is 10 seconds, and the maximum
+    /// is one minute.
+    /// </param>
+    /// <param name="cancel">Cancels the wait. The job may still be enqueued.</param>
     /// <exception cref="RaftQueueException">
-    /// The server refused the job, or could not be reached within <see cref="RaftQueueClientOptions.RetryFor"/>. The job is certainly not enqueued
-    /// unless <see cref="RaftQueueException.IsOutcomeUnknown"/> says that this is open.
+    /// The server rejected the job, or could not be reached within <see cref="RaftQueueClientOptions.RetryFor"/>. The job was not
+    /// enqueued unless <see cref="RaftQueueException.IsOutcomeUnknown"/> is true.
     /// </exception>
-    [OverloadResolutionPriority(1)] // a NewJob is never a payload
+    [OverloadResolutionPriority(1)] // A NewJob is never treated as a payload.
     public Task<EnqueuedJob> EnqueueAsync(
         string queue, NewJob job, string? idempotencyKey = null, TimeSpan? wait = null, CancellationToken cancel = default) =>
         _options.AroundEnqueues is null ? SendAsync(queue, job, idempotencyKey, wait, cancel) : FilterAndSendAsync(queue, job, idempotencyKey, wait, cancel);
@@ -71,8 +75,8 @@ public sealed partial class RaftQueueClient
     }
 
     /// <summary>
-    /// The outcome to report after the follow-ups of <paramref name="outcome"/> were refused: a success fails, a dead job stays
-    /// dead.
+    /// Returns the outcome to report after the follow-ups of <paramref name="outcome"/> were rejected: a success becomes a
+    /// failure, and a dead job stays dead.
     /// </summary>
     internal ValueTask<JobOutcome> WithRefusedFollowUpsAsync(JobRun run, JobOutcome outcome, string reason)
     {
@@ -82,7 +86,9 @@ public sealed partial class RaftQueueClient
             : WithFollowUpsAsync(run, JobOutcome.Failed(error));
     }
 
-    /// <summary>What an enqueue would make of a job, with the filters, for one that something else enqueues later.</summary>
+    /// <summary>
+    /// Applies the enqueue filters, source and trace context to a job that will be enqueued later by other means.
+    /// </summary>
     internal async Task<NewJob> PrepareAsync(NewJob job)
     {
         IReadOnlyList<NewJob> filtered = await FilterAsync(job.Queue!, [job], static context =>
@@ -93,7 +99,7 @@ public sealed partial class RaftQueueClient
         return Complete(filtered[0]) with { Queue = job.Queue };
     }
 
-    /// <summary>Runs the filters around the step that they lead to, and returns what that did.</summary>
+    /// <summary>Runs <paramref name="send"/> inside the enqueue filters and returns its result.</summary>
     private async Task<IReadOnlyList<T>> FilterAsync<T>(string queue, IReadOnlyList<NewJob> jobs, Func<EnqueueContext, Task<IReadOnlyList<T>>> send)
     {
         var context = new EnqueueContext(queue, jobs);
@@ -102,10 +108,10 @@ public sealed partial class RaftQueueClient
         await around(context, async () =>
         {
             int count = context.Jobs.Count;
-            if (count != jobs.Count) throw new InvalidOperationException($"A filter has made {count} jobs of {jobs.Count}.");
+            if (count != jobs.Count) throw new InvalidOperationException($"An enqueue filter changed the number of jobs from {jobs.Count} to {count}.");
             sent = await send(context).ConfigureAwait(false);
         }).ConfigureAwait(false);
-        return sent ?? throw new InvalidOperationException("A filter has kept jobs from being enqueued without an exception.");
+        return sent ?? throw new InvalidOperationException("An enqueue filter returned without enqueuing the jobs or throwing an exception.");
     }
 
     private async Task<EnqueuedJob> SendAsync(string queue, NewJob job, string? idempotencyKey, TimeSpan? wait, CancellationToken cancel)
@@ -122,7 +128,10 @@ public sealed partial class RaftQueueClient
         return enqueued;
     }
 
-    /// <summary>With a key of the caller's own a repeat has to be the same request in another span: the server then takes the trace from the request's header.</summary>
+    /// <summary>
+    /// Adds the source and trace context to a job. With a caller-supplied key, a retry from another span must have an identical
+    /// body, so the trace context is omitted and the server reads it from the request header.
+    /// </summary>
     private NewJob Complete(NewJob job, string? idempotencyKey = null)
     {
         if (_options.Source is { } source && job.Source is null) job = job with { Source = source };
@@ -139,7 +148,7 @@ public sealed partial class RaftQueueClient
 
     private async Task<IReadOnlyList<EnqueuedJob>> EnqueueTogetherAsync(string queue, IReadOnlyList<NewJob> jobs, bool isPart)
     {
-        TimeSpan? wait = isPart ? TimeSpan.Zero : null; // those that were refused together with others have waited for room already
+        TimeSpan? wait = isPart ? TimeSpan.Zero : null; // Jobs from a rejected batch have already waited for capacity.
         return jobs.Count == 1
             ? [await EnqueueOneAsync(queue, jobs[0], idempotencyKey: null, wait, CancellationToken.None).ConfigureAwait(false)]
             : await EnqueueAllAsync(queue, jobs, idempotencyKey: null, wait, CancellationToken.None).ConfigureAwait(false);
@@ -159,7 +168,7 @@ public sealed partial class RaftQueueClient
         return (await _api.SendAsync(request, cancel).ConfigureAwait(false)).Consume(ReplyReader.Enqueued);
     }
 
-    /// <summary>Enqueues all the jobs or none, in one step and in order. At most 1,000 jobs and 8 MiB.</summary>
+    /// <summary>Enqueues jobs atomically and in order. A batch can contain at most 1,000 jobs and 8 MiB.</summary>
     /// <inheritdoc cref="EnqueueAsync(string, NewJob, string?, TimeSpan?, CancellationToken)"/>
     public Task<IReadOnlyList<EnqueuedJob>> EnqueueBatchAsync(
         string queue, IReadOnlyList<NewJob> jobs, string? idempotencyKey = null, TimeSpan? wait = null, CancellationToken cancel = default) =>
@@ -175,7 +184,9 @@ public sealed partial class RaftQueueClient
         return enqueued;
     }
 
-    /// <summary>Enqueues a batch that is JSON already, past the filters. It does not wait for room in a full queue.</summary>
+    /// <summary>
+    /// Enqueues a batch that is already serialized, bypassing the filters. Does not wait for capacity in a full queue.
+    /// </summary>
     internal async Task EnqueueBatchAsync(string queue, byte[] batch, int count, string? idempotencyKey, CancellationToken cancel)
     {
         string path = $"v1/queues/{Uri.EscapeDataString(queue)}/jobs?waitMs=0";
@@ -184,27 +195,30 @@ public sealed partial class RaftQueueClient
     }
 
     /// <summary>
-    /// Enqueues any object as JSON: <c>await client.EnqueueAsync("mail", new Mail("ada@example.org"))</c>. The job's <see cref="JobSettings.Type"/> is
-    /// the name of the object's runtime type; see <see cref="JobTypes.NameOf"/>.
+    /// Enqueues an object as a JSON payload: <c>await client.EnqueueAsync("mail", new Mail("ada@example.org"))</c>. The job's
+    /// <see cref="JobSettings.Type"/> is the name of the object's runtime type; see <see cref="JobTypes.NameOf"/>.
     /// </summary>
-    /// <param name="queue">The queue; created when it does not exist.</param>
-    /// <param name="payload">Written as <see cref="RaftQueueClientOptions.Json"/> says.</param>
-    /// <param name="options">All else that the job is to have.</param>
-    /// <param name="cancel">Ends the waiting, not the request: the job may be enqueued all the same.</param>
-    /// <exception cref="RaftQueueException">The server refused the job, or could not be reached in time.</exception>
+    /// <param name="queue">The queue name. The queue is created if it does not exist.</param>
+    /// <param name="payload">The payload, which is serialized with <see cref="RaftQueueClientOptions.Json"/>.</param>
+    /// <param name="options">Additional settings for the job.</param>
+    /// <param name="cancel">Cancels the wait. The job may still be enqueued.</param>
+    /// <exception cref="RaftQueueException">The server rejected the job, or could not be reached in time.</exception>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
     public Task<EnqueuedJob> EnqueueAsync<T>(string queue, T payload, NewJob? options = null, CancellationToken cancel = default) =>
         EnqueueAsync(queue, ToJob(payload, options), cancel: cancel);
 
-    /// <summary>As the other overload, by way of source-generated serialization.</summary>
+    /// <summary>Enqueues an object as a JSON payload, using source-generated serialization.</summary>
     /// <exception cref="NotSupportedException">
     /// The payload has a derived type that the serializer context does not include.
     /// </exception>
     public Task<EnqueuedJob> EnqueueAsync<T>(string queue, T payload, JsonTypeInfo<T> type, NewJob? options = null, CancellationToken cancel = default) =>
         EnqueueAsync(queue, ToJob(JsonText.FromPayload(payload, type), JobTypes.TypeOf(payload), options), cancel: cancel);
 
-    /// <summary>The object that <see cref="EnqueueAsync{T}(string, T, NewJob?, CancellationToken)"/> made a job of.</summary>
-    /// <exception cref="JsonException">The payload does not fit the type, or there is none.</exception>
+    /// <summary>
+    /// Deserializes the payload of a job that was enqueued with
+    /// <see cref="EnqueueAsync{T}(string, T, NewJob?, CancellationToken)"/>.
+    /// </summary>
+    /// <exception cref="JsonException">The payload is missing or is not compatible with the type.</exception>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
     public T ReadPayload<T>(Job job)
     {

@@ -3,21 +3,23 @@ using System.Text.Json;
 
 namespace RaftQueue.Client;
 
-/// <summary>Watching jobs.</summary>
 public sealed partial class RaftQueueClient
 {
-    /// <summary>The server says something every 15 s.</summary>
+    /// <summary>
+    /// The server writes to an idle stream every 15 seconds, so a longer silence means that the connection is dead.
+    /// </summary>
     private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(40);
 
     private static readonly TimeSpan BeforeNextStream = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// Tells what happens to jobs, from now on, until it is cancelled. When a server is gone it goes on at the next one, behind the last event.
+    /// Streams job state changes from now until the call is cancelled. If a server becomes unavailable, the stream resumes on the
+    /// next server after the last event received.
     /// </summary>
-    /// <param name="queue">Only of this queue; null for all.</param>
-    /// <param name="after">Begins behind this <see cref="JobEvent.Id"/> instead.</param>
-    /// <param name="cancel">Ends it.</param>
-    /// <exception cref="RaftQueueException">No server has answered for <see cref="RaftQueueClientOptions.RetryFor"/>.</exception>
+    /// <param name="queue">The queue to watch, or null for all queues.</param>
+    /// <param name="after">If set, the stream starts after the event with this <see cref="JobEvent.Id"/>.</param>
+    /// <param name="cancel">Ends the stream.</param>
+    /// <exception cref="RaftQueueException">No server responded within <see cref="RaftQueueClientOptions.RetryFor"/>.</exception>
     public async IAsyncEnumerable<JobEvent> WatchAsync(string? queue = null, string? after = null, [EnumeratorCancellation] CancellationToken cancel = default)
     {
         string path = "v1/events" + (queue is null ? "" : "?queue=" + Uri.EscapeDataString(queue));
@@ -38,7 +40,7 @@ public sealed partial class RaftQueueClient
                 }
 
                 if (line.Length > 0) continue;
-                after = id; // one without an event says how far the server has looked
+                after = id; // An id without an event marks how far the server has scanned.
                 isGap = false;
             }
 
@@ -46,7 +48,7 @@ public sealed partial class RaftQueueClient
         }
     }
 
-    /// <summary>Null when the connection is at its end, or seems to be.</summary>
+    /// <summary>Returns null if the connection was closed, failed or timed out.</summary>
     private static async Task<string?> ReadLineAsync(StreamReader reader, CancellationToken cancel)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);

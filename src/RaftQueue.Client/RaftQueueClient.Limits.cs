@@ -2,16 +2,24 @@ using System.Text.Json;
 
 namespace RaftQueue.Client;
 
-/// <summary>Named limits, for jobs of any queue.</summary>
 public sealed partial class RaftQueueClient
 {
-    /// <summary>Sets a limit for all jobs that name it in <see cref="JobSettings.Limits"/>, in place of what was set before.</summary>
-    /// <param name="name">Such as <c>stripe</c>; <c>customer:*</c> is one for each name that begins so.</param>
-    /// <param name="concurrency">How many of these jobs are leased at once, 0 to stop them; null for any number.</param>
-    /// <param name="rate">How fast they are leased; null for as fast as can be.</param>
-    /// <param name="scope">What is counted together; it matters only where a cluster has several shards.</param>
-    /// <param name="cancel">Ends the waiting, not the request.</param>
-    /// <exception cref="RaftQueueException">Code <c>invalid_request</c>: neither of the two was given, or such a name cannot be.</exception>
+    /// <summary>
+    /// Creates or replaces a named limit, which applies to all jobs that list it in <see cref="JobSettings.Limits"/>.
+    /// </summary>
+    /// <param name="name">
+    /// The name, such as <c>stripe</c>. A pattern such as <c>customer:*</c> creates a separate limit for each name with that
+    /// prefix.
+    /// </param>
+    /// <param name="concurrency">
+    /// The maximum number of jobs that are leased concurrently, 0 to lease none, or null for no limit.
+    /// </param>
+    /// <param name="rate">The maximum rate at which jobs are leased, or null for no limit.</param>
+    /// <param name="scope">Whether the limit applies per shard or across the cluster. Only relevant with several shards.</param>
+    /// <param name="cancel">Cancels the wait. The request may still complete.</param>
+    /// <exception cref="RaftQueueException">
+    /// Neither a concurrency nor a rate was given, or the name is invalid (<c>invalid_request</c>).
+    /// </exception>
     public Task<LimitInfo> PutLimitAsync(
         string name, long? concurrency = null, QueueRate? rate = null, LimitScope scope = LimitScope.Shard, CancellationToken cancel = default)
     {
@@ -19,15 +27,17 @@ public sealed partial class RaftQueueClient
         return _api.SendAsync(new ApiRequest(HttpMethod.Put, LimitPath(name)) { Body = body }, ClientJson.Default.LimitInfo, cancel);
     }
 
-    /// <summary>All limits that are set, by name.</summary>
+    /// <summary>Returns all named limits, ordered by name.</summary>
     public async Task<IReadOnlyList<LimitInfo>> GetLimitsAsync(CancellationToken cancel = default) =>
         await PagesAsync("v1/limits?limit=1000", cancel).SelectMany(page => page.Limits!).ToListAsync(cancel).ConfigureAwait(false);
 
-    /// <summary>A limit with how many of its jobs run, or null when none of exactly this name is set.</summary>
+    /// <summary>Returns a named limit and its number of running jobs, or null if no limit has exactly this name.</summary>
     public Task<LimitInfo?> GetLimitAsync(string name, CancellationToken cancel = default) =>
         FindAsync(new ApiRequest(HttpMethod.Get, LimitPath(name)), "not_found", ClientJson.Default.LimitInfo, cancel);
 
-    /// <summary>Takes a limit back: the jobs that name it are held back no more. False when there is none of this name (any more).</summary>
+    /// <summary>
+    /// Deletes a named limit, so that it no longer restricts any jobs. Returns false if the limit does not exist.
+    /// </summary>
     public Task<bool> DeleteLimitAsync(string name, CancellationToken cancel = default) => DeleteAsync(LimitPath(name), "not_found", cancel);
 
     private static string LimitPath(string name) => "v1/limits/" + Uri.EscapeDataString(name);

@@ -5,18 +5,18 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace RaftQueue.Client;
 
-/// <summary>
-/// Speaks to a RaftQueue cluster over HTTP. It goes on to the next server when one is gone or has no leader, and repeats what may be
-/// repeated: enqueues carry an Idempotency-Key, so an enqueue whose outcome is open is sent again without making a second job.
-/// Thread-safe; make one and keep it.
-/// </summary>
+/// <summary>An HTTP client for a RaftQueue cluster. The client is thread-safe; create one instance and reuse it.</summary>
+/// <remarks>
+/// The client fails over to the next server if one is unavailable or has no leader, and retries requests that are safe to repeat.
+/// Enqueues carry an <c>Idempotency-Key</c>, so retrying one with an unknown outcome does not create a duplicate job.
+/// </remarks>
 public sealed partial class RaftQueueClient : IDisposable
 {
-    /// <summary>How long a lease request that was cancelled may take to hand back what it was granted.</summary>
+    /// <summary>How long a cancelled lease request may spend releasing the jobs that it was granted.</summary>
     private static readonly TimeSpan HandBackPatience = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan CheckpointPatience = TimeSpan.FromMinutes(10); // the server's own
+    private static readonly TimeSpan CheckpointPatience = TimeSpan.FromMinutes(10); // Matches the server's timeout.
 
-    /// <summary>Of a job in a list without content.</summary>
+    /// <summary>The job fields that are requested when jobs are listed without their content.</summary>
     private const string ShortFields = "queue,type,state,reason,priority,attempt,maxAttempts,runs,version,createdAt,runAt,startedAt,finishedAt,"
         + "schedule,scheduledFor,origin,movedTo,group,limits,limit,uniqueKey,tags,progress,error,cancelRequested,lease";
 
@@ -36,7 +36,7 @@ public sealed partial class RaftQueueClient : IDisposable
         _reschedule = new(_api, options, "reschedule", again => new LeaseItems { Reschedules = again }, again => (again.Payload?.Text.Length ?? 0) + Length(again.Then));
     }
 
-    /// <summary>A client of these servers with everything else as it comes.</summary>
+    /// <summary>Creates a client for the given servers with default options.</summary>
     public RaftQueueClient(params IReadOnlyList<Uri> servers)
         : this(new RaftQueueClientOptions { Servers = servers })
     {
@@ -48,20 +48,26 @@ public sealed partial class RaftQueueClient : IDisposable
     public void Dispose() => _api.Dispose();
 
     /// <summary>
-    /// Leases jobs. Answers as soon as there is one, and with none after <see cref="LeaseRequest.Wait"/>. The request is repeated under
-    /// one Idempotency-Key, so a lost reply does not lose its leases; not where its queues are of several shards.
+    /// Leases jobs. Returns as soon as at least one job is available, or returns an empty list after
+    /// <see cref="LeaseRequest.Wait"/>.
     /// </summary>
-    /// <param name="request">What is asked for.</param>
-    /// <param name="cancel">Ends the waiting; what was granted meanwhile is handed back first, for which two seconds are allowed.</param>
+    /// <remarks>
+    /// Retries use the same <c>Idempotency-Key</c>, so a lost response does not lose leases, unless the queues belong to
+    /// different shards.
+    /// </remarks>
+    /// <param name="request">The queues and lease options.</param>
+    /// <param name="cancel">
+    /// Cancels the wait. The client first spends up to two seconds releasing any jobs that were granted.
+    /// </param>
     /// <exception cref="OperationCanceledException">
-    /// Its inner exception says why jobs may be left that were leased and not handed back, if that is so.
+    /// The call was cancelled. If granted jobs may not have been released, the inner exception gives the reason.
     /// </exception>
     public async Task<IReadOnlyList<Job>> LeaseAsync(LeaseRequest request, CancellationToken cancel = default) =>
         (await FinishAndLeaseAsync(request, cancel).ConfigureAwait(false)).Jobs;
 
     /// <summary>
-    /// The same with the results of <see cref="LeaseRequest.Finish"/>. With that it ends as soon as it is certain that nothing was finished or leased:
-    /// the verbs by themselves may be admitted all the same.
+    /// Leases jobs and also returns the results of <see cref="LeaseRequest.Finish"/>. A request that finishes jobs is not retried
+    /// once it is certain to have had no effect, because the server may still accept the acks and nacks on their own.
     /// </summary>
     internal async Task<LeaseReply> FinishAndLeaseAsync(LeaseRequest request, CancellationToken cancel)
     {
@@ -73,7 +79,7 @@ public sealed partial class RaftQueueClient : IDisposable
         }
         catch (RaftQueueException exception) when (key is not null && request.Queues.Count > 1 && exception.Errors.Any(error => error.Pointer == "/queues"))
         {
-            // A key goes with queues of one shard.
+            // An idempotency key is only allowed if all queues belong to one shard.
             LeaseReply reply = await AskForJobsAsync(ToApiRequest(request, key: null), cancel).ConfigureAwait(false);
             _leasesFromSeveralShards = true;
             return reply;
@@ -84,10 +90,10 @@ public sealed partial class RaftQueueClient : IDisposable
         }
     }
 
-    /// <summary>A job, or null when there is none (any more).</summary>
-    /// <param name="id">The job's id.</param>
-    /// <param name="wait">How long the server may hold the reply until the job is finished.</param>
-    /// <param name="cancel">Ends the waiting.</param>
+    /// <summary>Returns a job, or null if it does not exist.</summary>
+    /// <param name="id">The job id.</param>
+    /// <param name="wait">How long the server waits for the job to finish before it responds.</param>
+    /// <param name="cancel">Cancels the wait.</param>
     public Task<Job?> GetJobAsync(string id, TimeSpan wait = default, CancellationToken cancel = default)
     {
         string path = JobPath(id) + (wait > TimeSpan.Zero ? $"?waitMs={MillisecondsConverter.ToMilliseconds(wait)}" : "");
@@ -95,20 +101,21 @@ public sealed partial class RaftQueueClient : IDisposable
     }
 
     /// <summary>
-    /// Cancels a job: it is <see cref="JobState.Cancelled"/> at once, or still <see cref="JobState.Leased"/> with
-    /// <see cref="Job.CancelRequested"/>. Null when there is no such job.
+    /// Cancels a job and returns it, or returns null if it does not exist. The job becomes <see cref="JobState.Cancelled"/>
+    /// immediately, unless it is running: then it stays <see cref="JobState.Leased"/> with <see cref="Job.CancelRequested"/> set.
     /// </summary>
-    /// <exception cref="RaftQueueException">Code <c>wrong_state</c>: it has succeeded or is dead.</exception>
+    /// <exception cref="RaftQueueException">The job has already succeeded or is dead (<c>wrong_state</c>).</exception>
     public Task<Job?> CancelAsync(string id, CancellationToken cancel = default) =>
         FindAsync(new ApiRequest(HttpMethod.Delete, JobPath(id)), "job_not_found", ClientJson.Default.Job, cancel);
 
-    /// <summary>Gives a job other values. Returns it as it is then; null when there is no such job.</summary>
-    /// <param name="id">The job's id.</param>
-    /// <param name="change">What is to be different.</param>
-    /// <param name="ifVersion">The only <see cref="Job.Version"/> that is changed; null for any.</param>
-    /// <param name="cancel">Ends the waiting, not the request.</param>
+    /// <summary>Updates a job. Returns the updated job, or null if it does not exist.</summary>
+    /// <param name="id">The job id.</param>
+    /// <param name="change">The values to change.</param>
+    /// <param name="ifVersion">If set, the job is only updated if its <see cref="Job.Version"/> has this value.</param>
+    /// <param name="cancel">Cancels the wait. The request may still complete.</param>
     /// <exception cref="RaftQueueException">
-    /// Code <c>wrong_state</c>: it is leased, or it is finished and a time was given; <c>version_mismatch</c>: it has changed meanwhile.
+    /// The job is leased, or a due time was given for a finished job (<c>wrong_state</c>); or the job has a different version
+    /// (<c>version_mismatch</c>).
     /// </exception>
     public Task<Job?> ChangeAsync(string id, JobChange change, long? ifVersion = null, CancellationToken cancel = default)
     {
@@ -116,69 +123,100 @@ public sealed partial class RaftQueueClient : IDisposable
         return FindAsync(request, "job_not_found", ClientJson.Default.Job, cancel);
     }
 
-    /// <summary>Makes a dead, cancelled or succeeded job ready again, with attempt 0. Null when there is no such job.</summary>
+    /// <summary>
+    /// Makes a dead, cancelled or succeeded job ready again and resets its attempt count. Returns null if the job does not exist.
+    /// </summary>
     /// <exception cref="RaftQueueException">
-    /// Code <c>wrong_state</c>: it is not finished; <c>unique_conflict</c>: another job has its unique key by now.
+    /// The job is not finished (<c>wrong_state</c>), or another job now holds its unique key (<c>unique_conflict</c>).
     /// </exception>
     public Task<Job?> RetryAsync(string id, CancellationToken cancel = default) =>
         FindAsync(new ApiRequest(HttpMethod.Post, JobPath(id) + "/retry") { IdempotencyKey = NewKey() }, "job_not_found", ClientJson.Default.Job, cancel);
 
-    /// <summary>Deletes all jobs of a queue that are not leased. Returns the id to ask <see cref="GetOperationAsync"/> for; null when there is no such queue.</summary>
+    /// <summary>
+    /// Deletes all jobs in a queue that are not leased. Returns an operation id for <see cref="GetOperationAsync"/>, or null if
+    /// the queue does not exist.
+    /// </summary>
     public Task<string?> PurgeAsync(string queue, CancellationToken cancel = default) => OperateAsync(queue, "purge", cancel);
 
-    /// <summary>Makes the dead jobs of a queue ready, with attempt 0. Returns as <see cref="PurgeAsync"/> does.</summary>
+    /// <summary>
+    /// Makes the dead jobs in a queue ready again and resets their attempt counts. Returns an operation id for
+    /// <see cref="GetOperationAsync"/>, or null if the queue does not exist.
+    /// </summary>
     public Task<string?> RedriveAsync(string queue, CancellationToken cancel = default) => OperateAsync(queue, "redrive", cancel);
 
-    /// <summary>No job of the queue is leased until <see cref="ResumeAsync"/>; all else goes on. Creates the queue if there is none.</summary>
+    /// <summary>
+    /// Pauses a queue, so that none of its jobs are leased until <see cref="ResumeAsync"/> is called. Other operations are
+    /// unaffected. Creates the queue if it does not exist.
+    /// </summary>
     public Task<QueueInfo> PauseAsync(string queue, CancellationToken cancel = default) =>
         _api.SendAsync(QueueRequest(queue, "pause"), ClientJson.Default.QueueInfo, cancel);
 
-    /// <summary>Ends what <see cref="PauseAsync"/> began. Null when there is no such queue.</summary>
+    /// <summary>
+    /// Resumes a queue that was paused with <see cref="PauseAsync"/>. Returns null if the queue does not exist.
+    /// </summary>
     public Task<QueueInfo?> ResumeAsync(string queue, CancellationToken cancel = default) =>
         FindAsync(QueueRequest(queue, "resume"), "queue_not_found", ClientJson.Default.QueueInfo, cancel);
 
-    /// <summary>Changes settings of a queue, and creates it if there is none. What is absent stays as it is.</summary>
+    /// <summary>
+    /// Updates the settings of a queue, creating the queue if necessary. Settings that are null keep their current values.
+    /// </summary>
     public Task<QueueInfo> ChangeQueueAsync(string queue, QueueSettings settings, CancellationToken cancel = default) =>
         SetQueueAsync(HttpMethod.Patch, queue, JsonSerializer.SerializeToUtf8Bytes(settings, ClientJson.Relaxed.QueueSettings), cancel);
 
-    /// <summary>Sets all settings of a queue, and creates it if there is none. What is absent goes back to its default.</summary>
+    /// <summary>
+    /// Replaces all settings of a queue, creating the queue if necessary. Settings that are null are reset to their defaults.
+    /// </summary>
     public Task<QueueInfo> PutQueueAsync(string queue, QueueSettings settings, CancellationToken cancel = default) =>
         SetQueueAsync(HttpMethod.Put, queue, JsonSerializer.SerializeToUtf8Bytes(settings, ClientJson.Relaxed.QueueSettings), cancel);
 
-    /// <summary>With JSON, where <c>null</c> takes a single setting back to its default (RFC 7396).</summary>
+    /// <summary>Applies a JSON merge patch (RFC 7396), in which <c>null</c> resets a setting to its default.</summary>
     internal Task<QueueInfo> ChangeQueueAsync(string queue, JsonText settings) =>
         SetQueueAsync(HttpMethod.Patch, queue, Encoding.UTF8.GetBytes(settings.Text), CancellationToken.None);
 
     private Task<QueueInfo> SetQueueAsync(HttpMethod method, string queue, byte[] settings, CancellationToken cancel) =>
         _api.SendAsync(new ApiRequest(method, QueuePath(queue)) { Body = settings, IdempotencyKey = NewKey() }, ClientJson.Default.QueueInfo, cancel);
 
-    /// <summary>Deletes a queue with its settings and finished jobs, with <paramref name="force"/> also with all others. False when there is none.</summary>
-    /// <exception cref="RaftQueueException">Code <c>wrong_state</c>: it has jobs that are not finished.</exception>
+    /// <summary>
+    /// Deletes a queue with its settings and finished jobs. With <paramref name="force"/>, unfinished jobs are deleted too.
+    /// Returns false if the queue does not exist.
+    /// </summary>
+    /// <exception cref="RaftQueueException">
+    /// The queue has unfinished jobs and <paramref name="force"/> is false (<c>wrong_state</c>).
+    /// </exception>
     public Task<bool> DeleteQueueAsync(string queue, bool force = false, CancellationToken cancel = default) =>
         DeleteAsync($"{QueuePath(queue)}?force={(force ? "true" : "false")}", "queue_not_found", cancel);
 
-    /// <summary>The jobs that fit, the oldest first or the newest. One that fits all the while comes exactly once.</summary>
-    /// <param name="filter">Which jobs are meant; null for all.</param>
-    /// <param name="newestFirst">By the time of enqueue.</param>
-    /// <param name="withContent">False: without payload, headers, result and attempts, which the server need not read then.</param>
-    /// <param name="cancel">Ends the list.</param>
+    /// <summary>
+    /// Lists the jobs that match a filter. A job that matches for the entire enumeration is returned exactly once.
+    /// </summary>
+    /// <param name="filter">The filter, or null for all jobs.</param>
+    /// <param name="newestFirst">Whether to order by enqueue time descending instead of ascending.</param>
+    /// <param name="withContent">
+    /// If false, the payload, headers, result and attempts are omitted, so the server does not need to read them.
+    /// </param>
+    /// <param name="cancel">Cancels the enumeration.</param>
     public IAsyncEnumerable<Job> ListJobsAsync(JobFilter? filter = null, bool newestFirst = false, bool withContent = true, CancellationToken cancel = default)
     {
         string path = $"v1/jobs?limit=1000{(newestFirst ? "&order=newest" : "")}{(withContent ? "" : "&fields=" + ShortFields)}{filter?.ToQuery()}";
         return PagesAsync(path, cancel).SelectMany(page => page.Jobs!);
     }
 
-    /// <summary>Lists a job's dependencies in the order of <see cref="NewJob.DependsOn"/>, with all their results, however large.</summary>
-    /// <exception cref="RaftQueueException">Code <c>job_not_found</c>: there is no such job.</exception>
+    /// <summary>
+    /// Lists a job's dependencies in the order of <see cref="NewJob.DependsOn"/>, including all results regardless of their size.
+    /// </summary>
+    /// <exception cref="RaftQueueException">The job does not exist (<c>job_not_found</c>).</exception>
     public IAsyncEnumerable<JobDependency> ListDependenciesAsync(string id, CancellationToken cancellationToken = default) =>
         PagesAsync(JobPath(id) + "/dependencies?limit=1000", cancellationToken).SelectMany(page => page.Dependencies!);
 
-    /// <summary>Cancels, retries, deletes or moves all jobs that fit. Returns the id to ask <see cref="GetOperationAsync"/> for.</summary>
-    /// <param name="filter">Which jobs are meant.</param>
-    /// <param name="action">What is to become of them.</param>
-    /// <param name="all">True where a filter without any criterion is meant to be one.</param>
-    /// <param name="to">Of a move: the queue that they go to.</param>
-    /// <param name="cancel">Ends the waiting, not the request.</param>
+    /// <summary>
+    /// Cancels, retries, deletes or moves all jobs that match a filter. Returns an operation id for
+    /// <see cref="GetOperationAsync"/>.
+    /// </summary>
+    /// <param name="filter">Selects the jobs.</param>
+    /// <param name="action">The action to apply.</param>
+    /// <param name="all">Must be true to confirm that an empty filter should match all jobs.</param>
+    /// <param name="to">The destination queue of a move.</param>
+    /// <param name="cancel">Cancels the wait. The request may still complete.</param>
     public async Task<string> ChangeJobsAsync(JobFilter filter, BulkAction action, bool all = false, string? to = null, CancellationToken cancel = default)
     {
         JobFilter given = filter with { States = filter.States is { Count: > 0 } states ? states : null, Tags = filter.Tags is { Count: > 0 } tags ? tags : null };
@@ -186,50 +224,52 @@ public sealed partial class RaftQueueClient : IDisposable
         return (await _api.SendAsync(request, ClientJson.Default.OperationReply, cancel).ConfigureAwait(false)).Operation;
     }
 
-    /// <summary>How far a purge or redrive is; null when there is none of this id (any more).</summary>
+    /// <summary>Returns the progress of a purge, redrive or bulk operation, or null if the operation does not exist.</summary>
     public Task<OperationInfo?> GetOperationAsync(string id, CancellationToken cancel = default) => FindAsync(
         new ApiRequest(HttpMethod.Get, "v1/operations/" + Uri.EscapeDataString(id)), "operation_not_found", ClientJson.Default.OperationInfo, cancel);
 
-    /// <summary>All queues, by name.</summary>
+    /// <summary>Returns all queues, ordered by name.</summary>
     public async Task<IReadOnlyList<QueueInfo>> GetQueuesAsync(CancellationToken cancel = default) =>
         await PagesAsync("v1/queues?limit=1000", cancel).SelectMany(page => page.Queues!).ToListAsync(cancel).ConfigureAwait(false);
 
-    /// <summary>A queue, or null when there is none of this name.</summary>
+    /// <summary>Returns a queue, or null if it does not exist.</summary>
     public Task<QueueInfo?> GetQueueAsync(string queue, CancellationToken cancel = default) =>
         FindAsync(new ApiRequest(HttpMethod.Get, QueuePath(queue)), "queue_not_found", ClientJson.Default.QueueInfo, cancel);
 
-    /// <summary>The cluster as the node that answers sees it.</summary>
+    /// <summary>Returns the cluster status as seen by the node that responds.</summary>
     public Task<ClusterInfo> GetClusterAsync(CancellationToken cancel = default) =>
         _api.SendAsync(new ApiRequest(HttpMethod.Get, "v1/cluster"), ClientJson.Default.ClusterInfo, cancel);
 
-    /// <summary>Has every node that is reachable write a checkpoint: it starts faster then, because the log behind it is short.</summary>
+    /// <summary>
+    /// Makes every reachable node write a checkpoint. This speeds up the next start, because less of the log must be replayed.
+    /// </summary>
     public Task CheckpointAsync(CancellationToken cancel = default) =>
         _api.SendAsync(new ApiRequest(HttpMethod.Post, "v1/cluster/checkpoint") { IdempotencyKey = NewKey(), Work = CheckpointPatience }, cancel);
 
     /// <summary>
-    /// Takes a backup of all jobs, queues and schedules, with all that was confirmed before the call. <c>raftqueue restore</c> makes a new cluster of it.
+    /// Backs up all jobs, queues and schedules, including every change that was acknowledged before the call. Use <c>raftqueue
+    /// restore</c> to create a new cluster from the backup.
     /// </summary>
-    /// <param name="to">Is emptied first, and again when another server has to begin anew.</param>
-    /// <param name="cancel">Gives it up.</param>
+    /// <param name="to">A seekable stream. It is truncated first, and again if the backup restarts on another server.</param>
+    /// <param name="cancel">Cancels the backup.</param>
     public Task BackUpAsync(Stream to, CancellationToken cancel = default) =>
         _api.SendAsync(new ApiRequest(HttpMethod.Get, "v1/cluster/backup") { Into = to, Work = CheckpointPatience }, cancel);
 
-    /// <summary>Any GET of the server as JSON, for what this client has no type for.</summary>
-    /// <param name="path">Path and query without a leading slash: <c>v1/cluster?hashAt=100</c>.</param>
-    /// <param name="wait">How long the path asks the server to hold the reply.</param>
-    /// <param name="cancel">Ends the waiting.</param>
+    /// <summary>Sends a GET request and returns the JSON response. Use this for endpoints that have no typed method.</summary>
+    /// <param name="path">The path and query without a leading slash, such as <c>v1/cluster?hashAt=100</c>.</param>
+    /// <param name="wait">How long the request asks the server to wait, which is added to the request timeout.</param>
+    /// <param name="cancel">Cancels the wait.</param>
     public async Task<JsonDocument> GetJsonAsync(string path, TimeSpan wait = default, CancellationToken cancel = default)
     {
         ApiResponse response = await _api.SendAsync(new ApiRequest(HttpMethod.Get, path) { Wait = wait }, cancel).ConfigureAwait(false);
         return JsonDocument.Parse(response.Body, new JsonDocumentOptions { MaxDepth = ClientJson.MaxDepth });
     }
 
-    /// <summary>What a node measures, as text for Prometheus.</summary>
+    /// <summary>Returns a node's metrics in the Prometheus text format.</summary>
     internal async Task<string> GetMetricsAsync() =>
         Encoding.UTF8.GetString((await _api.SendAsync(new ApiRequest(HttpMethod.Get, "metrics"), CancellationToken.None).ConfigureAwait(false)).Body);
 
-    /// <param name="path">The list, with a query.</param>
-    /// <param name="cancel">Ends the waiting.</param>
+    /// <summary>Enumerates the pages of a list. <paramref name="path"/> must already contain a query string.</summary>
     private async IAsyncEnumerable<Page> PagesAsync(string path, [EnumeratorCancellation] CancellationToken cancel)
     {
         string? cursor = "";
@@ -257,7 +297,9 @@ public sealed partial class RaftQueueClient : IDisposable
         }
     }
 
-    /// <summary>A job that this client cannot read must not take the others of the same reply with it: it is told as failed.</summary>
+    /// <summary>
+    /// Nacks the jobs that this client cannot deserialize, so that they do not fail the other jobs in the response.
+    /// </summary>
     private async Task<LeaseReply> LeaveOutUnreadableAsync(UnreadLeaseReply reply)
     {
         var jobs = new List<Job>();
@@ -280,15 +322,15 @@ public sealed partial class RaftQueueClient : IDisposable
         }
         catch (Exception exception) when (exception is RaftQueueException)
         {
-            // Where no server hears it the leases run out, which is a failed attempt as well.
+            // If the nacks do not arrive, the leases expire, which also counts as a failed attempt.
         }
 
         return new LeaseReply(jobs, reply.Results);
     }
 
     /// <summary>
-    /// Releases what a cancelled request was granted: a grant can cross with the end of the connection, and only a repeat tells of it.
-    /// Returns what went wrong.
+    /// Releases the jobs that a cancelled request was granted, and returns the error if that fails. A grant can race with the
+    /// closing connection, so the only way to learn about it is to repeat the request.
     /// </summary>
     private async Task<RaftQueueException?> HandBackAsync(LeaseRequest request, string key)
     {
@@ -305,7 +347,7 @@ public sealed partial class RaftQueueClient : IDisposable
         }
         catch (OperationCanceledException exception)
         {
-            const string text = "No server said in time whether the last lease request was granted jobs; such jobs are free when their leases end.";
+            const string text = "Timed out checking whether the last lease request was granted any jobs. Any such jobs become available when their leases expire.";
             return new RaftQueueException("outcome_unknown", text, exception) { IsOutcomeUnknown = true };
         }
     }
@@ -338,7 +380,7 @@ public sealed partial class RaftQueueClient : IDisposable
         }
     }
 
-    /// <summary>False when there is nothing to delete.</summary>
+    /// <summary>Returns false if the resource does not exist.</summary>
     private async Task<bool> DeleteAsync(string path, string notFound, CancellationToken cancel)
     {
         try
@@ -348,7 +390,7 @@ public sealed partial class RaftQueueClient : IDisposable
         }
         catch (RaftQueueException exception) when (exception.Code == notFound)
         {
-            return exception.IsOutcomeUnknown; // an earlier try deleted it, and its answer was lost
+            return exception.IsOutcomeUnknown; // An earlier attempt deleted it, and the response was lost.
         }
     }
 }

@@ -3,70 +3,76 @@ using System.Text.Json;
 
 namespace RaftQueue.Client;
 
-/// <summary>Where the servers are and how patient the client is.</summary>
+/// <summary>Configures the servers, credentials, timeouts and retries of a client.</summary>
 public sealed record RaftQueueClientOptions
 {
-    /// <summary>The nodes' HTTP addresses; any of them serves any request.</summary>
+    /// <summary>The HTTP addresses of the nodes. Any node can serve any request.</summary>
     public required IReadOnlyList<Uri> Servers { get; init; }
 
-    /// <summary>What the nodes have as <c>AdminToken</c>, if they have one. It goes to <see cref="Servers"/> alone.</summary>
+    /// <summary>
+    /// The bearer token, if the nodes are configured with an <c>AdminToken</c>. It is only sent to <see cref="Servers"/>.
+    /// </summary>
     public string? Token { get; init; }
 
     /// <summary>
-    /// For https: who may have signed the nodes' certificates, instead of those whom this machine trusts. Has no effect on a <see cref="Handler"/> of your own.
+    /// The certificate authorities to trust for HTTPS, instead of the system's trust store. Ignored if <see cref="Handler"/> is
+    /// set.
     /// </summary>
     public X509Certificate2Collection? CertificateAuthorities { get; init; }
 
     /// <summary>
-    /// How objects become payloads and payloads objects. Absent means camelCase, as in web APIs, and that a payload without what the constructor
-    /// requires is an error.
+    /// The options for serializing and deserializing payloads. By default, names are camelCase, and a payload that lacks a
+    /// required constructor parameter is an error.
     /// </summary>
     public JsonSerializerOptions? Json { get; init; }
 
     /// <summary>
-    /// What the jobs that this client enqueues are from, such as <c>billing 3.2</c>: it is shown with each of them, and takes as many bytes of each.
+    /// Identifies the producer of the jobs that this client enqueues, such as <c>billing 3.2</c>. It is stored with each job and
+    /// adds to the job's size.
     /// </summary>
     public string? Source { get; init; }
 
-    /// <summary>How long one try may take, beyond the time that the request asks the server to wait.</summary>
+    /// <summary>The timeout of a single attempt, in addition to any time that the request asks the server to wait.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>
-    /// How long an enqueue, or another call that somebody waits for, repeats what failed before it gives up. The default suits a web request: it
-    /// outlasts the choice of a new leader. It cuts no try short, <see cref="RequestTimeout"/> does, and after a server that is silent another one is
-    /// asked in any case.
+    /// How long an enqueue or another interactive call retries before it fails. The default suits a web request and outlasts a
+    /// leader election. It does not interrupt an attempt in progress (see <see cref="RequestTimeout"/>), and if the first server
+    /// does not respond, a second one is always tried.
     /// </summary>
     public TimeSpan RetryFor { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>The same for what workers ask, leasing and finishing jobs. The default outlasts the restart of a node.</summary>
+    /// <summary>
+    /// How long the calls that lease and finish jobs retry before they fail. The default outlasts a node restart.
+    /// </summary>
     public TimeSpan WorkerRetryFor { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The pause after the first failed round over the servers; it doubles from round to round.</summary>
+    /// <summary>The delay after all servers have failed once. It doubles with each round of attempts.</summary>
     public TimeSpan RetryBase { get; init; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The longest pause between two tries, unless the server asks for more.</summary>
+    /// <summary>The maximum delay between attempts, unless the server requests a longer one.</summary>
     public TimeSpan RetryMax { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// The transport; absent means connections of the client's own, straight to the servers. A given one is not disposed.
+    /// A custom HTTP handler, which the client does not dispose. By default, the client connects directly to the servers.
     /// </summary>
     public HttpMessageHandler? Handler { get; init; }
 
     /// <summary>
-    /// Told when a call goes on without a successful answer: a second after all servers have failed, with what the last one met, or after
-    /// three seconds of silence, with null. Must not throw.
+    /// Called when a call is still retrying: one second after all servers have failed, with the last error, or after three
+    /// seconds without a response, with null. Must not throw.
     /// </summary>
     internal Action<RaftQueueException?>? OnNoAnswer { get; init; }
 
-    /// <summary>Told when such a call has succeeded after all. Must not throw.</summary>
+    /// <summary>Called when a call succeeds after <see cref="OnNoAnswer"/> was called for it. Must not throw.</summary>
     internal Action? OnAnswerAtLast { get; init; }
 
     /// <summary>
-    /// How long calls wait for the shared request before theirs. That request may hang on a dead connection until its timeout,
-    /// and leases must not expire behind it.
+    /// How long batched calls wait for the previous shared request. That request may hang on a dead connection until it times
+    /// out, and leases must not expire in the meantime.
     /// </summary>
     internal TimeSpan MaxBatchWait { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Goes around each enqueue; the function sends the jobs that the context then has.</summary>
+    /// <summary>Wraps each enqueue. The function argument sends the jobs that the context holds at that point.</summary>
     internal Func<EnqueueContext, Func<Task>, Task>? AroundEnqueues { get; init; }
 }

@@ -1,29 +1,29 @@
 namespace RaftQueue.Client;
 
 /// <summary>
-/// A request that did not succeed. <see cref="IsOutcomeUnknown"/> tells whether it may have taken effect all the same;
-/// when it is false, nothing was applied.
+/// The exception that is thrown when a request fails. If <see cref="IsOutcomeUnknown"/> is true, the request may still have taken
+/// effect; otherwise nothing was applied.
 /// </summary>
 public sealed class RaftQueueException(string code, string message, Exception? innerException = null) : Exception(message, innerException)
 {
     /// <summary>
-    /// The server's stable code (<c>queue_full</c>, <c>unique_conflict</c> …); <c>outcome_unknown</c> when it is open what happened,
-    /// <c>unreachable</c> when no server could be connected to.
+    /// Gets the server's stable error code, such as <c>queue_full</c> or <c>unique_conflict</c>. The client uses
+    /// <c>outcome_unknown</c> if the result is unknown, and <c>unreachable</c> if it could not connect to any server.
     /// </summary>
     public string Code { get; } = code;
 
-    /// <summary>The HTTP status of the last answer; 0 when there was none.</summary>
+    /// <summary>Gets the HTTP status of the last response, or 0 if there was no response.</summary>
     public int Status { get; init; }
 
-    /// <summary>The request may have taken effect, or may still do so.</summary>
+    /// <summary>Gets whether the request may have taken effect, or may still do so.</summary>
     public bool IsOutcomeUnknown { get; init; }
 
-    /// <summary>When the server asked to be left alone until.</summary>
+    /// <summary>Gets how long the server asked the client to wait before retrying.</summary>
     public TimeSpan? RetryAfter { get; init; }
 
-    /// <summary>For <c>unique_conflict</c>: the job that holds the key.</summary>
+    /// <summary>Gets the id of the job that holds the key, for <c>unique_conflict</c>.</summary>
     public string? JobId { get; init; }
 
-    /// <summary>For <c>invalid_request</c>: what is wrong where.</summary>
+    /// <summary>Gets the validation errors, for <c>invalid_request</c>.</summary>
     public IReadOnlyList<RequestError> Errors { get; init; } = [];
 }

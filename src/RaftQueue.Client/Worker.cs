@@ -1,27 +1,30 @@
 namespace RaftQueue.Client;
 
 /// <summary>
-/// Leases jobs and runs a handler on them with bounded concurrency; extends each lease at a third of its length while the handler
-/// runs; acks, nacks or hands back by the handler's outcome.
+/// Leases jobs and runs a handler on them with bounded concurrency. While a handler runs, the worker extends its lease at
+/// intervals of a third of the lease duration. It then acks, nacks, releases or reschedules the job according to the handler's
+/// outcome.
 /// </summary>
 public sealed class Worker
 {
     private static readonly TimeSpan ErrorPause = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Up to this the pauses grow while the server refuses the worker.</summary>
+    /// <summary>The maximum backoff while the server rejects the worker's requests.</summary>
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long a worker that was told to end tries to tell of a job.</summary>
+    /// <summary>How long a stopping worker keeps trying to report a job's outcome.</summary>
     private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long a worker that stops when nothing is left waits for a job that a limit keeps back, before it looks again.</summary>
+    /// <summary>
+    /// With <c>StopWhenEmpty</c>, how long the worker waits for a job that is held back by a limit before it checks again.
+    /// </summary>
     private static readonly TimeSpan HeldBackWait = TimeSpan.FromSeconds(1);
 
     private readonly RaftQueueClient _client;
     private readonly WorkerOptions _options;
     private readonly JobHandler _handler;
 
-    /// <summary>Until the next lease request; null after one that was answered.</summary>
+    /// <summary>The backoff before the next lease request, or null if the last request succeeded.</summary>
     private TimeSpan? _pause;
 
     public Worker(RaftQueueClient client, WorkerOptions options, JobHandler handler)
@@ -36,13 +39,16 @@ public sealed class Worker
     }
 
     /// <summary>
-    /// Works until <paramref name="stop"/>, then waits for the jobs that run, and hands back those that have not begun.
-    /// <paramref name="abort"/> cancels those that run and hands them back as well.
+    /// Processes jobs until <paramref name="stop"/> is signaled, then waits for running jobs and releases those that have not
+    /// started. Signaling <paramref name="abort"/> also cancels and releases the running jobs.
     /// </summary>
-    /// <exception cref="RaftQueueException">The server refuses the lease request itself: another try would not help.</exception>
+    /// <exception cref="RaftQueueException">
+    /// The server rejected the lease request with an error that a retry cannot fix.
+    /// </exception>
     public async Task RunAsync(CancellationToken stop, CancellationToken abort = default)
     {
-        // Not on the caller's synchronization context: the next job could begin before OnFinished has been told of this one.
+        // Leave the caller's synchronization context. On it, the next job could start before OnFinished is called for the
+        // previous one.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop, abort);
         var running = new HashSet<Task>();
@@ -60,13 +66,14 @@ public sealed class Worker
                 free += finished.Count;
                 if (free <= 0 || ended.IsCancellationRequested)
                 {
-                    // No lease request is due. Without a stop, one more runs than should: a job that the server has not let go yet.
+                    // No lease request is needed, so these jobs are reported separately. Unless the worker is stopping, this
+                    // happens when an extra job is running because the server had not yet finished an earlier one.
                     foreach (DoneJob job in finished) job.SetResult(null);
                     continue;
                 }
 
-                // The request that tells of jobs does not wait for others: that would keep back the answer. Nor does the first after a failure, which
-                // shows whether all is well again.
+                // A request that reports outcomes does not long-poll, because that would delay their results. Neither does the
+                // first request after a failure, which checks whether the cluster has recovered.
                 TimeSpan patience = finished.Count > 0 || _pause is not null ? TimeSpan.Zero : wait;
                 IReadOnlyList<Job>? jobs = await LeaseAsync((int)Math.Min(free, left), patience, finished, ended.Token).ConfigureAwait(false);
                 if (jobs is null) continue;
@@ -91,7 +98,10 @@ public sealed class Worker
         }
     }
 
-    /// <summary>Whether a limit of a queue keeps ready jobs back for a while. A pause is no limit: nobody knows when it ends.</summary>
+    /// <summary>
+    /// Returns whether a limit is temporarily holding back ready jobs. Paused queues do not count, because a pause may last
+    /// indefinitely.
+    /// </summary>
     private async Task<bool> AreJobsHeldBackAsync(CancellationToken ended)
     {
         try
@@ -117,7 +127,7 @@ public sealed class Worker
 
     private static bool IsWorthAnotherTry(RaftQueueException exception) => exception.IsOutcomeUnknown || exception.Status is 0 or 429 or >= 500;
 
-    /// <summary>Null when nothing came of it and the loop should look around.</summary>
+    /// <summary>Returns null if the request failed or was cancelled, in which case the loop re-evaluates its state.</summary>
     private async Task<IReadOnlyList<Job>?> LeaseAsync(int most, TimeSpan wait, IReadOnlyList<DoneJob> finished, CancellationToken ended)
     {
         IReadOnlyList<LeaseResult>? results = null;
@@ -146,7 +156,7 @@ public sealed class Worker
         }
         catch (RaftQueueException exception) when (finished.Count > 0 && !exception.IsOutcomeUnknown)
         {
-            return null; // each job is told of by itself, and the next request meets what is wrong
+            return null; // The outcomes are reported separately, and the next lease request surfaces the error.
         }
         catch (RaftQueueException exception) when (IsWorthAnotherTry(exception) || _options.OnLeaseRequest is not null)
         {
@@ -173,13 +183,13 @@ public sealed class Worker
 
     private async Task RunJobAsync(Job job, DoneJobs done, CancellationToken ended, CancellationToken abort)
     {
-        string token = job.Lease?.Token ?? throw new RaftQueueException("bad_reply", "A leased job came without its lease.");
+        string token = job.Lease?.Token ?? throw new RaftQueueException("bad_reply", "The server returned a leased job without a lease.");
         var run = new JobRun(job, token);
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(abort);
         using var keeper = new LeaseKeeper(_client, run, _options.Lease ?? job.Lease.Remaining ?? TimeSpan.FromSeconds(30), cancel, _options);
         keeper.Start();
 
-        // The handler may block before its first await; the other jobs must not wait for that.
+        // The handler may block before its first await, which must not delay the other jobs.
         await Task.Yield();
         JobOutcome outcome = ended.IsCancellationRequested
             ? JobOutcome.HandBack()
@@ -210,9 +220,11 @@ public sealed class Worker
         }
     }
 
-    /// <summary>Tells the cluster, again and again until the lease is given up: the work is done, so ending early would waste it.</summary>
+    /// <summary>
+    /// Reports a job's outcome, retrying until the lease is abandoned, because giving up earlier would waste completed work.
+    /// </summary>
     /// <returns>
-    /// The outcome that was reported, which differs from the handler's if its follow-ups were refused, and the response.
+    /// The outcome that was reported, which differs from the handler's if its follow-ups were rejected, and the response.
     /// </returns>
     private async Task<(JobOutcome Outcome, LeaseResult Result)> FinishAsync(
         JobRun run, JobOutcome outcome, LeaseKeeper keeper, DoneJobs done, CancellationToken hurry)
@@ -235,8 +247,8 @@ public sealed class Worker
 
             if (result.Status == LeaseStatus.Invalid && outcome is JobOutcome.Success { Result: not null })
             {
-                // The work is done, and must not be done again because of what it returned.
-                _options.OnError?.Invoke(new RaftQueueException(result.Code ?? "invalid_request", $"Job {run.Job.Id}: its result is left out: {result.Detail}"));
+                // The work is complete and must not be repeated only because its result was rejected.
+                _options.OnError?.Invoke(new RaftQueueException(result.Code ?? "invalid_request", $"The result of job {run.Job.Id} was discarded: {result.Detail}"));
                 outcome = JobOutcome.Done() with { FollowUps = outcome.FollowUps };
                 continue;
             }
@@ -267,7 +279,9 @@ public sealed class Worker
         }
     }
 
-    /// <summary>Tokens change: a worker that goes on when it is refused must not lose what it has done because of that.</summary>
+    /// <summary>
+    /// Access tokens are rotated, so a worker that keeps running after an authentication error must not discard completed work.
+    /// </summary>
     private static bool IsLockedOut(string? code) => code is "unauthorized" or "forbidden";
 
     private static object ItemOf(string token, JobOutcome outcome) => outcome switch
@@ -276,7 +290,7 @@ public sealed class Worker
         JobOutcome.Failure failure => new Nack(token, failure.Error) { Delay = failure.Delay, Dead = failure.Final ? true : null, Then = outcome.FollowUps },
         JobOutcome.Return back => new Release(token) { Delay = back.Delay },
         JobOutcome.Repeat again => new Reschedule(token) { Delay = again.Delay, Payload = again.Payload, Then = outcome.FollowUps },
-        _ => throw new InvalidOperationException($"No such outcome: {outcome}."),
+        _ => throw new InvalidOperationException($"Unknown outcome: {outcome}."),
     };
 
     private Task<LeaseResult> SendAsync(object item, CancellationToken cancel) => item switch

@@ -7,16 +7,18 @@ using System.Text.Json.Serialization.Metadata;
 namespace RaftQueue.Client;
 
 /// <summary>
-/// Sends a request to one server after the other until it is answered for good. Every request that comes here may be repeated:
-/// it reads, it is idempotent by itself, or it carries an Idempotency-Key. Thread-safe.
+/// Sends a request to each server in turn until it gets a final response. Every request must be safe to retry: it is a read, is
+/// naturally idempotent, or carries an Idempotency-Key. Thread-safe.
 /// </summary>
 internal sealed class ApiClient : IDisposable
 {
-    /// <summary>How long after all servers have failed once, and how long a server may take that has not, before the caller is told.</summary>
+    /// <summary>
+    /// How long to wait before notifying the caller after all servers have failed once, and (below) while a server is silent.
+    /// </summary>
     private static readonly TimeSpan TellFailureAfter = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan TellSilenceAfter = TimeSpan.FromSeconds(3);
 
-    /// <summary>In the middle of a long answer.</summary>
+    /// <summary>The maximum time without data while a long response is downloaded.</summary>
     private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(60);
 
     private readonly RaftQueueClientOptions _options;
@@ -27,7 +29,7 @@ internal sealed class ApiClient : IDisposable
 
     public ApiClient(RaftQueueClientOptions options)
     {
-        if (options.Servers.Count == 0) throw new ArgumentException("At least one server is needed.", nameof(options));
+        if (options.Servers.Count == 0) throw new ArgumentException("At least one server is required.", nameof(options));
         _options = options;
         _servers = [.. options.Servers.Select(AsBase)];
         _preferred = Random.Shared.Next(_servers.Length);
@@ -36,15 +38,14 @@ internal sealed class ApiClient : IDisposable
     }
 
     /// <summary>
-    /// When a node last answered, whatever it said, on the clock of <see cref="Environment.TickCount64"/>; before the first answer, when
-    /// this was made.
+    /// The <see cref="Environment.TickCount64"/> at which a node last sent any response, or at which this client was created.
     /// </summary>
     public long AnsweredAt => Volatile.Read(ref _answeredAt);
 
     public void Dispose() => _http.Dispose();
 
-    /// <summary>Sends until there is a successful answer.</summary>
-    /// <exception cref="RaftQueueException">The server refused, or the time for repeats ran out.</exception>
+    /// <summary>Sends the request, retrying until it succeeds.</summary>
+    /// <exception cref="RaftQueueException">The server rejected the request, or the retry period elapsed.</exception>
     public async Task<ApiResponse> SendAsync(ApiRequest request, CancellationToken cancel)
     {
         TimeSpan retryFor = request.IsWorkers ? _options.WorkerRetryFor : _options.RetryFor;
@@ -72,14 +73,15 @@ internal sealed class ApiClient : IDisposable
             error = response.Error(open, _servers, request.IsRead);
             if (response.IsFinal || (request.EndsWhenRefused && open is null)) throw error;
             TimeSpan pause = Pause(response, attempt);
-            bool mayEnd = response.Status != 0 || attempt > 0 || _servers.Length == 1; // one silent server must not be all that was asked
+            // Never give up after trying only one unresponsive server.
+            bool mayEnd = response.Status != 0 || attempt > 0 || _servers.Length == 1;
             if (mayEnd && Environment.TickCount64 + pause.TotalMilliseconds >= deadline) throw error;
             if (attempt == _servers.Length - 1) notice?.Change(TellFailureAfter, Timeout.InfiniteTimeSpan);
             if (pause > TimeSpan.Zero) await Task.Delay(pause, cancel).ConfigureAwait(false);
         }
     }
 
-    /// <summary>The same, and reads the answer.</summary>
+    /// <summary>Sends the request with retries and deserializes the response.</summary>
     public async Task<T> SendAsync<T>(ApiRequest request, JsonTypeInfo<T> type, CancellationToken cancel)
         where T : class => (await SendAsync(request, cancel).ConfigureAwait(false)).Consume(type);
 
@@ -106,7 +108,7 @@ internal sealed class ApiClient : IDisposable
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
         {
-            // The caller may have waited in vain for this server: the next call begins at another one.
+            // The caller may have cancelled because this server is unresponsive, so the next call starts with another one.
             if (request.Wait == TimeSpan.Zero) Volatile.Write(ref _preferred, (index + 1) % _servers.Length);
             throw;
         }
@@ -133,7 +135,7 @@ internal sealed class ApiClient : IDisposable
         return body;
     }
 
-    /// <summary>However long all of it takes: only a server that falls silent is given up.</summary>
+    /// <summary>Copies the body without an overall time limit. The copy only times out if the server stops sending.</summary>
     private static async Task CopyAsync(HttpResponseMessage response, Stream into, CancellationTokenSource timeout)
     {
         into.SetLength(0);
@@ -148,7 +150,10 @@ internal sealed class ApiClient : IDisposable
         }
     }
 
-    /// <summary>Null when it is not the server's own error, but a proxy's, for instance: it is judged as one without a code.</summary>
+    /// <summary>
+    /// Returns null if the error did not come from a node (but from a proxy, for example). It is then treated as an error without
+    /// a code.
+    /// </summary>
     private static Problem? ReadProblem(ReadOnlySpan<byte> body)
     {
         try
@@ -171,7 +176,9 @@ internal sealed class ApiClient : IDisposable
         return response.Problem?.Code == "overloaded" && response.RetryAfter is { } asked && asked > pause ? asked : pause;
     }
 
-    /// <summary>Follows no redirect, so that nobody else is sent what is meant for the servers.</summary>
+    /// <summary>
+    /// Creates the default handler. It does not follow redirects, so that requests are only sent to the configured servers.
+    /// </summary>
     public static SocketsHttpHandler OwnHandler(X509Certificate2Collection? authorities) => new()
     {
         ConnectTimeout = TimeSpan.FromSeconds(2),
@@ -184,7 +191,7 @@ internal sealed class ApiClient : IDisposable
 
     private static Uri AsBase(Uri server)
     {
-        if (!server.IsAbsoluteUri || server.Scheme is not ("http" or "https")) throw new ArgumentException($"{server} is not an http address.");
+        if (!server.IsAbsoluteUri || server.Scheme is not ("http" or "https")) throw new ArgumentException($"{server} is not an HTTP or HTTPS address.");
         return server.AbsoluteUri.EndsWith('/') ? server : new Uri(server.AbsoluteUri + "/");
     }
 }

@@ -4,41 +4,47 @@ using System.Net.Http.Headers;
 
 namespace RaftQueue.Client;
 
-/// <summary>A request that may be repeated.</summary>
+/// <summary>A request that is safe to retry.</summary>
 internal sealed record ApiRequest(HttpMethod Method, string Path)
 {
     public byte[]? Body { get; init; }
 
     public string? IdempotencyKey { get; init; }
 
-    /// <summary>The only version of a job that is meant; null for any.</summary>
+    /// <summary>The job version that the request is conditional on, or null for any version.</summary>
     public long? IfVersion { get; init; }
 
-    /// <summary>The answer is a stream without an end.</summary>
+    /// <summary>Whether the response is an endless stream.</summary>
     public bool IsStream { get; init; }
 
-    /// <summary>Where such a stream begins; null: with what happens next.</summary>
+    /// <summary>The event after which the stream resumes, or null to start with the next event.</summary>
     public string? LastEventId { get; init; }
 
-    /// <summary>How long the server was asked to wait before it answers.</summary>
+    /// <summary>How long the request asks the server to wait before responding.</summary>
     public TimeSpan Wait { get; init; }
 
-    /// <summary>The caller has another way: it is not repeated once it is certain that nothing came of it.</summary>
+    /// <summary>
+    /// Whether to stop retrying once the request is certain to have had no effect, because the caller has a fallback.
+    /// </summary>
     public bool EndsWhenRefused { get; init; }
 
-    /// <summary>A worker asks: it has more patience than somebody who waits for an answer.</summary>
+    /// <summary>Whether this is a worker's request, which is retried for longer than an interactive one.</summary>
     public bool IsWorkers { get; init; }
 
-    /// <summary>How long the server may be at work before it answers, in each try.</summary>
+    /// <summary>How long the server may spend processing each attempt before it responds.</summary>
     public TimeSpan Work { get; init; }
 
-    /// <summary>Where the body of a successful answer goes, if not into the answer; it can seek, because each repeat begins anew.</summary>
+    /// <summary>
+    /// If set, the body of a successful response is copied to this stream. It must be seekable, because each retry starts over.
+    /// </summary>
     public Stream? Into { get; init; }
 
-    /// <summary>Its body was sent to a server, at least in part; before that nothing can come of a request with a body.</summary>
+    /// <summary>
+    /// Whether at least part of the body was sent to a server. Until then, a request with a body cannot have any effect.
+    /// </summary>
     public bool WasSent { get; private set; }
 
-    /// <summary>Nothing can happen by it, so its outcome is never in doubt.</summary>
+    /// <summary>Whether the request has no side effects, so that its outcome is never ambiguous.</summary>
     public bool IsRead => Method == HttpMethod.Get;
 
     public HttpRequestMessage ToMessage(Uri server)
@@ -53,7 +59,7 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
 
     private sealed class JsonContent(ApiRequest request, byte[] body) : ByteArrayContent(body)
     {
-        /// <summary>Called when there is a connection.</summary>
+        /// <summary>Called only after a connection has been established.</summary>
         protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context, CancellationToken cancellationToken)
         {
             request.WasSent = true;

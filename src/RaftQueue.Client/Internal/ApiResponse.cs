@@ -4,45 +4,50 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace RaftQueue.Client;
 
-/// <summary>What came of sending a request to one server once.</summary>
+/// <summary>The result of one attempt to send a request to one server.</summary>
 internal sealed record ApiResponse(Uri Server)
 {
-    /// <summary>The HTTP status; 0 when there was no answer.</summary>
+    /// <summary>The HTTP status, or 0 if there was no response.</summary>
     public int Status { get; init; }
 
-    /// <summary>In an array of <see cref="ArrayPool{T}.Shared"/>. Unless it is consumed, that is collected like any other.</summary>
+    /// <summary>
+    /// The body, in an array rented from <see cref="ArrayPool{T}.Shared"/>. If it is never consumed, the array is garbage
+    /// collected.
+    /// </summary>
     public ArraySegment<byte> Body { get; init; } = [];
 
-    /// <summary>In place of the body, where a stream was asked for.</summary>
+    /// <summary>Replaces the body if the request asked for a stream.</summary>
     public Stream? Stream { get; init; }
 
-    /// <summary>What the server says is wrong; null also when it was not the server's own error, but a proxy's, for instance.</summary>
+    /// <summary>
+    /// The error details from the server. Null if there are none, for example because a proxy generated the error.
+    /// </summary>
     public Problem? Problem { get; init; }
 
-    /// <summary>Why there was no answer.</summary>
+    /// <summary>The reason why there was no response.</summary>
     public Exception? Exception { get; init; }
 
-    /// <summary>Without an answer: the request may have reached the server.</summary>
+    /// <summary>If there was no response, whether the request may have reached the server.</summary>
     public bool WasConnected { get; init; }
 
     public bool IsSuccess => Status is >= 200 and < 300;
 
     /// <summary>
-    /// It may have taken effect: no answer, a reply without a code, or one that says so. A 4xx, 501 or 503 with a code means that
-    /// nothing was applied.
+    /// Whether the request may have taken effect: there was no response, the error has no code, or it is another 5xx error. A
+    /// 4xx, 501 or 503 with a code means that nothing was applied.
     /// </summary>
     public bool IsUnknown => Status == 0 ? WasConnected : Problem?.Code is null || (Status >= 500 && Status is not (501 or 503));
 
-    /// <summary>Another try would be answered in the same way.</summary>
+    /// <summary>Whether a retry would get the same response.</summary>
     public bool IsFinal => Status is (> 0 and < 500) or 501;
 
     public TimeSpan? RetryAfter => Problem?.RetryAfterMs is { } milliseconds ? TimeSpan.FromMilliseconds(milliseconds) : null;
 
     /// <summary>
-    /// Reads a successful reply's body. Once that has succeeded, the body is gone: its array goes back to the pool, because the reply to a
-    /// worker is large enough for the large object heap, which only a full collection cleans.
+    /// Reads the body of a successful response and returns its array to the pool, after which the body must not be used. Pooling
+    /// matters because lease responses are large enough for the large object heap, which only a full collection reclaims.
     /// </summary>
-    /// <exception cref="RaftQueueException">The body is not what the server promises; what was asked for has happened.</exception>
+    /// <exception cref="RaftQueueException">The body is malformed, although the request took effect.</exception>
     public T Consume<T>(Func<ReadOnlySpan<byte>, T> read)
     {
         try
@@ -53,19 +58,21 @@ internal sealed record ApiResponse(Uri Server)
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException or FormatException)
         {
-            string text = $"The server's reply could not be read: {exception.Message}";
+            string text = $"The server's response could not be read: {exception.Message}";
             throw new RaftQueueException("bad_reply", text, exception) { Status = Status, IsOutcomeUnknown = true };
         }
     }
 
     /// <inheritdoc cref="Consume{T}(Func{ReadOnlySpan{byte}, T})"/>
     public T Consume<T>(JsonTypeInfo<T> type)
-        where T : class => Consume(body => JsonSerializer.Deserialize(body, type) ?? throw new JsonException("The reply is null."));
+        where T : class => Consume(body => JsonSerializer.Deserialize(body, type) ?? throw new JsonException("The response is null."));
 
-    /// <summary>The exception to end with.</summary>
-    /// <param name="open">The last response to the same request that leaves open whether it took effect; null when nothing was applied.</param>
-    /// <param name="asked">All servers that the request went to.</param>
-    /// <param name="isRead">Nothing can be applied by it.</param>
+    /// <summary>Creates the exception for a failed request.</summary>
+    /// <param name="open">
+    /// The last response to this request that left its outcome unknown, or null if nothing was applied.
+    /// </param>
+    /// <param name="asked">The servers that the request was sent to.</param>
+    /// <param name="isRead">Whether the request has no side effects.</param>
     public RaftQueueException Error(ApiResponse? open, IReadOnlyList<Uri> asked, bool isRead)
     {
         string code = Problem?.Code ?? (open is not null ? "outcome_unknown" : Status == 0 ? "unreachable" : "not_understood");
@@ -80,23 +87,25 @@ internal sealed record ApiResponse(Uri Server)
         };
     }
 
-    private string Failure => Exception is OperationCanceledException ? "no answer in time" : Exception!.GetBaseException().Message;
+    private string Failure => Exception is OperationCanceledException ? "the request timed out" : Exception!.GetBaseException().Message;
 
     private string Text(IReadOnlyList<Uri> asked)
     {
-        if (Status == 0) return $"no answer from {string.Join(", ", asked)}: {Failure}";
-        string text = Problem?.Detail ?? Problem?.Title ?? $"The server answered with status {Status} and no code.";
+        if (Status == 0) return $"no response from {string.Join(", ", asked)}: {Failure}";
+        string text = Problem?.Detail ?? Problem?.Title ?? $"The server responded with status {Status} and no error code.";
 
-        // The server's detail begins with the first one.
+        // The server's detail already starts with the first error.
         IEnumerable<string> errors = (Problem?.Errors ?? []).Select(error => $"{error.Pointer}: {error.Detail}");
         return $"{Server}: {string.Join(' ', errors.Where(error => !text.Contains(error, StringComparison.Ordinal)).Prepend(text))}";
     }
 
-    /// <summary>What a later try met must not read as if it were what became of the request.</summary>
+    /// <summary>
+    /// Describes an unknown outcome. The error of a later retry must not be mistaken for the result of the request.
+    /// </summary>
     private string OpenText(ApiResponse open, IReadOnlyList<Uri> asked)
     {
-        string text = open.Status == 0 ? $"{open.Server} was sent the request, and then: {open.Failure}" : open.Text(asked);
-        string later = Status == 0 ? $"no server answers ({string.Join(", ", asked)})" : $"{Server} answers {Problem?.Code}";
+        string text = open.Status == 0 ? $"the request was sent to {open.Server} but failed: {open.Failure}" : open.Text(asked);
+        string later = Status == 0 ? $"no server has responded ({string.Join(", ", asked)})" : $"{Server} has returned {Problem?.Code}";
         if (!ReferenceEquals(this, open)) text += $"; since then {later}";
         return $"{text}; it may have been applied";
     }

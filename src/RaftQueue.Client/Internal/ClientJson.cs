@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>Source-generated serialization of everything that travels: these types, and those in them.</summary>
+/// <summary>Source-generated serialization for the listed request and response types and the types that they contain.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
@@ -43,12 +43,14 @@ namespace RaftQueue.Client;
 [JsonSerializable(typeof(Problem))]
 internal sealed partial class ClientJson : JsonSerializerContext
 {
-    /// <summary>Whatever the cluster has taken can be read: it is the one that bounds how deep a payload may be nested.</summary>
+    /// <summary>
+    /// High enough to read any payload that the cluster accepts. The cluster enforces the actual nesting limit.
+    /// </summary>
     internal const int MaxDepth = 1000;
 
     private static ClientJson? _relaxed;
 
-    /// <summary>Leaves text as it is where JSON allows it, instead of escaping everything beyond ASCII.</summary>
+    /// <summary>A context that only escapes the characters that JSON requires, instead of all non-ASCII characters.</summary>
     public static ClientJson Relaxed => _relaxed ??=
         new ClientJson(new JsonSerializerOptions(Default.Options!) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
 }
@@ -57,14 +59,14 @@ internal sealed record EnqueueBatchRequest(IReadOnlyList<NewJob> Jobs);
 
 internal sealed record EnqueueBatchReply(IReadOnlyList<EnqueuedJob> Jobs);
 
-/// <param name="Jobs">What was leased.</param>
-/// <param name="Results">One for each item of <see cref="LeaseRequest.Finish"/>.</param>
+/// <param name="Jobs">The leased jobs.</param>
+/// <param name="Results">One result for each item of <see cref="LeaseRequest.Finish"/>.</param>
 internal sealed record LeaseReply(IReadOnlyList<Job> Jobs, IReadOnlyList<LeaseResult>? Results = null);
 
-/// <summary>The same with jobs that have not been looked at.</summary>
+/// <summary>A lease response whose jobs have not been deserialized yet.</summary>
 internal sealed record UnreadLeaseReply(IReadOnlyList<JsonElement> Jobs, IReadOnlyList<LeaseResult>? Results = null);
 
-/// <summary>What a worker says of the jobs that it has.</summary>
+/// <summary>The operations that a worker applies to its leases.</summary>
 internal sealed record LeaseItems
 {
     public IEnumerable<Ack>? Acks { get; init; }
@@ -78,7 +80,7 @@ internal sealed record LeaseItems
     public IEnumerable<Reschedule>? Reschedules { get; init; }
 }
 
-/// <summary>A part of one of these lists, and where the next one begins; null on the last.</summary>
+/// <summary>One page of a list. <c>Next</c> is the cursor of the next page, or null on the last page.</summary>
 internal sealed record Page(
     IReadOnlyList<Job>? Jobs = null, IReadOnlyList<QueueInfo>? Queues = null, IReadOnlyList<ScheduleInfo>? Schedules = null,
     IReadOnlyList<LimitInfo>? Limits = null, IReadOnlyList<JobDependency>? Dependencies = null, string? Next = null);

@@ -1,17 +1,20 @@
 namespace RaftQueue.Client;
 
 /// <summary>
-/// Jobs of a worker that are done and go with its next lease request. They are taken only between two requests, so that none waits for one that is under
-/// way. Thread-safe.
+/// Collects a worker's finished jobs, so that their outcomes are sent with its next lease request. Jobs are only accepted between
+/// requests, so that no outcome waits for a request in flight. Thread-safe.
 /// </summary>
 internal sealed class DoneJobs
 {
     private readonly Lock _lock = new();
     private TaskCompletionSource _any = new();
-    private List<DoneJob>? _jobs; // null: none is taken
+    private List<DoneJob>? _jobs; // Null while jobs are not accepted.
 
-    /// <summary>What the server answers. Null where the job did not go with a request, or nothing certain came of that: then it has to be told of by itself.</summary>
-    /// <param name="token">The job's lease.</param>
+    /// <summary>
+    /// Adds an outcome to the next lease request and returns the server's result. Returns null if the outcome was not sent or had
+    /// no definite result, in which case the caller must report it separately.
+    /// </summary>
+    /// <param name="token">The lease token.</param>
     /// <param name="item">An <see cref="Ack"/>, a <see cref="Nack"/> or a <see cref="Reschedule"/>.</param>
     public Task<LeaseResult?> TellAsync(string token, object item)
     {
@@ -25,13 +28,13 @@ internal sealed class DoneJobs
         }
     }
 
-    /// <summary>From now on they are taken.</summary>
+    /// <summary>Starts accepting jobs.</summary>
     public void Open()
     {
         lock (_lock) _jobs ??= [];
     }
 
-    /// <summary>Waits until there is one, or one of these tasks has ended.</summary>
+    /// <summary>Waits until a job is added or one of the given tasks completes.</summary>
     public async Task WaitAsync(IEnumerable<Task> running)
     {
         Task any;
@@ -46,7 +49,7 @@ internal sealed class DoneJobs
         await (await Task.WhenAny([any, .. running]).ConfigureAwait(false)).ConfigureAwait(false);
     }
 
-    /// <summary>Those that came; from now on none is taken. Each has to be given its result.</summary>
+    /// <summary>Returns the collected jobs and stops accepting new ones. The caller must set the result of each job.</summary>
     public IReadOnlyList<DoneJob> Take()
     {
         lock (_lock)
@@ -58,7 +61,10 @@ internal sealed class DoneJobs
     }
 }
 
-/// <summary>One of them. Setting the result runs what follows, so that the worker has told of this job before it begins the next.</summary>
+/// <summary>
+/// A finished job that awaits the server's result. Continuations run synchronously, so that the worker reports this job before it
+/// starts the next one.
+/// </summary>
 internal sealed class DoneJob(string token, object item) : TaskCompletionSource<LeaseResult?>
 {
     public string Token => token;

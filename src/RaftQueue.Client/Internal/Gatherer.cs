@@ -1,14 +1,16 @@
 namespace RaftQueue.Client;
 
 /// <summary>
-/// Sends what many callers have at one time in few requests. A caller alone is sent at once. While a request is under way, others wait and then
-/// go together; nothing waits to fill a request, so the busier it is, the more go with each request.
+/// Combines concurrent calls into shared requests. If no request is in flight, a call is sent immediately. Otherwise it waits and
+/// is sent together with the other waiting calls. Nothing waits to fill a batch, so batches grow with the load.
 /// </summary>
-/// <param name="mostItems">In one request.</param>
-/// <param name="mostBytes">In one request; one item may be larger.</param>
-/// <param name="maxWait">How long callers wait for the request before theirs.</param>
-/// <param name="length">About how many bytes an item takes.</param>
-/// <param name="send">Sends items together and returns a result for each, in their order. It is told whether they were refused before, together with others.</param>
+/// <param name="mostItems">The maximum number of items in a request.</param>
+/// <param name="mostBytes">The maximum size of a request, unless a single item is larger.</param>
+/// <param name="maxWait">How long calls wait for the previous request.</param>
+/// <param name="length">Estimates the size of an item in bytes.</param>
+/// <param name="send">
+/// Sends items and returns their results in order. The flag is true if the items were split from a rejected batch.
+/// </param>
 internal sealed class Gatherer<TItem, TResult>(
     int mostItems, int mostBytes, TimeSpan maxWait, Func<TItem, int> length,
     Func<IReadOnlyList<TItem>, bool, Task<IReadOnlyList<TResult>>> send)
@@ -17,8 +19,7 @@ internal sealed class Gatherer<TItem, TResult>(
     private readonly Queue<Caller> _callers = new();
     private bool _isSending;
 
-    /// <param name="item">What to send.</param>
-    /// <param name="cancel">Ends the waiting. The item is not sent any more if it has not been.</param>
+    /// <summary>Sends an item. Cancellation ends the wait, and drops the item if it has not been sent yet.</summary>
     public Task<TResult> SendAsync(TItem item, CancellationToken cancel)
     {
         if (cancel.IsCancellationRequested) return Task.FromCanceled<TResult>(cancel);
@@ -45,7 +46,7 @@ internal sealed class Gatherer<TItem, TResult>(
     {
         await SendInTurnAsync([caller]).ConfigureAwait(false);
 
-        // It goes on for other callers, so nothing of this one's context must go with it.
+        // The loop continues on behalf of other callers, so it must not inherit this caller's execution context.
         using (ExecutionContext.SuppressFlow()) _ = SendAllAsync();
     }
 
@@ -54,15 +55,19 @@ internal sealed class Gatherer<TItem, TResult>(
         while (Take() is { Count: > 0 } callers)
         {
             await SendInTurnAsync(callers).ConfigureAwait(false);
-            await Task.Yield(); // those just answered may have more to send
+            await Task.Yield(); // Lets the callers that just completed add more items.
         }
     }
 
-    /// <summary>Ends with the request, or goes on without it: it tells its callers itself, and never throws.</summary>
+    /// <summary>
+    /// Completes when the request does, or after the maximum wait. The request completes its callers either way. Never throws.
+    /// </summary>
     private async Task SendInTurnAsync(List<Caller> callers) =>
         await SendAsync(callers, isPart: false).WaitAsync(maxWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    /// <summary>Where a request is refused as a whole, its halves are tried: one caller's bad item is only this caller's.</summary>
+    /// <summary>
+    /// If a batch is rejected, each half is retried separately, so that an invalid item only fails its own caller.
+    /// </summary>
     private async Task SendAsync(List<Caller> callers, bool isPart)
     {
         try
@@ -82,7 +87,7 @@ internal sealed class Gatherer<TItem, TResult>(
         }
     }
 
-    /// <summary>The callers that go with the next request; none when the request before was the last.</summary>
+    /// <summary>Dequeues the callers for the next request. An empty result ends the send loop.</summary>
     private List<Caller> Take()
     {
         var taken = new List<Caller>();

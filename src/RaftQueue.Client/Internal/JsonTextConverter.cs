@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>Carries a JSON value as its own text in both directions: nothing is parsed into numbers or reordered.</summary>
+/// <summary>Reads and writes a JSON value as raw text, so that numbers are not converted and keys are not reordered.</summary>
 internal sealed class JsonTextConverter : JsonConverter<JsonText>
 {
     public override bool HandleNull => true;

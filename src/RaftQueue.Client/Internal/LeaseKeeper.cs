@@ -1,27 +1,34 @@
 namespace RaftQueue.Client;
 
 /// <summary>
-/// Extends a lease at a third of its length, and sooner to tell of progress, until the handler has finished, also after the lease's end:
-/// until the job is leased again a late extension makes it this worker's once more. Cancels the handler when a node says that the lease is
-/// lost, when no node at all has answered for a whole lease after its end, or when somebody asked for the job's cancellation.
+/// Keeps a lease alive until the handler finishes. The lease is extended at intervals of a third of its duration, and sooner to
+/// report progress. Extensions continue after the lease expires, because a late extension succeeds as long as the job has not
+/// been leased again. The handler is cancelled if a node reports the lease as lost, if no node has responded for a full lease
+/// duration after the expiry, or if cancellation of the job is requested.
 /// </summary>
 internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan length, CancellationTokenSource cancelHandler, WorkerOptions options) : IDisposable
 {
-    /// <summary>Between two tries after the lease's end.</summary>
+    /// <summary>The delay between attempts after the lease has expired.</summary>
     private const double LatePauseMs = 500;
 
-    /// <summary>One call may take so long at least: a node without a leader answers after some seconds, and that is an answer.</summary>
+    /// <summary>
+    /// The minimum timeout of a call. A node without a leader takes a few seconds to respond, and that response shows it is
+    /// alive.
+    /// </summary>
     private const double LeastPatienceMs = 5000;
 
     private readonly Lock _lock = new();
     private long _end = Environment.TickCount64 + (long)(run.Job.Lease!.Remaining ?? length).TotalMilliseconds;
     private long _extendAt;
-    private ITimer? _firstLook; // null once the handler has finished
+    private ITimer? _firstLook; // Null once the handler has finished.
     private CancellationTokenSource? _handled;
     private Task _keeping = Task.CompletedTask;
     private JsonText? _toldProgress;
 
-    /// <summary>Whether the lease has ended and no node has answered for a whole lease since: the job may well run elsewhere.</summary>
+    /// <summary>
+    /// Whether the lease has expired and no node has responded for a full lease duration since, so the job may be running
+    /// elsewhere.
+    /// </summary>
     public bool IsGivenUp => Environment.TickCount64 >= Math.Max(_end, client.AnsweredAt) + length.TotalMilliseconds;
 
     private double PaceMs => (options.ExtendEvery ?? length / 3).TotalMilliseconds;
@@ -29,14 +36,14 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan l
     private TimeSpan UntilNextLook =>
         TimeSpan.FromMilliseconds(Math.Clamp(_extendAt - Environment.TickCount64, 0, options.ProgressEvery.TotalMilliseconds));
 
-    /// <summary>Most jobs are done before there is anything to do for their leases. They cost this timer and no more.</summary>
+    /// <summary>Starts only a timer, because most jobs finish before their lease needs an extension.</summary>
     public void Start()
     {
         PlanExtension();
         lock (_lock) _firstLook = TimeProvider.System.CreateTimer(static self => ((LeaseKeeper)self!).BeginKeeping(), this, UntilNextLook, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>The handler has finished. Completes when no extension is under way any more.</summary>
+    /// <summary>Called when the handler has finished. Completes when no extension is in flight.</summary>
     public async Task StopAsync()
     {
         lock (_lock)
@@ -107,7 +114,8 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan l
     }
 
     /// <summary>
-    /// Before the job is finished: one that showed how far it was must not stay at 45 % for good. A short one has shown nothing and costs no call.
+    /// Sends the final progress before the job finishes, so that the job does not show a stale value such as 45% forever. A short
+    /// job that never reported progress needs no call.
     /// </summary>
     public Task TellLastProgressAsync(CancellationToken cancel) =>
         _toldProgress is null || run.Progress == _toldProgress ? Task.CompletedTask : ExtendAsync(cancel);
@@ -118,13 +126,16 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan l
         _extendAt = now + (long)Math.Clamp(_end > now ? (_end - now) / 2 : LatePauseMs, 10, Math.Max(10, PaceMs));
     }
 
-    /// <summary>False when the lease is lost, or given up after one more try: this process may have slept through the lease's end.</summary>
+    /// <summary>
+    /// Returns false if the lease is lost or abandoned. It always tries once first, because the process may have been suspended
+    /// past the expiry.
+    /// </summary>
     private async Task<bool> ExtendAsync(CancellationToken handled)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(handled);
         patience.CancelAfter(TimeSpan.FromMilliseconds(Math.Max(LeastPatienceMs, PaceMs)));
         long sent = Environment.TickCount64;
-        _toldProgress = run.Progress; // if the call fails, it goes with the next extension
+        _toldProgress = run.Progress; // If the call fails, the progress is sent with the next extension.
         try
         {
             LeaseResult result = await client.ExtendAsync(new Extend(run.Token, length, _toldProgress), patience.Token).ConfigureAwait(false);
@@ -132,8 +143,8 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan l
             if (result.Status == LeaseStatus.LeaseLost) return false;
             if (result.Status == LeaseStatus.Invalid)
             {
-                // A job must not lose its lease because a node refuses what is told with the extension.
-                options.OnError?.Invoke(new RaftQueueException(result.Code ?? "invalid_request", $"Job {run.Job.Id} was not extended: {result.Detail}"));
+                // Drop the progress, so that the job does not lose its lease because the server rejects that value.
+                options.OnError?.Invoke(new RaftQueueException(result.Code ?? "invalid_request", $"The lease of job {run.Job.Id} was not extended: {result.Detail}"));
                 run.Progress = null;
             }
 
@@ -144,7 +155,7 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan l
         }
         catch (OperationCanceledException) when (patience.IsCancellationRequested)
         {
-            // The handler is done, or this server is silent: the next call may find another connection or server.
+            // The handler finished, or the server is unresponsive. The next call may use another connection or server.
             return !IsGivenUp;
         }
         catch (RaftQueueException exception)

@@ -3,7 +3,9 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>Durations travel as 64-bit integer milliseconds. A fraction of a millisecond is rounded up: never earlier than asked.</summary>
+/// <summary>
+/// Serializes durations as 64-bit integer milliseconds. Fractions are rounded up, so that nothing happens earlier than requested.
+/// </summary>
 internal sealed class MillisecondsConverter : JsonConverter<TimeSpan>
 {
     public override TimeSpan Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => FromMilliseconds(reader.GetInt64());

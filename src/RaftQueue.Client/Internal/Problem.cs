@@ -1,6 +1,6 @@
 namespace RaftQueue.Client;
 
-/// <summary>An error reply (RFC 9457) with the fields that the server adds.</summary>
+/// <summary>An RFC 9457 problem details response, with the server's extension fields.</summary>
 internal sealed record Problem
 {
     public string? Title { get; init; }

@@ -4,13 +4,16 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>Writes the queues of a lease request: <c>mail</c> as its name, <c>mail=3</c> with its weight. No queue has = in its name.</summary>
+/// <summary>
+/// Writes the queues of a lease request: <c>mail</c> as a name, and <c>mail=3</c> as a name with a weight. Queue names cannot
+/// contain <c>=</c>.
+/// </summary>
 internal sealed class QueuesConverter : JsonConverter<IReadOnlyList<string>>
 {
     public static string NameOf(string queue) => queue.Split('=')[0];
 
     public override IReadOnlyList<string> Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-        throw new NotSupportedException("Lease requests are written only.");
+        throw new NotSupportedException("Lease requests cannot be deserialized.");
 
     public override void Write(Utf8JsonWriter writer, IReadOnlyList<string> value, JsonSerializerOptions options)
     {

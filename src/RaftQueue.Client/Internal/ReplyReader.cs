@@ -6,11 +6,14 @@ using System.Text.Json.Serialization.Metadata;
 namespace RaftQueue.Client;
 
 /// <summary>
-/// Reads the replies that have an item for each job, in a third of the time that <see cref="ClientJson"/> takes: that one boxes every member of
-/// a record with <c>init</c> accessors. Only the usual members are known here. An item with any other is left to <see cref="ClientJson"/>,
-/// so a new member needs no line in this file.
+/// Parses responses that contain one item per job, in a third of the time of <see cref="ClientJson"/>, which boxes every member
+/// of a record with <c>init</c> accessors. This reader only knows the common members. An item with any other member falls back to
+/// <see cref="ClientJson"/>, so adding a member requires no change here.
 /// </summary>
-/// <remarks>Throws <see cref="JsonException"/>, <see cref="InvalidOperationException"/> or <see cref="FormatException"/> for what is no such reply.</remarks>
+/// <remarks>
+/// Throws <see cref="JsonException"/>, <see cref="InvalidOperationException"/> or <see cref="FormatException"/> if the response
+/// is malformed.
+/// </remarks>
 internal ref struct ReplyReader
 {
     private const int LongestName = 16;
@@ -19,7 +22,7 @@ internal ref struct ReplyReader
     private readonly Span<char> _name;
     private Utf8JsonReader _json;
 
-    // Mostly the same in all jobs of a reply, which then share one string.
+    // These are usually equal for all jobs in a response, so the jobs share one string.
     private string? _queue, _type, _worker;
 
     private ReplyReader(ReadOnlySpan<byte> body)
@@ -30,25 +33,27 @@ internal ref struct ReplyReader
         _json.Read();
     }
 
-    /// <summary>Reads the object at which the reader stands; null where it has a member that is not known here, or lacks one.</summary>
+    /// <summary>
+    /// Reads the object at the current position. Returns null if it has an unknown member or lacks a required one.
+    /// </summary>
     private delegate T? ItemReader<T>(ref ReplyReader reader);
 
-    /// <summary>The reply to an enqueue of a batch.</summary>
+    /// <summary>Reads the response to a batch enqueue.</summary>
     public static IReadOnlyList<EnqueuedJob> Enqueued(ReadOnlySpan<byte> body) =>
         new ReplyReader(body).Reply(static (ref reader) => reader.EnqueuedJob(), static () => ClientJson.Default.EnqueuedJob).Jobs ?? throw Lacks("jobs");
 
-    /// <summary>The reply to a lease request.</summary>
+    /// <summary>Reads the response to a lease request.</summary>
     public static LeaseReply Leased(ReadOnlySpan<byte> body)
     {
         (List<Job>? jobs, List<LeaseResult>? results) = new ReplyReader(body).Reply(static (ref reader) => reader.Job(), static () => ClientJson.Default.Job);
         return new LeaseReply(jobs ?? throw Lacks("jobs"), results);
     }
 
-    /// <summary>The reply to acks, nacks, extends, releases or reschedules.</summary>
+    /// <summary>Reads the response to acks, nacks, extends, releases or reschedules.</summary>
     public static IReadOnlyList<LeaseResult> Results(ReadOnlySpan<byte> body) =>
         new ReplyReader(body).Reply(static (ref reader) => reader.Job(), static () => ClientJson.Default.Job).Results ?? throw Lacks("results");
 
-    private static JsonException Lacks(string member) => new($"It has no '{member}'.");
+    private static JsonException Lacks(string member) => new($"The '{member}' property is missing.");
 
     private (List<T>? Jobs, List<LeaseResult>? Results) Reply<T>(ItemReader<T> job, Func<JsonTypeInfo<T>> general)
     {
@@ -64,8 +69,10 @@ internal ref struct ReplyReader
         return (jobs, results);
     }
 
-    /// <param name="usual">Is tried first.</param>
-    /// <param name="general">Is only asked for when it is needed: making it takes longer than reading thousands of jobs.</param>
+    /// <param name="usual">The fast path, which is tried first.</param>
+    /// <param name="general">
+    /// The fallback. It is created lazily, because that takes longer than reading thousands of jobs.
+    /// </param>
     private List<T> Items<T>(ItemReader<T> usual, Func<JsonTypeInfo<T>> general)
     {
         var items = new List<T>();
@@ -185,7 +192,7 @@ internal ref struct ReplyReader
         };
     }
 
-    /// <summary>The one that runs.</summary>
+    /// <summary>Reads a running attempt.</summary>
     private Attempt? Attempt()
     {
         (int number, string? worker, DateTimeOffset startedAt, string? outcome) = (0, null, default, null);
@@ -254,7 +261,10 @@ internal ref struct ReplyReader
         return new JsonText(Encoding.UTF8.GetString(_body[start..(int)_json.BytesConsumed]));
     }
 
-    /// <summary>Goes to the value of the object's next member; false at its end. A name that is too long to be known here is empty.</summary>
+    /// <summary>
+    /// Advances to the value of the next member, or returns false at the end of the object. A name that is longer than any known
+    /// name is returned as empty.
+    /// </summary>
     private bool NextMember(out ReadOnlySpan<char> name)
     {
         name = default;
@@ -273,6 +283,6 @@ internal ref struct ReplyReader
 
     private readonly void Expect(JsonTokenType token)
     {
-        if (_json.TokenType != token) throw new JsonException($"At byte {_json.TokenStartIndex} it has {_json.TokenType} in place of {token}.");
+        if (_json.TokenType != token) throw new JsonException($"Expected {token} at byte {_json.TokenStartIndex}, but found {_json.TokenType}.");
     }
 }

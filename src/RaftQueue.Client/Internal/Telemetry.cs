@@ -4,8 +4,8 @@ using System.Diagnostics.Metrics;
 namespace RaftQueue.Client;
 
 /// <summary>
-/// Spans and metrics by OpenTelemetry's conventions for messaging, under the name <c>RaftQueue.Client</c>. Without a listener nothing is recorded;
-/// a span that the caller has is handed to the worker all the same.
+/// Spans and metrics that follow the OpenTelemetry messaging conventions, under the name <c>RaftQueue.Client</c>. Without a
+/// listener nothing is recorded, but the caller's trace context is still propagated to the worker.
 /// </summary>
 internal static class Telemetry
 {
@@ -15,13 +15,13 @@ internal static class Telemetry
     private static readonly ActivitySource Source = new(Name);
     private static readonly Meter Meter = new(Name);
     private static readonly Counter<long> Sent = Meter.CreateCounter<long>("messaging.client.sent.messages", "{message}", "Jobs enqueued.");
-    private static readonly Counter<long> Consumed = Meter.CreateCounter<long>("messaging.client.consumed.messages", "{message}", "Jobs leased and begun.");
-    private static readonly Histogram<double> Handled = Meter.CreateHistogram<double>("messaging.process.duration", "s", "How long handlers took.");
+    private static readonly Counter<long> Consumed = Meter.CreateCounter<long>("messaging.client.consumed.messages", "{message}", "Jobs leased and started.");
+    private static readonly Histogram<double> Handled = Meter.CreateHistogram<double>("messaging.process.duration", "s", "Duration of job handlers.");
 
-    /// <summary>A span for an enqueue, or null.</summary>
+    /// <summary>Starts a span for an enqueue, or returns null if there is no listener.</summary>
     public static Activity? StartSend(string queue) => Start("send", queue, ActivityKind.Producer, parent: default);
 
-    /// <summary>The job with the span that it comes from among its headers, where it has none of its own.</summary>
+    /// <summary>Adds the current trace context to the job's headers, unless the job already has one.</summary>
     public static NewJob WithTrace(NewJob job)
     {
         if (Activity.Current is not { IdFormat: ActivityIdFormat.W3C, Id: { } id } span || job.Headers?.ContainsKey(TraceParent) == true) return job;
@@ -34,7 +34,7 @@ internal static class Telemetry
         if (Sent.Enabled) Sent.Add(jobs, Tags("send", queue));
     }
 
-    /// <summary>Runs a handler in a span that continues the one of the enqueue, and records how long it took and whether it failed.</summary>
+    /// <summary>Runs a handler in a child span of the enqueue, and records its duration and whether it failed.</summary>
     public static Task<JobOutcome> ProcessAsync(Job job, Func<Task<JobOutcome>> handle) =>
         Source.HasListeners() || Consumed.Enabled || Handled.Enabled ? RecordAsync(job, handle) : handle();
 

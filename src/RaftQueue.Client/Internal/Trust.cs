@@ -2,10 +2,10 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace RaftQueue.Client;
 
-/// <summary>Whose certificates are believed.</summary>
+/// <summary>Builds certificate trust policies.</summary>
 internal static class Trust
 {
-    /// <summary>Those of these authorities alone; null, the machine's, when there are none.</summary>
+    /// <summary>Returns a policy that trusts only the given authorities, or null to use the system's trust store.</summary>
     public static X509ChainPolicy? Only(X509Certificate2Collection? authorities)
     {
         if (authorities is null) return null;

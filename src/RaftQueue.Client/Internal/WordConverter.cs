@@ -3,7 +3,9 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>An enumeration that travels as words in snake case. A word that a later server adds reads as the first of them.</summary>
+/// <summary>
+/// Serializes an enum as a snake_case string. An unknown value from a newer server is read as the enum's default value.
+/// </summary>
 internal sealed class WordConverter<T> : JsonConverter<T>
     where T : struct, Enum
 {

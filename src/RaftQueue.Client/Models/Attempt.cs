@@ -1,9 +1,9 @@
 namespace RaftQueue.Client;
 
-/// <summary>One run of a job.</summary>
+/// <summary>One attempt to run a job.</summary>
 public sealed record Attempt
 {
-    /// <summary>The attempt's number, from 1.</summary>
+    /// <summary>The attempt number, starting at 1.</summary>
     [System.Text.Json.Serialization.JsonPropertyName("attempt")]
     public int Number { get; init; }
 
@@ -13,7 +13,7 @@ public sealed record Attempt
 
     public DateTimeOffset? EndedAt { get; init; }
 
-    /// <summary>How it ended, in the server's words.</summary>
+    /// <summary>The outcome of the attempt, as reported by the server.</summary>
     public string? Outcome { get; init; }
 
     public string? Error { get; init; }

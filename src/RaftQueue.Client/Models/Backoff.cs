@@ -1,6 +1,6 @@
 namespace RaftQueue.Client;
 
-/// <summary>How the delay before a retry grows.</summary>
+/// <summary>How the delay grows between retries.</summary>
 public enum Backoff
 {
     Exponential,

@@ -1,17 +1,17 @@
 namespace RaftQueue.Client;
 
-/// <summary>What is to become of all jobs that fit a filter.</summary>
+/// <summary>The action to apply to all jobs that match a filter.</summary>
 public enum BulkAction
 {
-    /// <summary>Of those that are not finished.</summary>
+    /// <summary>Cancels unfinished jobs.</summary>
     Cancel,
 
-    /// <summary>Of those that are dead or cancelled: ready again, with attempt 0.</summary>
+    /// <summary>Makes dead or cancelled jobs ready again and resets their attempt counts.</summary>
     Retry,
 
-    /// <summary>Of those that are finished.</summary>
+    /// <summary>Deletes finished jobs.</summary>
     Delete,
 
-    /// <summary>Of those that wait or are dead: each goes on as a new job in another queue, and is cancelled where it was.</summary>
+    /// <summary>Moves waiting or dead jobs. Each becomes a new job in another queue, and the original is cancelled.</summary>
     Move,
 }

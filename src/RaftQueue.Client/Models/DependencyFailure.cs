@@ -1,11 +1,11 @@
 namespace RaftQueue.Client;
 
-/// <summary>What becomes of a job when one that it waits for dies or is cancelled.</summary>
+/// <summary>What happens to a job when one of its dependencies dies or is cancelled.</summary>
 public enum DependencyFailure
 {
-    /// <summary>It is dead at once.</summary>
+    /// <summary>The job dies immediately.</summary>
     Die,
 
-    /// <summary>It runs all the same, when the others have finished.</summary>
+    /// <summary>The job still runs, once all its dependencies have finished.</summary>
     Run,
 }

@@ -1,16 +1,18 @@
 namespace RaftQueue.Client;
 
-/// <summary>What became of an enqueued job.</summary>
+/// <summary>The result of enqueuing a job.</summary>
 public sealed record EnqueuedJob
 {
-    /// <summary>The job's id, or that of the job that holds its unique key.</summary>
+    /// <summary>The id of the new job, or of the existing job that holds the unique key.</summary>
     public required string Id { get; init; }
 
     public JobState State { get; init; }
 
-    /// <summary>The unique key was held: <see cref="Id"/> is the holder's.</summary>
+    /// <summary>Whether another job already held the unique key. If so, <see cref="Id"/> identifies that job.</summary>
     public bool Duplicate { get; init; }
 
-    /// <summary>With <see cref="Duplicate"/>: the holder took over this job's payload and schedule.</summary>
+    /// <summary>
+    /// For a <see cref="Duplicate"/>, whether the existing job's payload and due time were replaced with the new ones.
+    /// </summary>
     public bool Replaced { get; init; }
 }

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>A job as the server tells it.</summary>
+/// <summary>A job, as returned by the server.</summary>
 public sealed record Job
 {
     public required string Id { get; init; }
@@ -12,28 +12,29 @@ public sealed record Job
 
     public string? Type { get; init; }
 
-    /// <summary>What enqueued it, where that was said.</summary>
+    /// <summary>The producer that enqueued the job, if it identified itself.</summary>
     public string? Source { get; init; }
 
     public JobState State { get; init; }
 
     /// <summary>
-    /// Why the job died, also where it went on in a dead letter queue: <c>expired</c>, <c>attempts</c>, <c>nacked</c> or <c>dependency</c>. The last also while
-    /// it is <see cref="JobState.Blocked"/> by jobs that it waits for.
+    /// Why the job died: <c>expired</c>, <c>attempts</c>, <c>nacked</c> or <c>dependency</c>. It is also set if the job was moved
+    /// to a dead-letter queue. The reason is <c>dependency</c> as well while the job is <see cref="JobState.Blocked"/> on its
+    /// dependencies.
     /// </summary>
     public string? Reason { get; init; }
 
     public int Priority { get; init; }
 
-    /// <summary>The number of the current or last attempt; 0 before the first lease.</summary>
+    /// <summary>The number of the current or last attempt, or 0 before the first lease.</summary>
     public int Attempt { get; init; }
 
     public int MaxAttempts { get; init; }
 
-    /// <summary>How often the job was rescheduled after a success.</summary>
+    /// <summary>The number of times the job was rescheduled after a successful run.</summary>
     public long Runs { get; init; }
 
-    /// <summary>Grows with every change of the job.</summary>
+    /// <summary>A number that increases with every change to the job.</summary>
     public long Version { get; init; }
 
     public DateTimeOffset CreatedAt { get; init; }
@@ -48,25 +49,30 @@ public sealed record Job
 
     public string? UniqueKey { get; init; }
 
-    // A field that the reply leaves out is set to null by source-generated serialization, whatever it was before.
+    // Source-generated deserialization sets omitted properties to null, overriding their initializers.
     public IReadOnlyList<string> Tags { get; init => field = value ?? []; } = [];
 
     public IReadOnlyDictionary<string, string> Headers { get; init => field = value ?? ImmutableDictionary<string, string>.Empty; } = ImmutableDictionary<string, string>.Empty;
 
-    /// <summary>The message attributes of a job that an SQS client sent, by name.</summary>
+    /// <summary>The message attributes of a job that was sent by an SQS client, by name.</summary>
     public IReadOnlyDictionary<string, MessageAttribute> Attributes { get; init => field = value ?? ImmutableDictionary<string, MessageAttribute>.Empty; } =
         ImmutableDictionary<string, MessageAttribute>.Empty;
 
-    /// <summary>The named limits that must have room for the job to start.</summary>
+    /// <summary>The named limits that must each have a free permit before the job can start.</summary>
     public IReadOnlyList<string> Limits { get; init => field = value ?? []; } = [];
 
-    /// <summary>Which of <see cref="Limits"/> holds the job back, which is ready then and has the <see cref="Reason"/> <c>limit</c>; null when none does.</summary>
+    /// <summary>
+    /// The entry of <see cref="Limits"/> that is holding the job back, or null if there is none. Such a job is ready and has the
+    /// <see cref="Reason"/> <c>limit</c>.
+    /// </summary>
     public string? Limit { get; init; }
 
-    /// <summary>The JSON payload, byte for byte as it was enqueued; absent when it is <c>null</c>, bytes, or was not asked for.</summary>
+    /// <summary>
+    /// The JSON payload, exactly as it was enqueued. Null if the payload is JSON <c>null</c>, is binary, or was not requested.
+    /// </summary>
     public JsonText? Payload { get; init; }
 
-    /// <summary>The payload when it was enqueued as bytes.</summary>
+    /// <summary>The payload, if it was enqueued as bytes.</summary>
     [JsonPropertyName("payloadBase64")]
     public byte[]? PayloadBytes { get; init; }
 
@@ -80,29 +86,33 @@ public sealed record Job
 
     public bool CancelRequested { get; init; }
 
-    /// <summary>The last attempts, at most ten.</summary>
+    /// <summary>The most recent attempts, at most ten.</summary>
     public IReadOnlyList<Attempt> Attempts { get; init => field = value ?? []; } = [];
 
     public LeaseInfo? Lease { get; init; }
 
-    /// <summary>The recurring schedule that made the job, and for which of its times.</summary>
+    /// <summary>
+    /// The name of the recurring schedule that created the job. <see cref="ScheduledFor"/> is the scheduled time of that run.
+    /// </summary>
     public string? Schedule { get; init; }
 
     public DateTimeOffset? ScheduledFor { get; init; }
 
-    /// <summary>The job that died in another queue and went on as this one.</summary>
+    /// <summary>The dead job in another queue from which this job was created.</summary>
     public JobReference? Origin { get; init; }
 
-    /// <summary>The job as which this one went on in its queue's dead letter queue.</summary>
+    /// <summary>The job that was created from this one in the dead-letter queue.</summary>
     public JobReference? MovedTo { get; init; }
 
-    /// <summary>The jobs of <see cref="NewJob.DependsOn"/>, in that order, with their results. Lists leave it out.</summary>
+    /// <summary>
+    /// The jobs in <see cref="NewJob.DependsOn"/>, in the same order, with their results. Omitted when jobs are listed.
+    /// </summary>
     public IReadOnlyList<JobDependency> Dependencies { get; init => field = value ?? []; } = [];
 
-    /// <summary>Ids of jobs that wait for this one: at most 100, and only those of the same shard. Lists leave it out.</summary>
+    /// <summary>The ids of up to 100 jobs in the same shard that depend on this job. Omitted when jobs are listed.</summary>
     public IReadOnlyList<string> Dependents { get; init => field = value ?? []; } = [];
 
-    /// <summary>Whether the job has reached an end: succeeded, dead or cancelled.</summary>
+    /// <summary>Whether the job is in a final state: succeeded, dead or cancelled.</summary>
     [JsonIgnore]
     public bool IsFinished => State is JobState.Succeeded or JobState.Dead or JobState.Cancelled;
 }

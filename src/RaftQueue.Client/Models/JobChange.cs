@@ -2,29 +2,35 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>Other values for a job that is there. What is absent stays as it is.</summary>
+/// <summary>Changes to an existing job. Properties that are null are left unchanged.</summary>
 public sealed record JobChange
 {
-    /// <summary>The JSON payload. Excludes <see cref="PayloadBytes"/>.</summary>
+    /// <summary>The JSON payload. Cannot be combined with <see cref="PayloadBytes"/>.</summary>
     public JsonText? Payload { get; init; }
 
-    /// <summary>A payload of bytes, with <see cref="ContentType"/>. Excludes <see cref="Payload"/>.</summary>
+    /// <summary>
+    /// A binary payload, described by <see cref="ContentType"/>. Cannot be combined with <see cref="Payload"/>.
+    /// </summary>
     [JsonPropertyName("payloadBase64")]
     public byte[]? PayloadBytes { get; init; }
 
-    /// <summary>What <see cref="PayloadBytes"/> are.</summary>
+    /// <summary>The media type of <see cref="PayloadBytes"/>.</summary>
     public string? ContentType { get; init; }
 
-    /// <summary>0 to 9, higher first.</summary>
+    /// <summary>The priority from 0 to 9. Higher priorities run first.</summary>
     public int? Priority { get; init; }
 
-    /// <summary>How long from the request's arrival until the job is due. Excludes <see cref="RunAt"/>.</summary>
+    /// <summary>
+    /// The time from the arrival of the request until the job is due. Cannot be combined with <see cref="RunAt"/>.
+    /// </summary>
     [JsonPropertyName("delayMs")]
     public TimeSpan? Delay { get; init; }
 
-    /// <summary>When the job is due; the past is now. Excludes <see cref="Delay"/>.</summary>
+    /// <summary>
+    /// The time at which the job is due. A time in the past means now. Cannot be combined with <see cref="Delay"/>.
+    /// </summary>
     public DateTimeOffset? RunAt { get; init; }
 
-    /// <summary>All tags that the job is to have.</summary>
+    /// <summary>Replaces all tags of the job.</summary>
     public IReadOnlyList<string>? Tags { get; init; }
 }

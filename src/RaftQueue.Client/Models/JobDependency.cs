@@ -10,13 +10,13 @@ public sealed record JobDependency(string Id, JsonText? Result = null)
     /// <summary>The dependency's state. Always set in a leased job; null while an unfinished dependency is in another shard.</summary>
     public JobState? State { get; init; }
 
-    /// <summary>The dependent is blocked and waits for this dependency.</summary>
+    /// <summary>Whether the dependent job is blocked waiting for this dependency.</summary>
     [JsonPropertyName("open")]
     public bool IsOpen { get; init; }
 
     /// <summary>
-    /// The result did not fit into the response, which holds up to 8 MiB of results.
-    /// <see cref="RaftQueueClient.ListDependenciesAsync"/> returns it.
+    /// Whether the result was omitted because a response holds at most 8 MiB of results. Use
+    /// <see cref="RaftQueueClient.ListDependenciesAsync"/> to read it.
     /// </summary>
     public bool ResultOmitted { get; init; }
 }

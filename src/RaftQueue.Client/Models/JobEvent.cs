@@ -2,26 +2,31 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>A job went from one state to another. Of one with <see cref="IsGap"/> only the <see cref="Id"/> means something.</summary>
+/// <summary>
+/// A job's transition from one state to another. If <see cref="IsGap"/> is true, only <see cref="Id"/> is meaningful.
+/// </summary>
 public sealed record JobEvent
 {
-    /// <summary>Names this place in the stream: a watcher can go on behind it.</summary>
+    /// <summary>The position of this event in the stream, after which a client can resume.</summary>
     [JsonIgnore]
     public string Id { get; init; } = "";
 
-    /// <summary>Events may have been missed here: nodes remember a few seconds of hard work, and nothing from before their start.</summary>
+    /// <summary>
+    /// Whether events may have been missed at this point. A node buffers only a few seconds of events under heavy load, and none
+    /// from before it started.
+    /// </summary>
     [JsonIgnore]
     public bool IsGap { get; init; }
 
-    /// <summary>The job's id.</summary>
+    /// <summary>The job id.</summary>
     public string Job { get; init; } = "";
 
     public string Queue { get; init; } = "";
 
-    /// <summary>Null: the job is new.</summary>
+    /// <summary>The previous state, or null if the job is new.</summary>
     public JobState? From { get; init; }
 
-    /// <summary>Null: the job was deleted before it was finished.</summary>
+    /// <summary>The new state, or null if the job was deleted before it finished.</summary>
     public JobState? To { get; init; }
 
     public DateTimeOffset At { get; init; }

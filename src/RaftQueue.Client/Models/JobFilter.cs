@@ -3,18 +3,18 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>Which jobs are meant: those that fit all that is given. Nothing given: all jobs.</summary>
+/// <summary>Selects the jobs that match all specified criteria. An empty filter matches all jobs.</summary>
 public sealed record JobFilter
 {
     public string? Queue { get; init; }
 
-    /// <summary>Any of these.</summary>
+    /// <summary>Matches jobs in any of these states.</summary>
     [JsonPropertyName("state")]
     public IReadOnlyList<JobState>? States { get; init; }
 
     public string? Type { get; init; }
 
-    /// <summary>All of these.</summary>
+    /// <summary>Matches jobs that have all of these tags.</summary>
     [JsonPropertyName("tag")]
     public IReadOnlyList<string>? Tags { get; init; }
 
@@ -22,17 +22,22 @@ public sealed record JobFilter
 
     public string? UniqueKey { get; init; }
 
-    /// <summary>Who has the job leased, or had it last.</summary>
+    /// <summary>Matches jobs that this worker has leased now or leased last.</summary>
     public string? Worker { get; init; }
 
     public DateTimeOffset? CreatedAfter { get; init; }
 
     public DateTimeOffset? CreatedBefore { get; init; }
 
-    /// <summary>True: only jobs that wait for another attempt after one that failed. False: only others.</summary>
+    /// <summary>
+    /// If true, matches only jobs that are waiting for a retry after a failed attempt. If false, excludes them.
+    /// </summary>
     public bool? Retrying { get; init; }
 
-    /// <summary>As query parameters, each with <c>&amp;</c> in front: they are called as in JSON, and a list is one for each item.</summary>
+    /// <summary>
+    /// Formats the filter as query parameters, each prefixed with <c>&amp;</c>. They use the JSON names, and a list becomes one
+    /// parameter per item.
+    /// </summary>
     internal string ToQuery() => string.Concat(
         from field in JsonSerializer.SerializeToElement(this, ClientJson.Default.JobFilter).EnumerateObject()
         from value in field.Value.ValueKind == JsonValueKind.Array ? field.Value.EnumerateArray().ToArray() : [field.Value]

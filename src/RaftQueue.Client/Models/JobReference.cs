@@ -1,4 +1,4 @@
 namespace RaftQueue.Client;
 
-/// <summary>Another job.</summary>
+/// <summary>Identifies a job and its queue.</summary>
 public sealed record JobReference(string Id, string Queue);

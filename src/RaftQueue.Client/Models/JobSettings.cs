@@ -2,56 +2,60 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>What a job is told beside its payload: by who enqueues it (<see cref="NewJob"/>), or by its queue (<see cref="JobDefaults"/>).</summary>
+/// <summary>
+/// The settings of a job, which come from its producer (<see cref="NewJob"/>) or from its queue (<see cref="JobDefaults"/>).
+/// </summary>
 public abstract record JobSettings
 {
-    /// <summary>What kind of job it is, at most 128 characters.</summary>
+    /// <summary>The job type, at most 128 characters.</summary>
     public string? Type { get; init; }
 
-    /// <summary>0 to 9, higher first.</summary>
+    /// <summary>The priority from 0 to 9. Higher priorities run first.</summary>
     public int? Priority { get; init; }
 
-    /// <summary>How long from the request's arrival until the job is due. Excludes <see cref="NewJob.RunAt"/>.</summary>
+    /// <summary>
+    /// The time from the arrival of the request until the job is due. Cannot be combined with <see cref="NewJob.RunAt"/>.
+    /// </summary>
     [JsonPropertyName("delayMs")]
     public TimeSpan? Delay { get; init; }
 
-    /// <summary>Jobs of one group run one at a time, in the order in which they became due.</summary>
+    /// <summary>The job's group. Jobs in the same group run one at a time, in the order in which they became due.</summary>
     public string? Group { get; init; }
 
     /// <summary>
-    /// Named limits, at most 8, such as <c>stripe</c> or <c>customer:42</c>: the job starts when each of them has room. They are set with
-    /// <see cref="RaftQueueClient.PutLimitAsync"/>; a name without a setting limits nothing. In a queue's defaults, they apply at
-    /// lease time to all jobs of the queue, in addition to each job's own.
+    /// Up to 8 named limits, such as <c>stripe</c> or <c>customer:42</c>. The job starts when each of them has a free permit.
+    /// Limits are configured with <see cref="RaftQueueClient.PutLimitAsync"/>, and a name that is not configured has no effect.
+    /// In a queue's defaults, they apply at lease time to all jobs of the queue, in addition to each job's own.
     /// </summary>
     public IReadOnlyList<string>? Limits { get; init; }
 
-    /// <summary>Attempts before the job is dead.</summary>
+    /// <summary>The maximum number of attempts before the job is dead.</summary>
     public int? MaxAttempts { get; init; }
 
     public RetryOptions? Retry { get; init; }
 
-    /// <summary>Not leased within this time of being due, the job dies.</summary>
+    /// <summary>The job dies if it is not leased within this time after becoming due.</summary>
     [JsonPropertyName("expireAfterMs")]
     public TimeSpan? ExpireAfter { get; init; }
 
-    /// <summary>The longest run of one attempt.</summary>
+    /// <summary>The maximum duration of one attempt.</summary>
     [JsonPropertyName("timeoutMs")]
     public TimeSpan? Timeout { get; init; }
 
-    /// <summary>How long a succeeded or cancelled job stays readable.</summary>
+    /// <summary>How long the job is retained after it succeeds or is cancelled.</summary>
     [JsonPropertyName("keepMs")]
     public TimeSpan? Keep { get; init; }
 
-    /// <summary>How long a dead job stays readable.</summary>
+    /// <summary>How long the job is retained after it dies.</summary>
     [JsonPropertyName("keepDeadMs")]
     public TimeSpan? KeepDead { get; init; }
 
-    /// <summary>Strings to find the job by.</summary>
+    /// <summary>Tags that can be used to search for the job.</summary>
     public IReadOnlyList<string>? Tags { get; init; }
 
-    /// <summary>Strings that are handed to the worker.</summary>
+    /// <summary>Metadata that is passed to the worker.</summary>
     public IReadOnlyDictionary<string, string>? Headers { get; init; }
 
-    /// <summary>What <see cref="NewJob.PayloadBytes"/> are.</summary>
+    /// <summary>The media type of <see cref="NewJob.PayloadBytes"/>.</summary>
     public string? ContentType { get; init; }
 }

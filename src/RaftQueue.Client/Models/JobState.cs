@@ -1,6 +1,8 @@
 namespace RaftQueue.Client;
 
-/// <summary>Where a job is in its life. A state that this version does not know reads as <see cref="Unknown"/>.</summary>
+/// <summary>
+/// The lifecycle state of a job. A state that this client version does not recognize is read as <see cref="Unknown"/>.
+/// </summary>
 public enum JobState
 {
     Unknown,

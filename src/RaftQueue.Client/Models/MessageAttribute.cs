@@ -2,16 +2,18 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>What an SQS client gave to a message beside its body.</summary>
+/// <summary>An attribute that an SQS client attached to a message.</summary>
 public sealed record MessageAttribute
 {
-    /// <summary><c>String</c>, <c>Number</c> or <c>Binary</c>, and after a dot whatever the client likes.</summary>
+    /// <summary>
+    /// The data type: <c>String</c>, <c>Number</c> or <c>Binary</c>, optionally followed by a dot and a custom label.
+    /// </summary>
     public required string Type { get; init; }
 
-    /// <summary>Of a string or number.</summary>
+    /// <summary>The value of a string or number attribute.</summary>
     public string? Value { get; init; }
 
-    /// <summary>Of a binary one.</summary>
+    /// <summary>The value of a binary attribute.</summary>
     [JsonPropertyName("base64")]
     public byte[]? Bytes { get; init; }
 }

@@ -5,7 +5,7 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>A job to enqueue. What is absent takes the queue's defaults, then the server's.</summary>
+/// <summary>A job to enqueue. Settings that are null use the queue's defaults, and then the server's.</summary>
 public sealed record NewJob : JobSettings
 {
     /// <summary>
@@ -16,41 +16,60 @@ public sealed record NewJob : JobSettings
     public static NewJob Of<T>(T payload, JsonSerializerOptions? json = null) =>
         new() { Payload = JsonText.FromPayload(payload, json), Type = JobTypes.NameOf(JobTypes.TypeOf(payload)) };
 
-    /// <summary>Where it goes, when it follows other jobs (see <see cref="Ack.Then"/> and <see cref="RaftQueueClient.BatchAsync"/>). Elsewhere the call says that, and a server refuses this.</summary>
+    /// <summary>
+    /// The destination queue of a follow-up or continuation (see <see cref="Ack.Then"/> and
+    /// <see cref="RaftQueueClient.BatchAsync"/>). Other calls take the queue as an argument, and the server rejects this
+    /// property.
+    /// </summary>
     public string? Queue { get; init; }
 
-    /// <summary>The JSON payload; absent means <c>null</c>. Excludes <see cref="PayloadBytes"/>.</summary>
+    /// <summary>
+    /// The JSON payload, which defaults to JSON <c>null</c>. Cannot be combined with <see cref="PayloadBytes"/>.
+    /// </summary>
     public JsonText? Payload { get; init; }
 
-    /// <summary>A payload of bytes, with <see cref="JobSettings.ContentType"/>. Excludes <see cref="Payload"/>.</summary>
+    /// <summary>
+    /// A binary payload, described by <see cref="JobSettings.ContentType"/>. Cannot be combined with <see cref="Payload"/>.
+    /// </summary>
     [JsonPropertyName("payloadBase64")]
     public byte[]? PayloadBytes { get; init; }
 
-    /// <summary>What enqueues it, such as a program and its version, at most 128 characters. Absent: <see cref="RaftQueueClientOptions.Source"/>.</summary>
+    /// <summary>
+    /// Identifies the producer, such as an application and its version, in at most 128 characters. Defaults to
+    /// <see cref="RaftQueueClientOptions.Source"/>.
+    /// </summary>
     public string? Source { get; init; }
 
-    /// <summary>When the job is due; the past is now. Excludes <see cref="JobSettings.Delay"/>.</summary>
+    /// <summary>
+    /// The time at which the job is due. A time in the past means now. Cannot be combined with <see cref="JobSettings.Delay"/>.
+    /// </summary>
     public DateTimeOffset? RunAt { get; init; }
 
-    /// <summary>A key that at most one job of the queue holds.</summary>
+    /// <summary>A deduplication key, which at most one job in the queue can hold.</summary>
     public UniqueOptions? Unique { get; init; }
 
     /// <summary>
-    /// Ids of jobs, of any queue, that must succeed before this one starts; at most 10,000. Their results are then in <see cref="Job.Dependencies"/>. An id that
-    /// is not known (any more) is refused with <c>job_not_found</c>.
+    /// The ids of up to 10,000 jobs, in any queues, that must succeed before this job starts. Their results are available in
+    /// <see cref="Job.Dependencies"/>. An unknown id is rejected with <c>job_not_found</c>.
     /// </summary>
     public IReadOnlyList<string>? DependsOn { get; init; }
 
-    /// <summary>What becomes of this job when one of <see cref="DependsOn"/> dies or is cancelled; absent means that it dies as well.</summary>
+    /// <summary>
+    /// What happens to this job if a job in <see cref="DependsOn"/> dies or is cancelled. By default, this job also dies.
+    /// </summary>
     public DependencyFailure? OnDependencyFailure { get; init; }
 
-    /// <summary><see cref="JobState.Dead"/> for a job that has died elsewhere and is taken over as it is; else absent.</summary>
+    /// <summary>
+    /// Set to <see cref="JobState.Dead"/> to import a job that died in another system. Otherwise leave it null.
+    /// </summary>
     public JobState? State { get; init; }
 
-    /// <summary>What a dead one died of.</summary>
+    /// <summary>The error of an imported dead job.</summary>
     public string? Error { get; init; }
 
-    /// <summary>A name by which <see cref="DependsOn"/> of later jobs of the same request can mean this one: <c>#name</c>. It is not stored.</summary>
+    /// <summary>
+    /// A name that later jobs in the same request can use in <see cref="DependsOn"/>, as <c>#name</c>. It is not stored.
+    /// </summary>
     [JsonInclude]
     internal string? Ref { get; init; }
 

@@ -1,15 +1,15 @@
 namespace RaftQueue.Client;
 
-/// <summary>How far a purge or redrive is.</summary>
+/// <summary>The progress of a purge, redrive or bulk operation.</summary>
 public sealed record OperationInfo
 {
     public OperationState State { get; init; }
 
-    /// <summary>Jobs that it came to so far.</summary>
+    /// <summary>The number of jobs that have matched so far.</summary>
     public long Matched { get; init; }
 
     public long Changed { get; init; }
 
-    /// <summary>Jobs that it left as they were, because another one has their unique key.</summary>
+    /// <summary>The number of jobs that were left unchanged because another job holds their unique key.</summary>
     public long Skipped { get; init; }
 }

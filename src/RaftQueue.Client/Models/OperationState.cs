@@ -1,6 +1,6 @@
 namespace RaftQueue.Client;
 
-/// <summary>Whether a purge or redrive has something left to do.</summary>
+/// <summary>Whether a purge, redrive or bulk operation is still running.</summary>
 public enum OperationState
 {
     Running,

@@ -1,6 +1,6 @@
 namespace RaftQueue.Client;
 
-/// <summary>One thing that is wrong with a request.</summary>
-/// <param name="Pointer">A JSON pointer into the request.</param>
-/// <param name="Detail">What is wrong there.</param>
+/// <summary>A validation error in a request.</summary>
+/// <param name="Pointer">A JSON pointer to the invalid value.</param>
+/// <param name="Detail">A description of the error.</param>
 public sealed record RequestError(string Pointer, string Detail);

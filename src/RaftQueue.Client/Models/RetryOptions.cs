@@ -2,19 +2,19 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>The delay before a failed job runs again. Absent values take the server's defaults.</summary>
+/// <summary>Configures the delay before a failed job is retried. Properties that are null use the server's defaults.</summary>
 public sealed record RetryOptions
 {
     public Backoff? Backoff { get; init; }
 
-    /// <summary>The first delay.</summary>
+    /// <summary>The delay before the first retry.</summary>
     [JsonPropertyName("baseMs")]
     public TimeSpan? Base { get; init; }
 
-    /// <summary>The longest delay, before jitter.</summary>
+    /// <summary>The maximum delay, before jitter is added.</summary>
     [JsonPropertyName("maxMs")]
     public TimeSpan? Max { get; init; }
 
-    /// <summary>The share of the delay that is added at most: 0.2 is up to a fifth longer.</summary>
+    /// <summary>The maximum random fraction that is added to the delay. For example, 0.2 adds up to 20%.</summary>
     public double? Jitter { get; init; }
 }

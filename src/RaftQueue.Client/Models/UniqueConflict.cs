@@ -1,14 +1,14 @@
 namespace RaftQueue.Client;
 
-/// <summary>What becomes of a new job whose unique key is held.</summary>
+/// <summary>What happens when a job is enqueued with a unique key that another job holds.</summary>
 public enum UniqueConflict
 {
-    /// <summary>The holder is returned and nothing changes.</summary>
+    /// <summary>The existing job is returned unchanged.</summary>
     Return,
 
     /// <summary>The enqueue fails with <c>unique_conflict</c>.</summary>
     Reject,
 
-    /// <summary>While the holder is not leased, it takes over the newcomer's payload and schedule.</summary>
+    /// <summary>If the existing job is not leased, its payload and due time are replaced with those of the new job.</summary>
     Replace,
 }

@@ -3,12 +3,12 @@ namespace RaftQueue.Client;
 /// <summary>How long a job holds its unique key.</summary>
 public enum UniqueUntil
 {
-    /// <summary>Until it succeeded, died, was cancelled or deleted.</summary>
+    /// <summary>Until the job succeeds, dies, is cancelled or is deleted.</summary>
     Finished,
 
-    /// <summary>Until its first lease.</summary>
+    /// <summary>Until the job is first leased.</summary>
     Leased,
 
-    /// <summary>For a time from its enqueue, whatever happens.</summary>
+    /// <summary>For a fixed time after the job is enqueued, regardless of its state.</summary>
     Window,
 }

@@ -1,16 +1,16 @@
 namespace RaftQueue.Client;
 
-/// <summary>The cluster as one node sees it.</summary>
+/// <summary>The cluster status as seen by one node.</summary>
 public sealed record ClusterInfo
 {
     public required string ClusterId { get; init; }
 
-    /// <summary>The node that answered.</summary>
+    /// <summary>The id of the node that responded.</summary>
     public int NodeId { get; init; }
 
     public string? Version { get; init; }
 
-    /// <summary>What a confirmation promises, as the setting of this name says.</summary>
+    /// <summary>The node's <c>Durability</c> setting, which determines what an acknowledgment guarantees.</summary>
     public string? Durability { get; init; }
 
     public IReadOnlyList<ShardInfo> Shards { get; init; } = [];

@@ -2,17 +2,17 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>A Raft group as the node asked sees it.</summary>
+/// <summary>A shard (Raft group), as seen by the responding node.</summary>
 public sealed record ShardInfo
 {
     public int Id { get; init; }
 
-    /// <summary>The asked node's own role: <c>leader</c>, <c>follower</c>, <c>candidate</c> or <c>learner</c>.</summary>
+    /// <summary>The role of the responding node: <c>leader</c>, <c>follower</c>, <c>candidate</c> or <c>learner</c>.</summary>
     public string? Role { get; init; }
 
     public long Term { get; init; }
 
-    /// <summary>The leader's id; absent while it is not known.</summary>
+    /// <summary>The id of the leader, or null if it is unknown.</summary>
     public int? Leader { get; init; }
 
     public long CommitIndex { get; init; }
@@ -25,16 +25,21 @@ public sealed record ShardInfo
 
     public IReadOnlyList<ClusterMember> Members { get; init; } = [];
 
-    /// <summary>The state that the asked node fetches from another; null while it fetches none.</summary>
+    /// <summary>The progress of a state transfer to the responding node, or null if there is none.</summary>
     public StateTransfer? Transfer { get; init; }
 
-    /// <summary>The state of the asked node is another than a voter's, and no majority is known to agree on any: nobody is served.</summary>
+    /// <summary>
+    /// Whether the node serves no requests because its state differs from a voter's and no majority is known to agree on one
+    /// state.
+    /// </summary>
     [JsonPropertyName("inDoubt")]
     public bool IsStateUnconfirmed { get; init; }
 
-    /// <summary>Damage took something from the log of the asked node, and it is not back yet: it does not lead.</summary>
+    /// <summary>
+    /// Whether the node lost log entries to corruption and has not recovered them yet. Until then, it cannot become the leader.
+    /// </summary>
     public bool LacksLog { get; init; }
 
-    /// <summary>Damaged pages of the asked node that it gets back from others; null while none is known.</summary>
+    /// <summary>The progress of repairing corrupt pages from other nodes, or null if no corruption is known.</summary>
     public StateTransfer? Repair { get; init; }
 }

@@ -1,20 +1,23 @@
 namespace RaftQueue.Client;
 
-/// <summary>How far a node is with fetching from others what it lacks of the state, or what damage took from it.</summary>
+/// <summary>The progress of a node that is fetching missing state or replacing corrupt pages from other nodes.</summary>
 public sealed record StateTransfer
 {
-    /// <summary><c>verifying</c>, <c>resuming</c>, <c>comparing</c>, <c>fetching</c>, <c>waiting</c> or <c>installing</c>.</summary>
+    /// <summary>
+    /// The current phase: <c>verifying</c>, <c>resuming</c>, <c>comparing</c>, <c>fetching</c>, <c>waiting</c> or
+    /// <c>installing</c>.
+    /// </summary>
     public string? Phase { get; init; }
 
-    /// <summary>The node that is asked.</summary>
+    /// <summary>The id of the source node.</summary>
     public int? From { get; init; }
 
-    /// <summary>The log index of the state; 0 before it is known, and for damaged pages.</summary>
+    /// <summary>The log index of the state being fetched. It is 0 until the index is known, and for repairs.</summary>
     public long Index { get; init; }
 
     public long PagesDone { get; init; }
 
-    /// <summary>Pages that differ or are damaged, as far as they are known, those done included.</summary>
+    /// <summary>The number of differing or corrupt pages found so far, including those already fetched.</summary>
     public long PagesNeeded { get; init; }
 
     public long Bytes { get; init; }

@@ -1,8 +1,11 @@
 namespace RaftQueue.Client;
 
-/// <summary>A job is done.</summary>
+/// <summary>Reports that a job succeeded.</summary>
 public sealed record Ack(string Token, JsonText? Result = null)
 {
-    /// <summary>Jobs that are enqueued in the same step, each with its <see cref="NewJob.Queue"/>: if and only if this counts, and once. At most 1,000.</summary>
+    /// <summary>
+    /// Up to 1,000 follow-up jobs, each with its <see cref="NewJob.Queue"/> set. They are enqueued atomically and exactly once,
+    /// if and only if this operation takes effect.
+    /// </summary>
     public IReadOnlyList<NewJob>? Then { get; init; }
 }

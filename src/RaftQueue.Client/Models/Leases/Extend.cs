@@ -2,5 +2,5 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>Keeps a job: the lease ends that long from now.</summary>
+/// <summary>Extends a lease, so that it expires the given duration from now.</summary>
 public sealed record Extend(string Token, [property: JsonPropertyName("leaseMs")] TimeSpan Lease, JsonText? Progress = null);

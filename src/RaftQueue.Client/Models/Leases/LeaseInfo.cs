@@ -2,20 +2,25 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>The lease of a job. Its token is only in the answer to the request that leased it.</summary>
+/// <summary>The lease of a job. The token is only included in the response to the lease request.</summary>
 public sealed record LeaseInfo
 {
-    /// <summary>What finishes, extends or hands back the job.</summary>
+    /// <summary>The token that is required to finish, extend or release the job.</summary>
     public string? Token { get; init; }
 
-    /// <summary>Grows with every lease: a downstream system that has seen a higher one must refuse this one.</summary>
+    /// <summary>
+    /// The fencing token, which increases with every lease. A downstream system that has seen a higher value must reject this
+    /// one.
+    /// </summary>
     public long Fence { get; init; }
 
     public string? Worker { get; init; }
 
     public DateTimeOffset ExpiresAt { get; init; }
 
-    /// <summary>What was left of the lease when the server answered; safe to count from when the request was sent.</summary>
+    /// <summary>
+    /// The time remaining on the lease when the server responded. It is safe to count from the time the request was sent.
+    /// </summary>
     [JsonPropertyName("remainingMs")]
     public TimeSpan? Remaining { get; init; }
 }

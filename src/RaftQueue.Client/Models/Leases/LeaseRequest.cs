@@ -2,32 +2,32 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>A request for jobs to work on.</summary>
+/// <summary>A request to lease jobs.</summary>
 /// <param name="Queues">
-/// Queues in strict order: all the first has, then the next. Or each with a weight, as in <c>["mail=3", "reports=1"]</c>: of four requests three ask
-/// <c>mail</c> first.
+/// The queues in strict priority order: all available jobs of the first queue are leased before those of the next. Alternatively,
+/// give each queue a weight. With <c>["mail=3", "reports=1"]</c>, three out of four requests try <c>mail</c> first.
 /// </param>
 public sealed record LeaseRequest([property: JsonConverter(typeof(QueuesConverter))] IReadOnlyList<string> Queues)
 {
-    /// <summary>The most jobs to hand out at once, 1 to 1,000.</summary>
+    /// <summary>The maximum number of jobs to lease, from 1 to 1,000.</summary>
     public int MaxJobs { get; init; } = 1;
 
-    /// <summary>How long the jobs are held; absent means the queue's setting.</summary>
+    /// <summary>The lease duration, or null to use the queue's setting.</summary>
     [JsonPropertyName("leaseMs")]
     public TimeSpan? Lease { get; init; }
 
-    /// <summary>How long the server waits for a job before it answers with none, to a minute.</summary>
+    /// <summary>How long the server waits for a job before returning an empty list, at most one minute.</summary>
     [JsonPropertyName("waitMs")]
     public TimeSpan Wait { get; init; }
 
-    /// <summary>Who asks; shown in the job's attempts.</summary>
+    /// <summary>The worker name, which is recorded in the job's attempts.</summary>
     public string? Worker { get; init; }
 
-    /// <summary>When nothing is due: hands out jobs scheduled within this time, earliest first.</summary>
+    /// <summary>If no job is due, leases jobs that are scheduled within this time, earliest first.</summary>
     [JsonPropertyName("pullAheadMs")]
     public TimeSpan? PullAhead { get; init; }
 
-    /// <summary>What is finished first; absent means nothing.</summary>
+    /// <summary>The outcomes to apply before leasing, if any.</summary>
     [JsonInclude]
     internal LeaseItems? Finish { get; init; }
 }

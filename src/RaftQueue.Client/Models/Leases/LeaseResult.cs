@@ -2,32 +2,34 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>The answer to one ack, nack, extend, release or reschedule.</summary>
+/// <summary>The result of one ack, nack, extend, release or reschedule.</summary>
 public sealed record LeaseResult
 {
     public required string Token { get; init; }
 
     public LeaseStatus Status { get; init; }
 
-    /// <summary>For <see cref="LeaseStatus.Invalid"/>: the stable code of the error.</summary>
+    /// <summary>The stable error code, if the status is <see cref="LeaseStatus.Invalid"/>.</summary>
     public string? Code { get; init; }
 
-    /// <summary>For <see cref="LeaseStatus.Invalid"/>: what to do about it.</summary>
+    /// <summary>A description of the error, if the status is <see cref="LeaseStatus.Invalid"/>.</summary>
     public string? Detail { get; init; }
 
     /// <summary>
-    /// The ids of the jobs that were enqueued in the same step, in their order; null for those of another shard, which get theirs a moment later. Absent where
-    /// the call was a repeat.
+    /// The ids of the follow-up jobs, in order. An id is null if the job belongs to another shard, which assigns it shortly
+    /// afterwards. The list is null if the call was a retry of one that had already taken effect.
     /// </summary>
     public IReadOnlyList<string?>? Then { get; init; }
 
-    /// <summary>After an extend: when the lease ends.</summary>
+    /// <summary>For an extend, the time at which the lease expires.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }
 
-    /// <summary>After an extend: what was left when the server answered.</summary>
+    /// <summary>For an extend, the time remaining on the lease when the server responded.</summary>
     [JsonPropertyName("remainingMs")]
     public TimeSpan? Remaining { get; init; }
 
-    /// <summary>After an extend: somebody asked for the job's cancellation; finish or give up.</summary>
+    /// <summary>
+    /// For an extend, whether cancellation of the job was requested. The worker should then finish or abandon the job.
+    /// </summary>
     public bool CancelRequested { get; init; }
 }

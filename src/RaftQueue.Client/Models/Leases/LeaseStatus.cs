@@ -1,20 +1,24 @@
 namespace RaftQueue.Client;
 
-/// <summary>What became of an ack, nack, extend, release or reschedule.</summary>
+/// <summary>The status of an ack, nack, extend, release or reschedule.</summary>
 public enum LeaseStatus
 {
-    /// <summary>It may or may not have taken effect; only when the time for repeats ran out.</summary>
+    /// <summary>The operation may or may not have taken effect. Only returned after the retry period has elapsed.</summary>
     Unknown,
 
-    /// <summary>It took effect; also when a repeat found that it had.</summary>
+    /// <summary>The operation took effect, either now or in an earlier attempt.</summary>
     Ok,
 
-    /// <summary>The job was leased again after the lease ran out, or another call ended the lease: this had no effect.</summary>
+    /// <summary>
+    /// The operation had no effect, because the lease expired and the job was leased again, or another call ended the lease.
+    /// </summary>
     LeaseLost,
 
-    /// <summary>Nothing happened and it may be repeated; only when the time for repeats ran out.</summary>
+    /// <summary>The operation had no effect and can be retried. Only returned after the retry period has elapsed.</summary>
     NotApplied,
 
-    /// <summary>The server refused it as wrong; <see cref="LeaseResult.Code"/> and <see cref="LeaseResult.Detail"/> say why.</summary>
+    /// <summary>
+    /// The server rejected the operation as invalid. See <see cref="LeaseResult.Code"/> and <see cref="LeaseResult.Detail"/>.
+    /// </summary>
     Invalid,
 }

@@ -2,14 +2,14 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>An attempt failed.</summary>
+/// <summary>Reports that an attempt failed.</summary>
 public sealed record Nack(string Token, string? Error = null)
 {
-    /// <summary>When to try again, exactly; absent means the job's back-off.</summary>
+    /// <summary>The exact delay before the retry, or null to use the job's backoff.</summary>
     [JsonPropertyName("delayMs")]
     public TimeSpan? Delay { get; init; }
 
-    /// <summary>Ends the job as dead, whatever attempts are left.</summary>
+    /// <summary>If true, the job fails permanently, even if attempts remain.</summary>
     public bool? Dead { get; init; }
 
     /// <inheritdoc cref="Ack.Then"/>

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>Hands a job back as if it had not been leased: the attempt is taken back.</summary>
+/// <summary>Returns a leased job to its queue without counting the attempt.</summary>
 public sealed record Release(string Token)
 {
     [JsonPropertyName("delayMs")]

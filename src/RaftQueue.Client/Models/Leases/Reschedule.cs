@@ -2,7 +2,9 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>This run succeeded and the same job runs again later. Either <see cref="Delay"/> or <see cref="RunAt"/>.</summary>
+/// <summary>
+/// Reports that a run succeeded and schedules the same job to run again. Set either <see cref="Delay"/> or <see cref="RunAt"/>.
+/// </summary>
 public sealed record Reschedule(string Token)
 {
     [JsonPropertyName("delayMs")]

@@ -1,11 +1,11 @@
 namespace RaftQueue.Client;
 
-/// <summary>What a full queue does with new jobs.</summary>
+/// <summary>How a full queue handles new jobs.</summary>
 public enum FullQueue
 {
-    /// <summary>It refuses them: <c>queue_full</c>.</summary>
+    /// <summary>The enqueue is rejected with <c>queue_full</c>.</summary>
     Reject,
 
-    /// <summary>It lets the call wait for room, and refuses it only then.</summary>
+    /// <summary>The enqueue waits for capacity, and is rejected if the wait times out.</summary>
     Wait,
 }

@@ -6,6 +6,8 @@ public sealed record HoldingLimit
     /// <summary>The name as jobs use it, such as <c>customer:42</c>.</summary>
     public required string Limit { get; init; }
 
-    /// <summary>The ready jobs that need the limit. A job that needs several full limits counts for each.</summary>
+    /// <summary>
+    /// The number of ready jobs that need the limit. A job that needs several exhausted limits counts for each.
+    /// </summary>
     public long Jobs { get; init; }
 }

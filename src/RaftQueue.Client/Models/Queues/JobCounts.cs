@@ -1,6 +1,6 @@
 namespace RaftQueue.Client;
 
-/// <summary>How many jobs of a queue are in which state.</summary>
+/// <summary>The number of jobs in each state in a queue.</summary>
 public sealed record JobCounts
 {
     public long Scheduled { get; init; }
@@ -17,7 +17,7 @@ public sealed record JobCounts
 
     public long Cancelled { get; init; }
 
-    /// <summary>Jobs that still have work to do.</summary>
+    /// <summary>The number of jobs that are scheduled, ready, blocked or leased.</summary>
     [System.Text.Json.Serialization.JsonIgnore]
     public long Unfinished => Scheduled + Ready + Blocked + Leased;
 }

@@ -2,10 +2,10 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>What the jobs of a queue have that do not say otherwise.</summary>
+/// <summary>The default settings for the jobs in a queue.</summary>
 public sealed record JobDefaults : JobSettings
 {
-    /// <summary>How long a job is held between extensions, for workers that do not say.</summary>
+    /// <summary>The lease duration for workers that do not specify one.</summary>
     [JsonPropertyName("leaseMs")]
     public TimeSpan? Lease { get; init; }
 }

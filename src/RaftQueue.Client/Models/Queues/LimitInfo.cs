@@ -1,19 +1,22 @@
 namespace RaftQueue.Client;
 
-/// <summary>A named limit: it holds for all jobs that name it in <see cref="JobSettings.Limits"/>, whatever their queue.</summary>
+/// <summary>A named limit, which applies to all jobs that list it in <see cref="JobSettings.Limits"/>, in any queue.</summary>
 public sealed record LimitInfo
 {
-    /// <summary>One that ends in <c>*</c> holds for each name that begins so, each counted by itself; the longest that fits a name counts.</summary>
+    /// <summary>
+    /// The name. A name that ends in <c>*</c> applies separately to each name with that prefix. If several match, the longest
+    /// wins.
+    /// </summary>
     public required string Name { get; init; }
 
-    /// <summary>How many of these jobs are leased at once; 0 stops them.</summary>
+    /// <summary>The maximum number of jobs that are leased concurrently. If it is 0, no jobs are leased.</summary>
     public long? Concurrency { get; init; }
 
-    /// <summary>How fast these jobs are leased.</summary>
+    /// <summary>The maximum rate at which jobs are leased.</summary>
     public QueueRate? Rate { get; init; }
 
     public LimitScope Scope { get; init; }
 
-    /// <summary>The permits in use: how many of these jobs are leased now. Null for a name with <c>*</c>.</summary>
+    /// <summary>The number of permits in use by leased jobs. Null for a name that ends in <c>*</c>.</summary>
     public long? Running { get; init; }
 }

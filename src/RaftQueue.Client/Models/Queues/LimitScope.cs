@@ -1,11 +1,11 @@
 namespace RaftQueue.Client;
 
-/// <summary>What a named limit counts together, where a cluster has several shards.</summary>
+/// <summary>The scope of a named limit in a cluster with several shards.</summary>
 public enum LimitScope
 {
-    /// <summary>The jobs of one shard: each shard has the whole limit for its own queues.</summary>
+    /// <summary>The limit applies separately to the queues of each shard.</summary>
     Shard,
 
-    /// <summary>The jobs of all shards. They ask each other before a job starts, which takes longer.</summary>
+    /// <summary>The limit is shared by all shards. The shards coordinate before a job starts, which adds latency.</summary>
     Cluster,
 }

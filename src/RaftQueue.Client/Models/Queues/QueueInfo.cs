@@ -9,16 +9,16 @@ public sealed record QueueInfo
 
     public bool Paused { get; init; }
 
-    // A field that the reply leaves out is set to null by source-generated serialization, whatever it was before.
+    // Source-generated deserialization sets omitted properties to null, overriding their initializers.
     public QueueSettings Settings { get; init => field = value ?? new(); } = new();
 
     public JobCounts Counts { get; init; } = new();
 
-    /// <summary>Those of the scheduled jobs that wait for another attempt after one that failed.</summary>
+    /// <summary>The number of scheduled jobs that are waiting for a retry after a failed attempt.</summary>
     public long Retrying { get; init; }
 
     /// <summary>
-    /// How long the oldest ready job has waited, including jobs that a limit holds back; absent when none is ready.
+    /// How long the oldest ready job has waited, including jobs that a limit holds back. Null if no job is ready.
     /// </summary>
     [JsonPropertyName("oldestReadyAgeMs")]
     public TimeSpan? OldestReadyAge { get; init; }

@@ -2,9 +2,11 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>In no span of <paramref name="Per"/> more than <paramref name="Permits"/> jobs are leased.</summary>
+/// <summary>
+/// A rate limit: at most <paramref name="Permits"/> jobs are leased in any interval of length <paramref name="Per"/>.
+/// </summary>
 public sealed record QueueRate(long Permits, [property: JsonPropertyName("perMs")] TimeSpan Per)
 {
-    /// <summary>How many may start at once; absent means the server's default.</summary>
+    /// <summary>The maximum number of jobs that can start at the same instant, or null for the server's default.</summary>
     public long? Burst { get; init; }
 }

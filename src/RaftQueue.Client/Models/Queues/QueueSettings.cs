@@ -1,32 +1,35 @@
 namespace RaftQueue.Client;
 
-/// <summary>The settings of a queue. What is absent has its default, or stays as it is where settings are changed.</summary>
+/// <summary>The settings of a queue. A null property has its default value, or is left unchanged in a partial update.</summary>
 public sealed record QueueSettings
 {
-    /// <summary>How many of its jobs are leased at once.</summary>
+    /// <summary>The maximum number of jobs that are leased concurrently.</summary>
     public long? Concurrency { get; init; }
 
-    /// <summary>How fast its jobs are leased.</summary>
+    /// <summary>The maximum rate at which jobs are leased.</summary>
     public QueueRate? Rate { get; init; }
 
-    /// <summary>How many jobs of one group run at once; 1 by default.</summary>
+    /// <summary>The maximum number of jobs in one group that run concurrently. The default is 1.</summary>
     public int? GroupConcurrency { get; init; }
 
-    /// <summary>How many unfinished jobs it may have.</summary>
+    /// <summary>The maximum number of unfinished jobs.</summary>
     public long? MaxJobs { get; init; }
 
-    /// <summary>What becomes of an enqueue above <see cref="MaxJobs"/>.</summary>
+    /// <summary>What happens to an enqueue that would exceed <see cref="MaxJobs"/>.</summary>
     public FullQueue? OnFull { get; init; }
 
-    /// <summary>Where its dead jobs go on.</summary>
+    /// <summary>The queue that dead jobs are moved to.</summary>
     public string? DeadLetterQueue { get; init; }
 
-    /// <summary>JSON pointers into the payload, such as <c>/customerId</c>: what is there is the unique key of each job that brings none.</summary>
+    /// <summary>
+    /// JSON pointers into the payload, such as <c>/customerId</c>. Their values form the unique key of each job that does not
+    /// specify one.
+    /// </summary>
     public IReadOnlyList<string>? UniqueBy { get; init; }
 
-    /// <summary>How many finished jobs stay readable.</summary>
+    /// <summary>The maximum number of finished jobs to retain.</summary>
     public long? KeepFinished { get; init; }
 
-    /// <summary>What its jobs have that do not say otherwise.</summary>
+    /// <summary>The default settings for the jobs in the queue.</summary>
     public JobDefaults? Defaults { get; init; }
 }

@@ -1,9 +1,9 @@
 namespace RaftQueue.Client;
 
-/// <summary>What becomes of a schedule's times that are late by more than a minute.</summary>
+/// <summary>How a schedule handles runs that are more than a minute late.</summary>
 public enum MissedRuns
 {
-    /// <summary>All of them together are made up for by one job.</summary>
+    /// <summary>One job is enqueued for all missed runs together.</summary>
     One,
     Skip,
     All,

@@ -2,21 +2,28 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>A recurring schedule: a job each time, by <see cref="Cron"/> or <see cref="Every"/>.</summary>
-/// <param name="Queue">The queue that gets the jobs.</param>
+/// <summary>A recurring schedule, which enqueues a job at the times given by <see cref="Cron"/> or <see cref="Every"/>.</summary>
+/// <param name="Queue">The queue that receives the jobs.</param>
 public sealed record NewSchedule(string Queue)
 {
-    /// <summary>Five fields (minute, hour, day of the month, month, day of the week), six with the second first, or <c>@daily</c> and the like.</summary>
+    /// <summary>
+    /// A cron expression: five fields (minute, hour, day of month, month, day of week), six fields starting with the second, or a
+    /// macro such as <c>@daily</c>.
+    /// </summary>
     public string? Cron { get; init; }
 
-    /// <summary>By whose clock <see cref="Cron"/> goes: an IANA name such as <c>Europe/Berlin</c>; absent means UTC.</summary>
+    /// <summary>
+    /// The IANA time zone in which <see cref="Cron"/> is evaluated, such as <c>Europe/Berlin</c>. The default is UTC.
+    /// </summary>
     public string? TimeZone { get; init; }
 
-    /// <summary>A period of at least a second. Excludes <see cref="Cron"/>.</summary>
+    /// <summary>A fixed interval of at least one second. Cannot be combined with <see cref="Cron"/>.</summary>
     [JsonPropertyName("everyMs")]
     public TimeSpan? Every { get; init; }
 
-    /// <summary>The job; absent means one without a payload. It has no <see cref="NewJob.RunAt"/>.</summary>
+    /// <summary>
+    /// The job to enqueue, which must not set <see cref="NewJob.RunAt"/>. The default is a job without a payload.
+    /// </summary>
     public NewJob? Job { get; init; }
 
     public MissedRuns? Missed { get; init; }

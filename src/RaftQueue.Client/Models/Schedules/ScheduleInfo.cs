@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
-/// <summary>A recurring schedule as the server tells it.</summary>
+/// <summary>A recurring schedule, as returned by the server.</summary>
 public sealed record ScheduleInfo
 {
     public required string Name { get; init; }
@@ -16,7 +16,7 @@ public sealed record ScheduleInfo
 
     public required string Queue { get; init; }
 
-    /// <summary>The job as it was given.</summary>
+    /// <summary>The job template, as it was submitted.</summary>
     public JsonText? Job { get; init; }
 
     public MissedRuns Missed { get; init; }
@@ -25,12 +25,12 @@ public sealed record ScheduleInfo
 
     public bool Paused { get; init; }
 
-    /// <summary>The next five times.</summary>
+    /// <summary>The next five run times.</summary>
     public IReadOnlyList<DateTimeOffset> NextRuns { get; init; } = [];
 
-    /// <summary>The id of the job that it made last.</summary>
+    /// <summary>The id of the job that the schedule created most recently.</summary>
     public string? LastJob { get; init; }
 
-    /// <summary>When the queue last refused a job of it, and why.</summary>
+    /// <summary>The most recent rejection of one of the schedule's jobs.</summary>
     public ScheduleError? LastError { get; init; }
 }

@@ -1,6 +1,6 @@
 namespace RaftQueue.Client;
 
-/// <summary>Whether a schedule makes a job while its last one is unfinished.</summary>
+/// <summary>Whether a schedule enqueues a job while its previous job is unfinished.</summary>
 public enum ScheduleOverlap
 {
     Allow,

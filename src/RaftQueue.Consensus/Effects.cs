@@ -3,57 +3,62 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// What the inputs since the last <see cref="Clear"/> ask of the world. One reused object: the runtime drains it after each batch
-/// of inputs, hard state, log restart and entries first (in this order, to one write-ahead log), and clears it.
+/// The side effects requested by the inputs since the last <see cref="Clear"/>. The object is reused: after each batch of inputs
+/// the runtime drains and clears it. The hard state, the log restart and the entries must be handled first, in that order, and
+/// written to one write-ahead log.
 /// </summary>
 public sealed class Effects
 {
-    /// <summary>To be sent now. What depends on durability is put here only once it is durable.</summary>
+    /// <summary>Messages to send now. A message that depends on durable state is only added once that state is durable.</summary>
     public List<Message> Messages { get; } = [];
 
-    /// <summary>The newest hard state to make durable, answered with <c>RaftNode.HardStatePersisted</c>; or null.</summary>
+    /// <summary>
+    /// The latest hard state to persist, or null. The runtime confirms it with <c>RaftNode.HardStatePersisted</c>.
+    /// </summary>
     public HardState? HardStateToSave { get; internal set; }
 
-    /// <summary>Contiguous; the first supersedes everything that the log holds at or after its index.</summary>
+    /// <summary>Contiguous entries to persist. The first one supersedes all stored entries at or after its index.</summary>
     public List<LogEntry> EntriesToWrite { get; } = [];
 
-    /// <summary>The node's commit index moved.</summary>
+    /// <summary>Whether the commit index advanced.</summary>
     public bool CommitAdvanced { get; internal set; }
 
-    /// <summary>Answers to read requests.</summary>
+    /// <summary>The results of read requests.</summary>
     public List<ReadResult> Reads { get; } = [];
 
-    /// <summary>Role, term or leader changed.</summary>
+    /// <summary>Whether the role, term or leader changed.</summary>
     public bool RoleChanged { get; internal set; }
 
-    /// <summary>The membership in effect changed: connections and expected incarnations follow it.</summary>
+    /// <summary>
+    /// Whether the effective membership changed, so that connections and expected incarnations must be updated.
+    /// </summary>
     public bool MembershipChanged { get; internal set; }
 
-    /// <summary>A checkpoint has to be fetched; repeated offers are merged into the newest.</summary>
+    /// <summary>A checkpoint to fetch, or null. Repeated offers are merged into the latest one.</summary>
     public CheckpointNeeded? Checkpoint { get; internal set; }
 
     /// <summary>
-    /// The stored log does not continue the checkpoint (it was received, or a crash came between the two): it has to restart behind
-    /// this entry, before <see cref="EntriesToWrite"/> are appended.
+    /// Set if the stored log does not continue from the checkpoint, because the checkpoint was received from a peer or a crash
+    /// interrupted its installation. The log must restart after this entry before <see cref="EntriesToWrite"/> are appended.
     /// </summary>
     public (LogIndex Index, Term Term)? LogRestart { get; internal set; }
 
     /// <summary>
-    /// With <see cref="LogRestart"/> at a start: where the log ended that is given up. It has to be kept as durably as the restart
-    /// itself until the log ends there again, because before that this node must not vote for a candidate that lacks any of
-    /// it, however often it starts.
+    /// Set with <see cref="LogRestart"/> at startup: the last entry of the discarded log. It must be stored as durably as the
+    /// restart until the log reaches that entry again, because until then, even across restarts, this node must not vote for a
+    /// candidate that lacks any of the discarded entries.
     /// </summary>
     public (Term Term, LogIndex Index)? LogFloor { get; internal set; }
 
-    /// <summary>Nothing is asked.</summary>
+    /// <summary>Whether there are no pending effects.</summary>
     public bool IsEmpty =>
         Messages.Count == 0 && HardStateToSave is null && EntriesToWrite.Count == 0 && !CommitAdvanced && Reads.Count == 0
         && !RoleChanged && !MembershipChanged && Checkpoint is null && LogRestart is null;
 
-    /// <summary>Counts drains: what was put here under another number has left.</summary>
+    /// <summary>The number of times the effects were drained. Messages added in an earlier generation have been sent.</summary>
     internal ulong Generation { get; private set; }
 
-    /// <summary>Everything was taken.</summary>
+    /// <summary>Resets the effects after the runtime has drained them.</summary>
     public void Clear()
     {
         Messages.Clear();
@@ -69,7 +74,7 @@ public sealed class Effects
         Generation++;
     }
 
-    /// <summary>Adds entries to write; those already here at or after the first are superseded and never written.</summary>
+    /// <summary>Adds an entry to write. Pending entries at or after its index are superseded and never written.</summary>
     internal void Write(LogEntry entry)
     {
         if (EntriesToWrite.Count > 0 && entry.Index <= EntriesToWrite[^1].Index)

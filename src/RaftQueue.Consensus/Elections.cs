@@ -3,22 +3,25 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// Which node may lead: timeouts, pre-vote (Raft thesis 9.6), votes, leader stickiness (4.2.3), quick failover after a closed connection.
+/// Leader election: timeouts, pre-vote (Raft thesis 9.6), voting, leader stickiness (4.2.3), and fast failover when the
+/// connection to the leader closes.
 /// </summary>
 internal sealed class Elections
 {
-    /// <summary>Ranks of the quick campaign spread over this time.</summary>
+    /// <summary>In a fast failover, the voters' campaigns are staggered by rank over this interval.</summary>
     private const int QuickCampaignMs = 30;
 
-    /// <summary>A lost round is repeated after this and up to <see cref="RetrySpreadMs"/> more.</summary>
+    /// <summary>A lost round is retried after this delay plus up to <see cref="RetrySpreadMs"/> of jitter.</summary>
     private const int RetryMinMs = 10;
 
     private const int RetrySpreadMs = 40;
 
-    /// <summary>After so many lost rounds in a row the node waits full election timeouts again.</summary>
+    /// <summary>After this many consecutive lost rounds, the node reverts to full election timeouts.</summary>
     private const int QuickRetries = 10;
 
-    /// <summary>So many election timeouts are left to the nodes that have their state.</summary>
+    /// <summary>
+    /// A node without its state waits this many election timeouts before campaigning, so that other nodes can win first.
+    /// </summary>
     private const int LastResortTimeouts = 4;
 
     private const long Never = long.MinValue / 2;
@@ -33,7 +36,7 @@ internal sealed class Elections
     private long _leaderHeardMs = Never;
     private long _quietUntilMs = Never;
     private int _lostRounds;
-    private int _waited; // timeouts without a leader
+    private int _waited; // Election timeouts that have passed without a leader.
 
     public Elections(NodeState state, Messages messages, RaftNode node, RaftStart start)
     {
@@ -46,29 +49,35 @@ internal sealed class Elections
         SetDeadline(AloneInMembership() ? 0 : RandomTimeout());
     }
 
-    /// <summary>When the node campaigns unless it hears from a leader; meaningless while it leads.</summary>
+    /// <summary>
+    /// The time at which the node campaigns unless it hears from a leader. Unused while this node is the leader.
+    /// </summary>
     public long DeadlineMs { get; private set; }
 
     /// <summary>
-    /// The node holds a membership that names its incarnation, remembers what it promised, and its log is not damaged below what
-    /// it once held: it may campaign, and vote for any candidate that is as up to date.
+    /// Whether the node may campaign and vote for any candidate that is at least as up to date. This requires that the membership
+    /// lists its incarnation, its hard state is intact, and it is not missing entries that it once held.
     /// </summary>
     public bool CanVote => !_forgotPromises && !LacksLog && _state.IsNamed;
 
-    /// <summary>The log does not end yet where it ended before something of it was lost.</summary>
+    /// <summary>Whether the log lost entries and has not yet grown back to its previous end.</summary>
     public bool LacksLog => _voteFloor is { } floor && (_state.Log.LastTerm, _state.Log.LastIndex).CompareTo(floor) < 0;
 
-    /// <summary>The log may be where it ended before. Should it become shorter after that, what was acknowledged is still there.</summary>
+    /// <summary>
+    /// Clears the vote floor once the log has reached it. A later truncation cannot remove acknowledged entries.
+    /// </summary>
     public void LogChanged()
     {
         if (!LacksLog) _voteFloor = null;
     }
 
-    /// <summary>Both copies of the hard state were damaged: this incarnation takes no part.</summary>
+    /// <summary>
+    /// Whether both copies of the hard state were corrupt, in which case this incarnation must not participate.
+    /// </summary>
     public bool ForgotPromises => _forgotPromises;
 
     /// <summary>
-    /// A leader was heard within an election timeout (or is this node): others' candidates are not listened to.
+    /// Whether candidates are ignored because this node is the leader or has heard from one within an election timeout.
     /// </summary>
     private bool IsSticky =>
         _state.Role == Role.Leader
@@ -76,7 +85,10 @@ internal sealed class Elections
 
     private bool MayCampaign => CanVote && _state.MayLead && !_state.LogHangs && (!_state.ApplyHangs || IsLastResort);
 
-    /// <summary>Without a state the node serves no requests, but can bring the log to a node that does, after long without a leader.</summary>
+    /// <summary>
+    /// A node without its state cannot serve requests, but after a long time without a leader it may lead in order to replicate
+    /// its log to a node that can.
+    /// </summary>
     private bool IsLastResort => _state.LacksState && _waited >= LastResortTimeouts;
 
     public void Tick()
@@ -87,7 +99,7 @@ internal sealed class Elections
         else FollowNobody();
     }
 
-    /// <summary>The leader of the present term spoke.</summary>
+    /// <summary>Called when a message arrives from the leader of the current term.</summary>
     public void LeaderHeard()
     {
         _leaderHeardMs = _state.NowMs;
@@ -97,14 +109,14 @@ internal sealed class Elections
         SetDeadline(RandomTimeout());
     }
 
-    /// <summary>The node follows again; its votes in the running round count for nothing.</summary>
+    /// <summary>Called when the node becomes a follower again. Discards the votes of the current round.</summary>
     public void RoundEnded()
     {
         _votes.Clear();
         SetDeadline(RandomTimeout());
     }
 
-    /// <summary>The node neither campaigns for an election timeout nor answers a transfer.</summary>
+    /// <summary>Prevents the node from campaigning or accepting a leadership transfer for one election timeout.</summary>
     public void StayQuiet()
     {
         _quietUntilMs = _state.NowMs + _state.Options.ElectionTimeoutMs;
@@ -129,7 +141,7 @@ internal sealed class Elections
     }
 
     /// <summary>
-    /// Campaigns after 0 to 30 ms, spread by this node's rank among the voters other than <paramref name="except"/>.
+    /// Campaigns after 0 to 30 ms, depending on this node's rank among the voters other than <paramref name="except"/>.
     /// </summary>
     public void CampaignSoon(NodeId except)
     {
@@ -162,10 +174,11 @@ internal sealed class Elections
     }
 
     /// <summary>
-    /// A node that lost some of its log does not campaign, and votes only for a candidate that has all that stood there: a vote promises that no entry
-    /// acknowledged here is lost (Raft thesis 3.6.1), and that holds by where the log ended, not by what is left of it. Else two of three such
-    /// nodes would keep the one that has everything from leading, and none could repair them. It may have lost its membership, too; candidates
-    /// count a vote by their own, and by the incarnation that it names.
+    /// A node that lost part of its log does not campaign, and only votes for a candidate whose log reaches the vote floor. A
+    /// vote promises that no entry acknowledged here is lost (Raft thesis 3.6.1), so it must be based on where the log used to
+    /// end, not on what remains. Such a node must still vote: otherwise two of them in a cluster of three would prevent the
+    /// intact node from leading, and nothing could repair them. The node may also have lost its membership, which is safe because
+    /// a candidate counts votes using its own membership and the incarnations that it lists.
     /// </summary>
     private bool MayVoteFor(Message candidate)
     {
@@ -175,10 +188,10 @@ internal sealed class Elections
             && _state.Members?.Names(_state.Self, _state.Options.SelfIncarnation) != false;
     }
 
-    /// <summary>False when stickiness says that the candidate is not to be heard, not even its term.</summary>
+    /// <summary>Returns false if leader stickiness requires ignoring the vote request, including its term.</summary>
     public bool Hears(Message vote) => vote.Force || !IsSticky;
 
-    /// <summary>A vote request in the present term.</summary>
+    /// <summary>Handles a vote request for the current term.</summary>
     public void HandleVote(Message message)
     {
         bool again = _state.Vote == message.From;
@@ -201,13 +214,15 @@ internal sealed class Elections
         CountVotes();
     }
 
-    /// <summary>The leader hands over: campaign at once, in a way that stickiness does not stop (Raft thesis 3.10).</summary>
+    /// <summary>
+    /// Handles a leadership transfer by campaigning immediately, overriding leader stickiness (Raft thesis 3.10).
+    /// </summary>
     public void HandleTimeoutNow()
     {
         if (MayCampaign && _state.NowMs >= _quietUntilMs) Campaign(force: true);
     }
 
-    /// <summary>The own vote counts once it is durable.</summary>
+    /// <summary>A candidate's vote for itself only counts once it is durable.</summary>
     public void HardStatePersisted()
     {
         if (_state.Role != Role.Candidate || _state.Durable != new HardState(_state.Term, _state.Self)) return;
@@ -273,7 +288,7 @@ internal sealed class Elections
         SetDeadline(_lostRounds <= QuickRetries ? RetryMinMs + _state.Random.NextBelow(RetrySpreadMs + 1) : RandomTimeout());
     }
 
-    /// <summary>A peer without a connection will not answer: its open vote counts as refused.</summary>
+    /// <summary>A disconnected peer cannot respond, so its outstanding vote counts as a rejection.</summary>
     private long VoteOf(NodeId voter)
     {
         if (_votes.TryGetValue(voter, out bool granted)) return granted ? 1 : -1;

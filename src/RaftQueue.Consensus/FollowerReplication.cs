@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// The follower's half of replication: takes what the leader of the term sends, and acknowledges what is known to match the
-/// leader's log and is durable here, never more.
+/// The follower's side of replication. It accepts entries from the current leader, and acknowledges only entries that are known
+/// to match the leader's log and are durable on this node.
 /// </summary>
 internal sealed class FollowerReplication(NodeState state, Messages messages)
 {
@@ -14,10 +14,10 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
     private LogIndex _leaderCommit;
     private ulong _round;
 
-    /// <summary>What the leader of this term said is committed; zero before its first message.</summary>
+    /// <summary>The commit index reported by the current leader, or zero before its first message.</summary>
     public LogIndex LeaderCommit => _leaderCommit;
 
-    /// <summary>Another term began: nothing is known yet about its leader's log.</summary>
+    /// <summary>Resets the state for a new term, because nothing is known about the new leader's log.</summary>
     public void TermStarted()
     {
         _leader = NodeId.None;
@@ -71,13 +71,15 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
         }
     }
 
-    /// <summary>More of the own log is durable: what waited for it is acknowledged.</summary>
+    /// <summary>Called when more of the local log is durable. Acknowledges the entries that were waiting for that.</summary>
     public void Persisted()
     {
         if (!_leader.IsNone && LogIndex.Min(_matching, state.Log.Durable) > _acknowledged) Acknowledge();
     }
 
-    /// <summary>A checkpoint is installed: everything it covers is committed and so stands in the leader's log.</summary>
+    /// <summary>
+    /// Called after a checkpoint is installed. The entries that it covers are committed, so they match the leader's log.
+    /// </summary>
     public void CheckpointInstalled(LogIndex index)
     {
         if (_leader.IsNone) return;
@@ -87,7 +89,7 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
 
     private void Note(Message message)
     {
-        Invariant.That(_leader.IsNone || _leader == message.From, "a term has one leader");
+        Invariant.That(_leader.IsNone || _leader == message.From, "a term has at most one leader");
         _leader = message.From;
         if (message.Context > _round) _round = message.Context;
         _leaderCommit = LogIndex.Max(_leaderCommit, message.Commit);
@@ -109,8 +111,8 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
     }
 
     /// <summary>
-    /// Skips what is held already, overwrites only from the first real conflict on. False when an overwrite has to wait for an
-    /// earlier one to be durable: the leader sends again.
+    /// Appends entries, skipping those already present and overwriting only from the first conflict. Returns false if an earlier
+    /// overwrite is not durable yet; the leader then resends the entries.
     /// </summary>
     private bool TakeEntries(IReadOnlyList<LogEntry> entries)
     {
@@ -121,7 +123,7 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
             {
                 if (entry.Index <= state.CommitIndex || state.Log.TermAt(entry.Index) == entry.Term) continue;
                 if (entry.Index <= state.Log.LastIndex && !state.Log.MayTruncate) return false;
-                Invariant.That(entry.Index > _matching, "what matches the leader of the term is not overwritten in it");
+                Invariant.That(entry.Index > _matching, "entries that match the current leader are not overwritten in its term");
                 appending = true;
             }
 
@@ -131,10 +133,13 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
         return true;
     }
 
-    /// <summary>Says where the logs may still match, a term at a time (Raft thesis 3.5, its last paragraph).</summary>
+    /// <summary>
+    /// Rejects a message with a hint at where the logs may still match, skipping a term at a time (Raft thesis 3.5, last
+    /// paragraph).
+    /// </summary>
     private void Reject(Message message)
     {
-        Invariant.That(message.Index > state.CommitIndex, "what is committed stands in every later leader's log");
+        Invariant.That(message.Index > state.CommitIndex, "committed entries are in the log of every later leader");
         LogIndex before = LogIndex.Min(message.Index.Previous, state.Log.LastIndex);
         LogIndex hint = state.Log.LastPossibleMatch(before, message.LogTerm, state.CommitIndex);
         Term? term = state.Log.TermAt(hint);

@@ -2,5 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Consensus;
 
-/// <summary>What a node must never forget about a shard: the newest term it has seen and whom it voted for in it.</summary>
+/// <summary>
+/// The Raft state that a node must persist for a shard: the highest term that it has seen, and its vote in that term.
+/// </summary>
 public readonly record struct HardState(Term Term, NodeId Vote);

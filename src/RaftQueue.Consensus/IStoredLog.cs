@@ -3,30 +3,32 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// Where entries that were handed out by <see cref="Effects.EntriesToWrite"/> are read back. Called on the replica loop; the
-/// Write-ahead log implements it. An entry is visible as soon as it was handed over, durable or not.
+/// Read access to the entries that were written through <see cref="Effects.EntriesToWrite"/>. It is implemented by the
+/// write-ahead log and called on the replica loop. An entry is visible as soon as it is submitted, even before it is durable.
 /// </summary>
 public interface IStoredLog
 {
-    /// <summary>The first entry that can be read: the one behind the last released.</summary>
+    /// <summary>The index of the first readable entry, which follows the last released one.</summary>
     LogIndex FirstIndex { get; }
 
-    /// <summary>The last entry known, written or queued to be written; the last released when none is held.</summary>
+    /// <summary>
+    /// The index of the last entry that is written or queued for writing, or of the last released entry if the log is empty.
+    /// </summary>
     LogIndex LastIndex { get; }
 
-    /// <summary>The term of an entry that is held, or of the last released; else null.</summary>
+    /// <summary>Returns the term of a stored entry or of the last released entry, or null for any other index.</summary>
     Term? TermAt(LogIndex index);
 
     /// <summary>
-    /// Appends entries <paramref name="from"/> to <paramref name="to"/> (inclusive, contiguous) to <paramref name="into"/>,
-    /// stopping when <paramref name="maxBytes"/> would be passed but giving at least one if it can. Returns how many; 0 when
+    /// Adds the entries from <paramref name="from"/> through <paramref name="to"/> to <paramref name="into"/>. Stops before
+    /// exceeding <paramref name="maxBytes"/>, but reads at least one entry if possible. Returns the number of entries, or 0 if
     /// <paramref name="from"/> is not available.
     /// </summary>
     int Read(LogIndex from, LogIndex to, long maxBytes, List<LogEntry> into);
 
     /// <summary>
-    /// As <see cref="Read"/>, for the replica loop, which waits for no disk: gives only what is in memory, and has the disk asked for the rest.
-    /// A caller that gets nothing, or too little, tries again with the next heartbeat.
+    /// A non-blocking version of <see cref="Read"/> for the replica loop. It returns only the entries that are in memory and
+    /// starts loading the rest. A caller that gets too few entries retries on the next heartbeat.
     /// </summary>
     int ReadNow(LogIndex from, LogIndex to, long maxBytes, List<LogEntry> into) => Read(from, to, maxBytes, into);
 }

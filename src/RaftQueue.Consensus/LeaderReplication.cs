@@ -3,15 +3,20 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// The leader's half of replication: feeds each follower within its window, counts what is durable where, commits
-/// (Raft thesis 3.5, 3.6.2; pipelining 10.2.1), beats and checks that a quorum still answers (6.2).
+/// The leader's side of replication. It sends entries to each follower within a flow-control window, tracks what is durable on
+/// each node and commits (Raft thesis 3.5, 3.6.2; pipelining 10.2.1). It also sends heartbeats and checks that a quorum still
+/// responds (6.2).
 /// </summary>
 internal sealed class LeaderReplication
 {
-    /// <summary>For so many election timeouts a leader whose log or apply hangs waits for news of voters of whom it hears nothing.</summary>
+    /// <summary>
+    /// The number of election timeouts for which a leader with a stalled log or apply loop waits for silent voters.
+    /// </summary>
     private const int SilenceTimeouts = 10;
 
-    /// <summary>An apply loop moves that has stood still for at most this part of an election timeout.</summary>
+    /// <summary>
+    /// An apply loop counts as making progress if it has been stalled for at most the election timeout divided by this value.
+    /// </summary>
     private const int MovingPart = 4;
 
     private readonly NodeState _state;
@@ -31,23 +36,23 @@ internal sealed class LeaderReplication
         _reads = reads;
     }
 
-    /// <summary>Followers and learners in order of their ids; empty unless this node leads.</summary>
+    /// <summary>The followers and learners, ordered by id. Empty unless this node is the leader.</summary>
     public IReadOnlyList<Progress> Peers => _peers;
 
-    /// <summary>An entry of the own term is committed.</summary>
+    /// <summary>Whether this leader has committed an entry in its own term.</summary>
     public bool Ready => _state.Role == Role.Leader && _termStart.Value > 0 && _state.CommitIndex >= _termStart;
 
-    /// <summary>Something of the own term has been proposed.</summary>
+    /// <summary>Whether this leader has proposed an entry in its own term.</summary>
     public bool TermStarted => _termStart.Value > 0;
 
     public long HeartbeatDueMs { get; private set; }
 
     public long QuorumCheckMs { get; private set; }
 
-    /// <summary>When the nodes that do not know yet what is committed are told.</summary>
+    /// <summary>The time at which lagging peers are notified of the commit index.</summary>
     public long NoticeDueMs { get; private set; } = long.MaxValue;
 
-    /// <summary>Of the entries of this leadership too many bytes are not committed, or not durable here.</summary>
+    /// <summary>Whether too many bytes of this leader's entries are uncommitted or not yet durable locally.</summary>
     public bool IsBacklogFull => TermStarted && Math.Max(_uncommittedBytes, _state.Log.UnstableBytes) >= _state.Options.MaxUncommittedBytes;
 
     public void Begin()
@@ -71,7 +76,7 @@ internal sealed class LeaderReplication
         _reads.Reset();
     }
 
-    /// <summary>The membership in effect changed: exactly its other members are fed and counted.</summary>
+    /// <summary>Updates the peers to match the effective membership.</summary>
     public void SyncPeers()
     {
         MembershipRecord members = _state.Members!;
@@ -95,7 +100,7 @@ internal sealed class LeaderReplication
         return null;
     }
 
-    /// <summary>The leader's own entry: to its log and to everybody whose window has room.</summary>
+    /// <summary>Appends an entry to the leader's log and sends it to every peer whose window has capacity.</summary>
     public void Propose(LogEntry entry, bool awaitedElsewhere)
     {
         if (awaitedElsewhere) _awaitedElsewhere = entry.Index;
@@ -118,7 +123,7 @@ internal sealed class LeaderReplication
             return;
         }
 
-        Invariant.That(message.Index <= _state.Log.LastIndex, "no node matches more than the leader's log holds");
+        Invariant.That(message.Index <= _state.Log.LastIndex, "a peer's match index does not exceed the leader's last index");
         peer.Acknowledge(message.Index, _state.Log.FirstIndex, _state.NowMs);
         CommitWhatMatches();
         SendEntries(peer);
@@ -129,8 +134,8 @@ internal sealed class LeaderReplication
         peer.LogHangs = message.Reject;
         peer.IsUnfit = message.Unfit;
         peer.WantsCheckpoint = message.Force;
-        // Neither what came late, nor what waited in this node's sockets while it got no time, is news. Of a node that does not say for how
-        // long its apply loop has stood still, it is not known why it is unfit.
+        // Ignore stale replies, including those that were buffered in the sockets while this process was paused. If a peer does
+        // not report its apply stall time, the reason why it is unfit is unknown.
         if (message.Context >= Math.Max(_countedFromRound, peer.Round))
             peer.TellsApply(message.ApplyStuckMs ?? (message.Unfit ? _state.Options.ElectionTimeoutMs : 0), _state.NowMs);
         Heard(peer, message.Context);
@@ -143,7 +148,7 @@ internal sealed class LeaderReplication
                 SendEntries(peer);
                 break;
             case ProgressState.Replicate:
-                // Asking about the last entry that was sent finds out whether it is lost.
+                // An empty Append after the last entry sent reveals whether that entry was lost.
                 if (peer.Stalled) SendAppend(peer, peer.Next.Previous, []);
                 peer.Stalled = false;
                 SendEntries(peer);
@@ -152,9 +157,10 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// Whether a leader should go whose own log or apply has stood still for so long: as soon as another voter could lead. Where none could, as
-    /// when all wait for one disk, or too few disks would store votes, an election would only interrupt. A voter that says nothing is most often
-    /// dead; but it may only be out of reach of this leader and have the others' votes, so after a while that is tried.
+    /// Returns whether a leader whose log or apply loop has been stalled for the given time should step down. It should as soon
+    /// as another voter could lead. If none could, for example because all nodes share one slow disk or too few disks could
+    /// persist votes, an election would only be disruptive. A silent voter is usually dead, but it may just be partitioned from
+    /// this leader and able to win an election, so the leader eventually steps down in that case too.
     /// </summary>
     public bool ShouldMakeWay(long logStuckMs, long applyStuckMs)
     {
@@ -176,18 +182,18 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// Whether a quorum stores new work without the nodes whose disks are full: their reserve is meant for finishing jobs. A silent node
-    /// stores nothing either, but is only missed where another one is full.
+    /// Returns whether a quorum can store new work without the nodes whose disks are full, whose reserve is meant for finishing
+    /// jobs. A silent node also counts as unavailable, but only if some other node is full.
     /// </summary>
     public bool HasRoom() => !_peers.Exists(IsFull) || Quorum.Reached(_state.Members!, RoomOf) > 0;
 
-    /// <summary>Whether the disk of a node that answers is full.</summary>
+    /// <summary>Returns whether any responsive peer has a full disk.</summary>
     public bool IsAnyFull() => _peers.Exists(peer => IsFull(peer) && !IsLate(peer.LastHeardMs));
 
-    /// <summary>Whether a node that answers wants a checkpoint.</summary>
+    /// <summary>Returns whether any responsive peer wants a checkpoint.</summary>
     public bool IsCheckpointWanted() => _peers.Exists(peer => peer.WantsCheckpoint && !IsLate(peer.LastHeardMs));
 
-    /// <summary>A new connection: whatever was on its way in the old one may be lost.</summary>
+    /// <summary>Called for a new connection. Messages that were in flight on the old connection may have been lost.</summary>
     public void PeerOpened(NodeId id)
     {
         if (PeerOf(id) is not { } peer) return;
@@ -196,7 +202,7 @@ internal sealed class LeaderReplication
         SendEntries(peer);
     }
 
-    /// <summary>Sends due heartbeats. False when a quorum has not answered for an election timeout.</summary>
+    /// <summary>Sends any heartbeats that are due. Returns false if no quorum has responded for an election timeout.</summary>
     public bool Tick()
     {
         if (_state.NowMs >= QuorumCheckMs)
@@ -212,8 +218,8 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// This node got no time for longer than an election timeout: what it heard before, or finds waiting in its sockets now, proves
-    /// nothing. Answers count from a new round on.
+    /// Called after this process was paused for longer than an election timeout. Earlier replies, including those buffered in the
+    /// sockets, no longer prove leadership, so only replies to a new round are counted.
     /// </summary>
     public void StartOver()
     {
@@ -224,7 +230,7 @@ internal sealed class LeaderReplication
         Beat();
     }
 
-    /// <summary>A heartbeat round that reads wait for.</summary>
+    /// <summary>Sends a round of heartbeats, which pending reads wait for.</summary>
     public void SendRound()
     {
         ulong round = _reads.NextRound();
@@ -232,7 +238,7 @@ internal sealed class LeaderReplication
         ConfirmRounds();
     }
 
-    /// <summary>Commits what a quorum holds durably, if it is of the own term.</summary>
+    /// <summary>Commits the highest entry that is durable on a quorum, if that entry belongs to the current term.</summary>
     public void CommitWhatMatches()
     {
         var index = new LogIndex(Quorum.Reached(_state.Members!, MatchOf));
@@ -270,7 +276,7 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// Tells what is committed and how much of it is known to match there: a follower that restarted has forgotten the latter.
+    /// Sends the commit index and the peer's match index. A follower that restarted no longer knows how much of its log matches.
     /// </summary>
     private void SendHeartbeat(Progress peer, ulong round)
     {
@@ -326,7 +332,9 @@ internal sealed class LeaderReplication
         }
     }
 
-    /// <summary>A peer that has not been heard from is probed without entries: they would only fill dead connections.</summary>
+    /// <summary>
+    /// A peer that has not responded recently is probed without entries, which would only fill up a dead connection.
+    /// </summary>
     private List<LogEntry> ReadFor(Progress peer)
     {
         var entries = new List<LogEntry>();
@@ -348,11 +356,14 @@ internal sealed class LeaderReplication
 
     private bool IsLate(long ms) => ms < 0 || _state.NowMs - ms > _state.Options.ElectionTimeoutMs;
 
-    /// <summary>It does better in every respect: its apply loop moves, its disk stores what it gets, and it has what is committed.</summary>
+    /// <summary>
+    /// Returns whether the peer is healthy enough to lead: its apply loop and log writes progress, and it has all committed
+    /// entries.
+    /// </summary>
     private bool CouldLead(Progress peer) =>
         peer.ApplyStuckMs <= _state.Options.ElectionTimeoutMs / MovingPart && peer.Match >= _state.CommitIndex && Stores(peer);
 
-    /// <summary>It has everything, or stored something within half an election timeout.</summary>
+    /// <summary>Returns whether the peer has every entry, or has stored a new one within half an election timeout.</summary>
     private bool Stores(Progress peer)
     {
         if (peer.LogHangs) return false;
@@ -368,13 +379,13 @@ internal sealed class LeaderReplication
         id == _state.Self || (PeerOf(id) is { Active: true } peer && !(peer.LogHangs && OthersMayDoBetter())) ? 1 : 0;
 
     /// <summary>
-    /// Whether voters whose disks work may be a quorum that commits without this leader: then nodes that answer but cannot store do not keep
-    /// it in office. Of three voters such a quorum would be this leader with one that it does not reach, which is none. And where too many
-    /// disks hang for any quorum, no other leader could commit either, while this one still confirms reads.
+    /// Returns whether the voters with working disks might form a quorum without this leader. If so, peers that respond but
+    /// cannot write do not count toward its quorum check. With three voters, such a quorum would have to include this leader. If
+    /// too many disks are stalled for any quorum, no other leader could commit either, while this one can still confirm reads.
     /// </summary>
     private bool OthersMayDoBetter() => _state.Members!.Voters.Count > 3 && Quorum.Reached(_state.Members!, StoresOf) == 1;
 
-    /// <summary>It should not lead, and not because its apply loop stands still.</summary>
+    /// <summary>A peer that is unfit to lead for a reason other than a stalled apply loop has a full disk.</summary>
     private bool IsFull(Progress peer) => peer.IsUnfit && peer.ApplyStuckMs <= _state.Options.ElectionTimeoutMs;
 
     private long RoomOf(NodeId id)
@@ -384,6 +395,8 @@ internal sealed class LeaderReplication
         return silent || IsFull(peer) ? 0 : 1;
     }
 
-    /// <summary>Whether its disk may store votes. What a silent voter said of it is old.</summary>
+    /// <summary>
+    /// Returns 1 if the node's disk may be able to persist votes. A stall reported by a now silent voter is ignored as stale.
+    /// </summary>
     private long StoresOf(NodeId id) => PeerOf(id) is { LogHangs: true } peer && !IsLate(peer.ToldApplyMs) ? 0 : 1;
 }

@@ -3,10 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Consensus;
 
-/// <summary>
-/// One immutable log entry: header and commands exactly as on disk and wire, in an array that is not changed any more.
-/// Safe from any thread.
-/// </summary>
+/// <summary>An immutable log entry: the header and commands in their on-disk and wire format. Thread-safe.</summary>
 public sealed class LogEntry
 {
     private LogEntry(EntryHeader header, ReadOnlyMemory<byte> bytes, MembershipRecord? membership)
@@ -22,21 +19,22 @@ public sealed class LogEntry
 
     public LogIndex Index => Header.Index;
 
-    /// <summary>Bytes of the whole entry, header included.</summary>
+    /// <summary>The size of the entry, including the header.</summary>
     public int SizeBytes => Bytes.Length;
 
-    /// <summary>The whole entry, header included.</summary>
+    /// <summary>The encoded entry, including the header.</summary>
     public ReadOnlyMemory<byte> Bytes { get; }
 
-    /// <summary>The command frames behind the header; see <see cref="CommandFrame.TryTake"/>.</summary>
+    /// <summary>The command frames that follow the header. See <see cref="CommandFrame.TryTake"/>.</summary>
     public ReadOnlySpan<byte> Commands => Bytes.Span[EntryHeader.Size..];
 
-    /// <summary>The membership when the only command is one, else null.</summary>
+    /// <summary>The membership if this is a membership entry, otherwise null.</summary>
     public MembershipRecord? Membership { get; }
 
     /// <summary>
-    /// Takes exactly one entry. False when the header, the checksum, the frames (their number and lengths) or a membership in it
-    /// is not as it must be; never throws. Keeps <paramref name="bytes"/>: the caller must not change them afterwards.
+    /// Parses exactly one entry. Returns false, and never throws, if the header, checksum, frame count, frame lengths or
+    /// membership are invalid. The entry keeps a reference to <paramref name="bytes"/>, which the caller must not modify
+    /// afterwards.
     /// </summary>
     public static bool TryParse(ReadOnlyMemory<byte> bytes, [NotNullWhen(true)] out LogEntry? entry)
     {
@@ -49,17 +47,14 @@ public sealed class LogEntry
         return true;
     }
 
-    /// <summary>The entry that starts a leader's term (Raft thesis 6.4).</summary>
+    /// <summary>Creates the no-op entry that starts a leader's term (Raft thesis 6.4).</summary>
     public static LogEntry TermStart(ShardId shard, Term term, LogIndex index, long timestampMs) =>
         OfOneCommand(shard, term, index, timestampMs, CommandFrame.TermStartType, [], null);
 
-    /// <summary>An entry with nothing but a membership.</summary>
-    /// <param name="shard">Whose.</param>
-    /// <param name="term">The leader's.</param>
-    /// <param name="index">Its place.</param>
-    /// <param name="timestampMs">Its stamp.</param>
-    /// <param name="membership">In effect from now on.</param>
-    /// <param name="isOfRestored">It is the first of a cluster whose state comes from a backup.</param>
+    /// <summary>
+    /// Creates an entry that contains only a membership, which takes effect immediately. <paramref name="isOfRestored"/> marks
+    /// the first membership of a cluster that was restored from a backup.
+    /// </summary>
     public static LogEntry ForMembership(
         ShardId shard, Term term, LogIndex index, long timestampMs, MembershipRecord membership, bool isOfRestored = false)
     {
@@ -68,8 +63,8 @@ public sealed class LogEntry
     }
 
     /// <summary>
-    /// An entry of command frames, which stand in <paramref name="bytes"/> behind room for the header (<see cref="EntryHeader.Size"/>). Writes the
-    /// header and keeps the array: the caller must not change it afterwards.
+    /// Creates an entry from command frames that are stored in <paramref name="bytes"/> after <see cref="EntryHeader.Size"/>
+    /// reserved bytes. The header is written in place, and the caller must not modify the buffer afterwards.
     /// </summary>
     public static LogEntry Seal(ShardId shard, Term term, LogIndex index, long timestampMs, Memory<byte> bytes, int commandCount) =>
         Seal(shard, term, index, timestampMs, bytes, commandCount, null);

@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// The log as consensus sees it: entries that are not yet known to be durable (held here) behind those that are (read from the
-/// stored log), and the checkpoint that both begin after.
+/// The log as consensus sees it: a checkpoint, followed by durable entries (read from the stored log), followed by entries that
+/// are not yet known to be durable (kept in memory here).
 /// </summary>
 internal sealed class LogView
 {
@@ -19,9 +19,9 @@ internal sealed class LogView
         CheckpointIndex = start.CheckpointIndex;
         CheckpointTerm = start.CheckpointTerm;
         bool empty = stored.LastIndex < CheckpointIndex || stored.LastIndex < stored.FirstIndex;
-        // Also in front of an empty log: it was restarted behind a checkpoint that this node had acknowledged, and that is gone.
+        // A gap can also precede an empty log, if the log restarted after an acknowledged checkpoint that has since been lost.
         bool hole = stored.FirstIndex > CheckpointIndex.Next;
-        // A crash between a received checkpoint and the restart of the log leaves a tail that conflicts with what is committed.
+        // A crash between receiving a checkpoint and restarting the log leaves a tail that conflicts with committed entries.
         bool parted = !empty && stored.TermAt(CheckpointIndex) is { } term && CheckpointIndex.Value > 0 && term != CheckpointTerm;
         if (hole) LostTail = (stored.TermAt(stored.LastIndex) ?? CheckpointTerm, stored.LastIndex);
         ContinuesCheckpoint = !empty && !hole && !parted;
@@ -42,7 +42,7 @@ internal sealed class LogView
         Durable = LastIndex;
     }
 
-    /// <summary>Entries up to here are covered by a durable checkpoint; zero when there is none.</summary>
+    /// <summary>The last index covered by a durable checkpoint, or zero if there is none.</summary>
     public LogIndex CheckpointIndex { get; private set; }
 
     public Term CheckpointTerm { get; private set; }
@@ -51,30 +51,30 @@ internal sealed class LogView
 
     public Term LastTerm { get; private set; }
 
-    /// <summary>Everything up to here is durable on this node.</summary>
+    /// <summary>The last index that is durable on this node.</summary>
     public LogIndex Durable { get; private set; }
 
-    /// <summary>Bytes of entries that are not known to be durable.</summary>
+    /// <summary>The total size of the entries that are not yet known to be durable.</summary>
     public long UnstableBytes { get; private set; }
 
-    /// <summary>What the stored log held behind a gap to the checkpoint and could not be used: a floor for votes.</summary>
+    /// <summary>
+    /// The last entry of a stored log that was unusable because of a gap after the checkpoint. It serves as the vote floor.
+    /// </summary>
     public (Term Term, LogIndex Index)? LostTail { get; }
 
-    /// <summary>At the start, the stored log could be used; else it has to restart behind the checkpoint.</summary>
+    /// <summary>Whether the stored log was usable at startup. If not, it must restart after the checkpoint.</summary>
     public bool ContinuesCheckpoint { get; }
 
-    /// <summary>The first entry that can be sent.</summary>
+    /// <summary>The index of the first entry that can be sent.</summary>
     public LogIndex FirstIndex => LogIndex.Max(_stored.FirstIndex, _floor.Next);
 
     /// <summary>
-    /// False while an overwrite of the log's end is not durable. A second one must wait: with two on their way to the disk, a
-    /// report "durable through (index, term)" could mean the version before the first of them.
+    /// False while an overwrite of the log's tail is not yet durable. A second overwrite must wait, because with two in flight, a
+    /// report of "durable through (index, term)" could refer to the log as it was before the first one.
     /// </summary>
     public bool MayTruncate => _supersededFrom.Value == 0;
 
-    /// <summary>
-    /// The term of an entry; zero before the first entry; null when it is not known (never zero for "unknown").
-    /// </summary>
+    /// <summary>Returns the term of an entry, zero for index zero, or null if the term is unknown.</summary>
     public Term? TermAt(LogIndex index)
     {
         if (index.Value == 0) return Term.Zero;
@@ -85,12 +85,14 @@ internal sealed class LogView
         return index < FirstIndex ? null : _stored.TermAt(index);
     }
 
-    /// <summary>Whether a log ending in this entry is at least as up to date as this one (Raft thesis 3.6.1).</summary>
+    /// <summary>
+    /// Returns whether a log that ends with the given entry is at least as up to date as this one (Raft thesis 3.6.1).
+    /// </summary>
     public bool IsUpToDate(Term lastTerm, LogIndex lastIndex) => (lastTerm, lastIndex).CompareTo((LastTerm, LastIndex)) >= 0;
 
     /// <summary>
-    /// The last entry at or before <paramref name="index"/> whose term is at most <paramref name="term"/>, or that is not known
-    /// here: everything behind it cannot match a log that has <paramref name="term"/> at <paramref name="index"/>.
+    /// Returns the last entry at or before <paramref name="index"/> whose term is unknown or at most <paramref name="term"/>. No
+    /// later entry can match a log that has <paramref name="term"/> at <paramref name="index"/>.
     /// </summary>
     public LogIndex LastPossibleMatch(LogIndex index, Term term, LogIndex atLeast)
     {
@@ -98,7 +100,7 @@ internal sealed class LogView
         LogIndex low = LogIndex.Max(atLeast, LogIndex.Min(high, FirstIndex.Previous));
         while (low < high)
         {
-            // Terms never fall along a log, so halving finds the place.
+            // Terms never decrease along a log, so a binary search works.
             LogIndex middle = low + ((high - low + 1) / 2);
             if (TermAt(middle) is { } here && here > term) high = middle.Previous;
             else low = middle;
@@ -107,19 +109,21 @@ internal sealed class LogView
         return low;
     }
 
-    /// <summary>Appends one entry; whatever stands at or after its index is gone.</summary>
+    /// <summary>Appends an entry, first removing any entries at or after its index.</summary>
     public void Append(LogEntry entry)
     {
         if (entry.Index <= LastIndex) TruncateBefore(entry.Index);
-        Invariant.That(entry.Index == LastIndex.Next, "an entry goes behind the last one");
-        Invariant.That(entry.Term >= LastTerm, "terms never fall along a log");
+        Invariant.That(entry.Index == LastIndex.Next, "an appended entry follows the last entry");
+        Invariant.That(entry.Term >= LastTerm, "terms never decrease along a log");
         _unstable.Add(entry);
         UnstableBytes += entry.SizeBytes;
         LastIndex = entry.Index;
         LastTerm = entry.Term;
     }
 
-    /// <summary>The own log is durable through an entry of this term. False when that entry is no longer in the log.</summary>
+    /// <summary>
+    /// Records that the local log is durable through the given entry. Returns false if that entry is no longer in the log.
+    /// </summary>
     public bool Persisted(LogIndex index, Term term)
     {
         if (index <= Durable || TermAt(index) != term) return false;
@@ -129,7 +133,9 @@ internal sealed class LogView
         return true;
     }
 
-    /// <summary>Reads contiguous entries for sending; 0 when <paramref name="from"/> cannot be read, or not yet.</summary>
+    /// <summary>
+    /// Reads contiguous entries for sending. Returns 0 if <paramref name="from"/> is unavailable or not in memory yet.
+    /// </summary>
     public int Read(LogIndex from, LogIndex to, long maxBytes, List<LogEntry> into)
     {
         if (from < FirstIndex || from > LastIndex) return 0;
@@ -155,14 +161,16 @@ internal sealed class LogView
         return count;
     }
 
-    /// <summary>A durable checkpoint of our own covers the log up to here.</summary>
+    /// <summary>Records that a durable local checkpoint covers the log through the given entry.</summary>
     public void Compact(LogIndex index, Term term)
     {
         CheckpointIndex = index;
         CheckpointTerm = term;
     }
 
-    /// <summary>A received checkpoint is durable. True when the log continues behind it, false when it now ends there.</summary>
+    /// <summary>
+    /// Installs a durable checkpoint from a peer. Returns true if the log's tail is kept, or false if the log now ends there.
+    /// </summary>
     public bool Install(LogIndex index, Term term)
     {
         bool keepsTail = TermAt(index) == term;
@@ -197,8 +205,8 @@ internal sealed class LogView
 
     private void TruncateBefore(LogIndex index)
     {
-        Invariant.That(MayTruncate, "one overwrite is durable before the next begins");
-        Invariant.That(index > CheckpointIndex, "what a checkpoint covers is never overwritten");
+        Invariant.That(MayTruncate, "an overwrite is durable before the next one starts");
+        Invariant.That(index > CheckpointIndex, "entries covered by a checkpoint are never overwritten");
         Term? term = TermAt(index.Previous);
         Invariant.That(term is not null, "the entry before an overwrite is known");
         if (index <= Durable)

@@ -3,8 +3,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// One message between two nodes of a shard; one shape for all kinds, unused fields keep their defaults. From, To, Shard and
-/// Term are always set. Not changed after it was handed out, except that the runtime stamps <see cref="WallUnixMs"/>.
+/// A Raft message between two nodes of a shard. All kinds share this class, and unused fields keep their defaults. From, To,
+/// Shard and Term are always set. A message is not modified after it is emitted, except that the runtime sets
+/// <see cref="WallUnixMs"/>.
 /// </summary>
 public sealed class Message
 {
@@ -12,7 +13,7 @@ public sealed class Message
     {
     }
 
-    /// <summary>From this node, in its present term.</summary>
+    /// <summary>Creates a message from this node in its current term.</summary>
     internal Message(NodeState sender, MessageKind kind, NodeId to)
     {
         (Kind, Shard, From, To, Term) = (kind, sender.Options.Shard, sender.Self, to, sender.Term);
@@ -27,13 +28,17 @@ public sealed class Message
     public NodeId To { get; init; }
 
     /// <summary>
-    /// The sender's term; of PreVote, and of a PreVoteReply that grants, the term that the candidate would start.
+    /// The sender's term. In a PreVote or a granting PreVoteReply, it is the term that the candidate would start.
     /// </summary>
     public Term Term { get; init; }
 
     /// <summary>
-    /// Append: the entry before the first one. Heartbeat: the last entry that the receiver acknowledged. Votes: the candidate's
-    /// last entry. AppendReply: the last entry that is durable and matches, or of a rejection the Index that was rejected. CheckpointOffer: what the leader's checkpoint covers.
+    /// Depends on the kind:
+    /// Append: the entry that precedes the first one sent.
+    /// Heartbeat: the last entry that the receiver acknowledged.
+    /// PreVote and Vote: the candidate's last entry.
+    /// AppendReply: the last durable matching entry or, in a rejection, the rejected index.
+    /// CheckpointOffer: the last entry that the leader's checkpoint covers.
     /// </summary>
     public LogIndex Index { get; init; }
 
@@ -43,44 +48,48 @@ public sealed class Message
     /// <summary>The leader's commit index (Append, Heartbeat).</summary>
     public LogIndex Commit { get; init; }
 
-    /// <summary>Replies: the answer is no. HeartbeatReply: the sender's log hangs, see <see cref="RaftNode.LogHangs"/>.</summary>
+    /// <summary>In a reply, whether the request was rejected. In a HeartbeatReply, see <see cref="RaftNode.LogHangs"/>.</summary>
     public bool Reject { get; init; }
 
-    /// <summary>Rejected Append: the follower's last entry that may match, with its term.</summary>
+    /// <summary>In a rejecting AppendReply, the follower's last entry that may match.</summary>
     public LogIndex HintIndex { get; init; }
 
     /// <summary>The term of the entry at <see cref="HintIndex"/>.</summary>
     public Term HintTerm { get; init; }
 
-    /// <summary>Vote of a leadership transfer: leader stickiness does not apply. HeartbeatReply: the sender wants a checkpoint.</summary>
+    /// <summary>
+    /// In a Vote, marks a leadership transfer, which overrides leader stickiness. In a HeartbeatReply, requests a checkpoint.
+    /// </summary>
     public bool Force { get; init; }
 
-    /// <summary>HeartbeatReply: the sender should not lead, see <see cref="RaftNode.IsUnfit"/>.</summary>
+    /// <summary>In a HeartbeatReply, whether the sender should not lead. See <see cref="RaftNode.IsUnfit"/>.</summary>
     public bool Unfit { get; init; }
 
     /// <summary>
-    /// HeartbeatReply: so long the sender's apply loop has stood still in its work, see <see cref="RaftNode.ApplyStuckSinceMs"/>; 0 while it
-    /// moves or rests. Null: the sender is of a version that does not say.
+    /// In a HeartbeatReply, how long the sender's apply loop has been stalled (see <see cref="RaftNode.ApplyStuckSinceMs"/>), or
+    /// 0 if it is progressing or idle. Null if the sender's version does not report this.
     /// </summary>
     public long? ApplyStuckMs { get; init; }
 
     /// <summary>
-    /// The leader's newest read round (Append, Heartbeat), echoed by replies. A Heartbeat with round 0 only tells the commit
-    /// index and wants no reply.
+    /// The leader's latest read round (Append, Heartbeat), which replies echo. A Heartbeat with round 0 only carries the commit
+    /// index and gets no reply.
     /// </summary>
     public ulong Context { get; init; }
 
-    /// <summary>Append: the entries behind <see cref="Index"/>, contiguous. Never null.</summary>
+    /// <summary>In an Append, the contiguous entries that follow <see cref="Index"/>. Never null.</summary>
     public IReadOnlyList<LogEntry> Entries { get; init; } = [];
 
-    /// <summary>The sender's wall clock (Unix ms), stamped by the runtime when it sends; 0 inside this room.</summary>
+    /// <summary>
+    /// The sender's wall clock in Unix milliseconds. The runtime sets it when sending; within this project it is 0.
+    /// </summary>
     public long WallUnixMs { get; set; }
 
     /// <summary>
-    /// The sender's incarnation, set by the receiver of the frame (it stands in the frame's header, not in the message). A reply
-    /// from an incarnation that the membership does not name counts for nothing: it must be set for replies, or an old voter's
-    /// place would be taken by a blank node. Requests are taken from any incarnation: a node that is behind holds an old
-    /// membership, which may not name the present leader's. None means that it was checked before.
+    /// The sender's incarnation, which the receiver copies from the frame header. It must be set for replies: a reply from an
+    /// incarnation that is not in the membership is ignored, because a blank node could otherwise act as the voter that it
+    /// replaced. Requests are accepted from any incarnation, because a lagging node's membership may not list the current
+    /// leader's. None means that the incarnation was already checked.
     /// </summary>
     public Incarnation FromIncarnation { get; set; }
 }

@@ -1,6 +1,6 @@
 namespace RaftQueue.Consensus;
 
-/// <summary>What a <see cref="Message"/> is. The numbers are the wire's.</summary>
+/// <summary>The kind of a <see cref="Message"/>. The numeric values are part of the wire format.</summary>
 public enum MessageKind : byte
 {
     PreVote = 1,

@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// Builds outgoing messages and holds back those that promise what is not durable yet: a message speaks in a term only when that
-/// term is durable here, and a vote is told only when it is.
+/// Builds outgoing messages and holds back those that depend on state that is not yet durable. A message is only sent once its
+/// term is durable on this node, and a vote is only granted once that vote is durable.
 /// </summary>
 internal sealed class Messages(NodeState state)
 {
@@ -79,10 +79,10 @@ internal sealed class Messages(NodeState state)
         LogTerm = state.Log.CheckpointTerm,
     });
 
-    /// <summary>Another term began: what was to be said in the old one is void.</summary>
+    /// <summary>Discards the held messages when a new term starts.</summary>
     public void DropHeld() => _held.Clear();
 
-    /// <summary>More is durable: sends what waited for it.</summary>
+    /// <summary>Sends the held messages whose state has become durable.</summary>
     public void ReleaseHeld()
     {
         int kept = 0;
@@ -98,14 +98,14 @@ internal sealed class Messages(NodeState state)
 
     private void Send(Message message)
     {
-        Invariant.That(message.To != state.Self, "a node does not write to itself");
+        Invariant.That(message.To != state.Self, "a node does not send messages to itself");
         if (MayLeave(message))
         {
             state.Effects.Messages.Add(message);
             return;
         }
 
-        // A newer one of a kind says all that an older one did, so what is held is bounded by kinds and peers.
+        // A newer message supersedes an older one of the same kind, so at most one is held per kind and peer.
         _held.RemoveAll(held => held.Kind == message.Kind && held.To == message.To);
         _held.Add(message);
     }

@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Consensus;
 
-/// <summary>What the parts of a node share: its identity, its term and role, its log and what it has asked of the world.</summary>
+/// <summary>The state that the components of a Raft node share: identity, term, role, log and pending effects.</summary>
 internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource random)
 {
     private const int LacksStateTimeouts = 10;
@@ -23,7 +23,7 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
 
     public NodeId Vote { get; private set; }
 
-    /// <summary>The newest hard state known to be durable.</summary>
+    /// <summary>The latest hard state that is known to be durable.</summary>
     public HardState Durable { get; private set; }
 
     public Role Role { get; private set; }
@@ -32,7 +32,7 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
 
     public LogIndex CommitIndex { get; private set; }
 
-    /// <summary>Monotonic; never falls.</summary>
+    /// <summary>The current monotonic time, which never decreases.</summary>
     public long NowMs { get; set; }
 
     /// <summary>See <see cref="RaftNode.LogHangs"/>.</summary>
@@ -44,7 +44,10 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     /// <summary>See <see cref="RaftNode.LacksState"/>.</summary>
     public bool LacksState { get; set; }
 
-    /// <summary>How long the apply loop has stood still in its work; 0 while it moves or rests. Without a state it has no work: that is long.</summary>
+    /// <summary>
+    /// How long the apply loop has been stalled, or 0 if it is progressing or idle. A node without its state reports a long
+    /// stall.
+    /// </summary>
     public long ApplyStuckMs =>
         LacksState ? LacksStateTimeouts * Options.ElectionTimeoutMs : ApplyStuckSinceMs is { } since ? Math.Max(0, NowMs - since) : 0;
 
@@ -62,16 +65,18 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     /// <summary>See <see cref="RaftNode.HasBegun"/>.</summary>
     public bool HasBegun => Log.LastIndex > Log.CheckpointIndex || Membership.CurrentIndex.Value > 0;
 
-    /// <summary>This incarnation of this node is counted in agreements.</summary>
+    /// <summary>Whether this incarnation of the node counts toward quorums.</summary>
     public bool IsVoter => IsVoterIn(Members);
 
     /// <summary>
-    /// A voter, or one before the newest membership, which is not known to be committed: perhaps no other node has that, and without this node the
-    /// others are no majority of the one before (Raft thesis 4.2.2).
+    /// Whether this node is a voter, or was one before a membership change that is not known to be committed. In that case, no
+    /// other node may have the new membership, and the others may not form a majority of the old one (Raft thesis 4.2.2).
     /// </summary>
     public bool MayLead => IsVoter || (Membership.CurrentIndex > CommitIndex && IsVoterIn(Membership.Previous));
 
-    /// <summary>This incarnation of this node is a member, or was one before the newest membership, as with <see cref="MayLead"/>.</summary>
+    /// <summary>
+    /// Whether this incarnation is a member, or was one before an uncommitted membership change. See <see cref="MayLead"/>.
+    /// </summary>
     public bool IsNamed => IsNamedIn(Members) || (Membership.CurrentIndex > CommitIndex && IsNamedIn(Membership.Previous));
 
     private bool IsNamedIn(MembershipRecord? members) => members?.Names(Self, Options.SelfIncarnation) == true;
@@ -87,10 +92,10 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
         CommitIndex = commit;
     }
 
-    /// <summary>Enters a higher term, having voted for <paramref name="vote"/> in it, or not at all.</summary>
+    /// <summary>Starts a higher term with a vote for <paramref name="vote"/>, which may be none.</summary>
     public void StartTerm(Term term, NodeId vote)
     {
-        Invariant.That(term > Term, "a term never falls and is entered once");
+        Invariant.That(term > Term, "a new term is higher than the current term");
         Term = term;
         Vote = vote;
         Leader = NodeId.None;
@@ -100,17 +105,17 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
 
     public void CastVote(NodeId candidate)
     {
-        Invariant.That(Vote.IsNone || Vote == candidate, "a node votes once a term");
+        Invariant.That(Vote.IsNone || Vote == candidate, "a node votes at most once per term");
         if (Vote == candidate) return;
         Vote = candidate;
         Effects.HardStateToSave = new HardState(Term, Vote);
     }
 
-    /// <summary>False when a newer state was already known to be durable.</summary>
+    /// <summary>Records a durable hard state. Returns false if a newer one was already known to be durable.</summary>
     public bool HardStatePersisted(HardState state)
     {
         if (state.Term < Durable.Term || (state.Term == Durable.Term && !Durable.Vote.IsNone)) return false;
-        Invariant.That(state.Term <= Term, "only what was decided becomes durable");
+        Invariant.That(state.Term <= Term, "the durable term does not exceed the current term");
         Durable = state;
         return true;
     }
@@ -125,13 +130,13 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
 
     public void Commit(LogIndex index)
     {
-        Invariant.That(index <= Log.LastIndex, "what is committed is held");
+        Invariant.That(index <= Log.LastIndex, "the commit index does not exceed the last index");
         if (index <= CommitIndex) return;
         CommitIndex = index;
         Effects.CommitAdvanced = true;
     }
 
-    /// <summary>Appends to the log and asks for it to be written; an overwrite never reaches what is committed.</summary>
+    /// <summary>Appends an entry to the log and requests that it be written. Committed entries are never overwritten.</summary>
     public void Append(LogEntry entry)
     {
         Invariant.That(entry.Index > CommitIndex, "a committed entry is never overwritten");

@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// A follower as its leader sees it, for display. <see cref="LastHeardMs"/> is monotonic; -1 before the first reply.
-/// <see cref="IsUnfit"/>: its log's disk hangs or is full, so it should not lead.
+/// A leader's view of a follower, for display. <see cref="LastHeardMs"/> is a monotonic time, or -1 before the first reply.
+/// <see cref="IsUnfit"/> means that the follower should not lead because its log disk is stalled or full.
 /// </summary>
 public readonly record struct PeerProgress(
     NodeId Id,

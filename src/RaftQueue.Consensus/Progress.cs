@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Consensus;
 
-/// <summary>What a leader knows about one follower or learner.</summary>
+/// <summary>The leader's replication state for one follower or learner.</summary>
 internal sealed class Progress(MemberInfo member, LogIndex next)
 {
     private readonly Queue<(LogIndex Last, long Bytes)> _inflight = new();
@@ -16,52 +16,58 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
 
     public ProgressState State { get; private set; } = ProgressState.Probe;
 
-    /// <summary>The log is known to be durable there and the same as ours up to here.</summary>
+    /// <summary>The last index through which the peer's log is known to be durable and to match the leader's.</summary>
     public LogIndex Match { get; private set; }
 
-    /// <summary>The next entry to send.</summary>
+    /// <summary>The index of the next entry to send.</summary>
     public LogIndex Next { get; private set; } = next;
 
-    /// <summary>The newest commit index that was sent to it.</summary>
+    /// <summary>The highest commit index that was sent to the peer.</summary>
     public LogIndex ToldCommit { get; set; }
 
-    /// <summary>Probing: one Append is on its way; the next follows its reply or the next heartbeat.</summary>
+    /// <summary>
+    /// While probing, whether an Append is in flight. The next one is sent after its reply or the next heartbeat.
+    /// </summary>
     public bool ProbeSent { get; set; }
 
-    /// <summary>What it needs next has to come from the own disk first: the next reply to a heartbeat tries again.</summary>
+    /// <summary>
+    /// Whether the next entries must first be loaded from the leader's disk. The next heartbeat reply triggers a retry.
+    /// </summary>
     public bool AwaitsDisk { get; set; }
 
-    /// <summary>The newest read round that the peer has answered.</summary>
+    /// <summary>The latest read round that the peer has acknowledged.</summary>
     public ulong Round { get; private set; }
 
-    /// <summary>Heard from in the running check-quorum window.</summary>
+    /// <summary>Whether the peer has responded in the current check-quorum interval.</summary>
     public bool Active { get; set; }
 
-    /// <summary>As it said last: it answers, and its disk stores nothing.</summary>
+    /// <summary>Whether the peer last reported stalled log writes.</summary>
     public bool LogHangs { get; set; }
 
-    /// <summary>As it said last: it should not lead.</summary>
+    /// <summary>Whether the peer last reported that it should not lead.</summary>
     public bool IsUnfit { get; set; }
 
-    /// <summary>It said so with its last heartbeat reply.</summary>
+    /// <summary>Whether the peer requested a checkpoint in its last heartbeat reply.</summary>
     public bool WantsCheckpoint { get; set; }
 
-    /// <summary>As it said last: so long its apply loop has stood still in its work.</summary>
+    /// <summary>How long the peer's apply loop had been stalled, according to its last report.</summary>
     public long ApplyStuckMs { get; private set; }
 
-    /// <summary>When it said that, monotonic milliseconds; -1 before.</summary>
+    /// <summary>The monotonic time of that report, or -1 if there was none.</summary>
     public long ToldApplyMs { get; private set; } = -1;
 
-    /// <summary>Nothing of what is on its way was answered between the last two heartbeats: it may be lost.</summary>
+    /// <summary>
+    /// Whether no in-flight message was acknowledged between the last two heartbeats, which suggests that they were lost.
+    /// </summary>
     public bool Stalled { get; set; }
 
-    /// <summary>Monotonic milliseconds; -1 before the first reply.</summary>
+    /// <summary>The monotonic time of the last reply, or -1 before the first one.</summary>
     public long LastHeardMs { get; private set; } = -1;
 
-    /// <summary>When it last stored something new; -1 before.</summary>
+    /// <summary>The time at which the peer last stored a new entry, or -1 if it has not.</summary>
     public long StoredMs { get; private set; } = -1;
 
-    /// <summary>Bytes of entries sent and not acknowledged.</summary>
+    /// <summary>The total size of the entries that were sent but not yet acknowledged.</summary>
     public long InflightBytes { get; private set; }
 
     public bool WindowFull(RaftOptions options) =>
@@ -80,7 +86,9 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
         ToldApplyMs = nowMs;
     }
 
-    /// <summary>A heartbeat is sent: notices when what was on its way at the last one is still not answered.</summary>
+    /// <summary>
+    /// Called for each heartbeat. Detects whether the messages that were in flight at the previous one are still unacknowledged.
+    /// </summary>
     public void Beat()
     {
         bool probing = State == ProgressState.Probe && ProbeSent;
@@ -91,7 +99,7 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
         _matchAtBeat = Match;
     }
 
-    /// <summary>Entries up to <paramref name="last"/> have left.</summary>
+    /// <summary>Records that the entries through <paramref name="last"/> were sent.</summary>
     public void Sent(LogIndex last, long bytes)
     {
         if (State == ProgressState.Replicate)
@@ -107,7 +115,7 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
     }
 
     /// <summary>
-    /// The peer holds our log durably through <paramref name="match"/>. False when that is no news and changes nothing.
+    /// Records that the peer has durably stored the log through <paramref name="match"/>. Returns false if this changes nothing.
     /// </summary>
     public bool Acknowledge(LogIndex match, LogIndex firstSendable, long nowMs)
     {
@@ -139,10 +147,10 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
     }
 
     /// <summary>
-    /// The peer does not hold the entry at <paramref name="rejected"/> that preceded an Append. False when the rejection is older
-    /// than what is known. <paramref name="possible"/> is the last entry that may match.
-    /// A peer that answers a probe of entries that it once acknowledged with a rejection has lost them (a damaged log that waits
-    /// for its vote floor): what is known of it falls back, what is committed does not.
+    /// Handles a rejected Append whose preceding entry was <paramref name="rejected"/>. <paramref name="possible"/> is the last
+    /// entry that may match. Returns false if the rejection is stale. A peer that rejects a probe for entries that it once
+    /// acknowledged has lost them to corruption and is below its vote floor. Its match index then moves back, but the commit
+    /// index does not.
     /// </summary>
     public bool Refuse(LogIndex rejected, LogIndex possible)
     {

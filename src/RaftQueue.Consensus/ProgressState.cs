@@ -1,14 +1,14 @@
 namespace RaftQueue.Consensus;
 
-/// <summary>How a leader feeds a follower.</summary>
+/// <summary>The mode in which a leader replicates to a follower.</summary>
 public enum ProgressState
 {
-    /// <summary>Where the logs part is not known: one Append at a time.</summary>
+    /// <summary>The point where the logs diverge is unknown, so one Append is sent at a time.</summary>
     Probe,
 
-    /// <summary>The logs match: pipelined within the window.</summary>
+    /// <summary>The logs match, so Appends are pipelined within the window.</summary>
     Replicate,
 
-    /// <summary>The follower needs entries that the leader no longer has: it is offered a checkpoint.</summary>
+    /// <summary>The follower needs entries that the leader no longer has, so it is offered a checkpoint.</summary>
     Checkpoint,
 }

@@ -1,18 +1,24 @@
 namespace RaftQueue.Consensus;
 
-/// <summary>What became of a proposal. Whatever is not <see cref="Accepted"/> left no trace.</summary>
+/// <summary>
+/// The result of a proposal. Any result other than <see cref="Accepted"/> means that the proposal had no effect.
+/// </summary>
 public enum ProposeResult
 {
     Accepted,
 
     NotLeader,
 
-    /// <summary>Leadership is being handed over.</summary>
+    /// <summary>A leadership transfer is in progress.</summary>
     Transferring,
 
-    /// <summary>Too many bytes are uncommitted or not durable here (<see cref="RaftOptions.MaxUncommittedBytes"/>).</summary>
+    /// <summary>
+    /// Too many bytes are uncommitted or not yet durable locally. See <see cref="RaftOptions.MaxUncommittedBytes"/>.
+    /// </summary>
     Full,
 
-    /// <summary>A membership that is not the wanted one, or anything else before the first entry.</summary>
+    /// <summary>
+    /// The entry is a membership other than the expected one, or the log does not have its initial membership yet.
+    /// </summary>
     NotWanted,
 }

@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Consensus;
 
-/// <summary>How an election stands.</summary>
+/// <summary>The state of an election.</summary>
 internal enum VoteTally
 {
     Open,
@@ -11,12 +11,12 @@ internal enum VoteTally
 }
 
 /// <summary>
-/// Agreement over all voters, never over the replies received. Of a joint membership both halves must agree (Raft thesis 4.3).
-/// An outgoing voter whose node lives on under another incarnation cannot agree to anything any more.
+/// Quorum calculations, which always cover all voters and not only those that replied. A joint membership requires a majority of
+/// both halves (Raft thesis 4.3). An outgoing voter that was replaced by a new incarnation never counts toward a majority.
 /// </summary>
 internal static class Quorum
 {
-    /// <summary>The largest value that a quorum has reached or passed. Values are not negative.</summary>
+    /// <summary>Returns the highest value that a quorum has reached. Values must not be negative.</summary>
     public static long Reached(MembershipRecord membership, Func<NodeId, long> valueOf)
     {
         long reached = OfHalf(membership, membership.Voters, valueOf);
@@ -24,7 +24,8 @@ internal static class Quorum
     }
 
     /// <summary>
-    /// Counts votes: 1 is yes, -1 is no, 0 may still come. Lost when even all open votes would not win.
+    /// Counts votes: 1 is granted, -1 is rejected and 0 is outstanding. The election is lost if the outstanding votes cannot win
+    /// it.
     /// </summary>
     public static VoteTally Tally(MembershipRecord membership, Func<NodeId, long> voteOf) =>
         Reached(membership, voter => 2 + voteOf(voter)) switch

@@ -3,9 +3,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// One shard's Raft on one node: values in, effects out. Single-threaded; knows no IO, clock, thread or randomness but what it is
-/// given. Each input takes the monotonic time in milliseconds and may add to <see cref="Effects"/>, which the caller drains after
-/// each batch of inputs, before it lets time pass.
+/// The Raft state machine of one shard on one node. It is single-threaded and deterministic: it performs no I/O and gets its time
+/// and randomness from the caller. Each input takes the monotonic time in milliseconds and may add to <see cref="Effects"/>,
+/// which the caller must drain after each batch of inputs, before time advances.
 /// </summary>
 public sealed class RaftNode
 {
@@ -22,8 +22,8 @@ public sealed class RaftNode
     {
         options.Check();
         bool checkpoint = start.CheckpointIndex.Value > 0;
-        Invariant.That(checkpoint || start.CheckpointMembership is null, "a membership is that of a checkpoint");
-        Invariant.That(checkpoint == start.CheckpointTerm.Value > 0, "a checkpoint knows its term");
+        Invariant.That(checkpoint || start.CheckpointMembership is null, "a checkpoint membership requires a checkpoint");
+        Invariant.That(checkpoint == start.CheckpointTerm.Value > 0, "a checkpoint has both an index and a term");
         var log = new LogView(stored, start);
         _state = new NodeState(options, log, random) { NowMs = nowMs };
         _state.Restore(start.HardState ?? default, log.LastTerm, start.CheckpointIndex);
@@ -44,12 +44,12 @@ public sealed class RaftNode
         _elections = new Elections(_state, _messages, this, start);
     }
 
-    /// <summary>Drained by the caller; always the same object.</summary>
+    /// <summary>The pending effects, which the caller drains. The same object is always returned.</summary>
     public Effects Effects => _state.Effects;
 
     public Term Term => _state.Term;
 
-    /// <summary>The leader of the term as far as known, else none.</summary>
+    /// <summary>The leader of the current term, or none if it is unknown.</summary>
     public NodeId Leader => _state.Leader;
 
     public Role Role => _state.Role;
@@ -57,8 +57,8 @@ public sealed class RaftNode
     public LogIndex CommitIndex => _state.CommitIndex;
 
     /// <summary>
-    /// What is committed by the word of the leader at the last contact. Zero until an entry of its term is: a new leader, one that was just started
-    /// above all, does not know before how much of its log is committed (Raft thesis 6.4).
+    /// The commit index that the leader last reported. It is zero until an entry of the leader's term is committed, because until
+    /// then a new leader, especially one that just restarted, does not know how much of its log is committed (Raft thesis 6.4).
     /// </summary>
     public LogIndex KnownCommit
     {
@@ -73,42 +73,51 @@ public sealed class RaftNode
 
     public Term LastTerm => _state.Log.LastTerm;
 
-    /// <summary>The own log is durable through here.</summary>
+    /// <summary>The last index that is durable in the local log.</summary>
     public LogIndex DurableIndex => _state.Log.Durable;
 
-    /// <summary>The cluster has begun, as far as this node knows: it holds an entry, or a checkpoint of a cluster and not of a backup.</summary>
+    /// <summary>
+    /// Whether this node knows that the cluster was bootstrapped: it has a log entry, or a checkpoint that is not from a backup.
+    /// </summary>
     public bool HasBegun => _state.HasBegun;
 
-    /// <summary>The membership in effect (the newest in the log, committed or not); null while the node holds none.</summary>
+    /// <summary>
+    /// The effective membership, which is the latest one in the log, committed or not. Null if the node has none.
+    /// </summary>
     public MembershipRecord? Membership => _state.Members;
 
-    /// <summary>The entry of the membership in effect; zero for a provisional one.</summary>
+    /// <summary>The log index of the effective membership, or zero if it is provisional.</summary>
     public LogIndex MembershipIndex => _state.Membership.CurrentIndex;
 
     /// <summary>
-    /// Whether the node may campaign, and vote for any candidate that is as up to date: its membership names it, and nothing that it promised
-    /// is lost.
+    /// Whether the node may campaign and vote for any candidate that is at least as up to date. This requires that it is a member
+    /// and has lost neither its hard state nor acknowledged entries.
     /// </summary>
     public bool CanVote => _elections.CanVote;
 
-    /// <summary>The log has lost what it once held and does not hold it again yet.</summary>
+    /// <summary>Whether the log has lost entries and has not recovered them yet.</summary>
     public bool LacksLog => _elections.LacksLog;
 
-    /// <summary>Leader, and an entry of its own term is committed: it knows all that is committed.</summary>
+    /// <summary>
+    /// Whether this node is the leader and has committed an entry in its term, so that it knows the full commit index.
+    /// </summary>
     public bool LeaderReady => _replication.Ready;
 
     /// <summary>
-    /// Leader with nothing proposed in its term yet: the runtime proposes <see cref="LogEntry.TermStart"/> or any other entry.
-    /// False before the first entry: then <see cref="WantsMembership"/> comes first.
+    /// Whether this node is a leader that has not proposed anything in its term. The runtime must then propose
+    /// <see cref="LogEntry.TermStart"/> or any other entry. False for an empty log, where <see cref="WantsMembership"/> comes
+    /// first.
     /// </summary>
     public bool WantsTermStart => Role == Role.Leader && _state.HasBegun && !_replication.TermStarted;
 
-    /// <summary>The membership that the leader wants proposed now (first entry, swap, promotion, end of a joint one), or null.</summary>
+    /// <summary>
+    /// The membership that the runtime should propose now (initial, swap, promotion, or leaving a joint membership), or null.
+    /// </summary>
     public MembershipRecord? WantsMembership => _changes.Wanted;
 
     /// <summary>
-    /// Told by the caller: this node's log has stored nothing for long though it was asked to. It answers heartbeats and says so; it neither
-    /// campaigns nor grants pre-votes, because it could not store a vote.
+    /// Set by the caller when log writes have been stalled for a long time. The node reports this in heartbeat replies, and
+    /// neither campaigns nor grants pre-votes, because it could not persist a vote.
     /// </summary>
     public bool LogHangs
     {
@@ -117,8 +126,9 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// Told by the caller: the log here is whole, and the state in front of it is being fetched. What was acknowledged is held, so votes count as
-    /// ever; the node itself campaigns only when no other has for a while, as when it alone has all that is committed.
+    /// Set by the caller while the log is intact but the state that precedes it is being fetched. The node votes normally,
+    /// because it has every entry that it acknowledged. It only campaigns after a long time without a leader, for example if no
+    /// other node has all committed entries.
     /// </summary>
     public bool LacksState
     {
@@ -127,8 +137,8 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// Told by the caller: since when, by the time of these calls, the apply loop has stood still in the middle of its work; null while it
-    /// moves or rests. Leaders are told how long that is with every answer to a heartbeat.
+    /// Set by the caller to the monotonic time since which the apply loop has been stalled, or null if it is progressing or idle.
+    /// Every heartbeat reply reports the duration of the stall to the leader.
     /// </summary>
     public long? ApplyStuckSinceMs
     {
@@ -137,30 +147,37 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// The apply loop has stood still for longer than an election timeout: what is committed is not applied here, and no request is answered. The
-    /// node does not campaign, since it could not serve as a leader.
+    /// Whether the apply loop has been stalled for longer than an election timeout. The node then cannot apply committed entries
+    /// or respond to requests, so it does not campaign.
     /// </summary>
     public bool ApplyHangs => _state.ApplyHangs;
 
-    /// <summary>Told by the caller: this node stores what it is sent but should not lead (a full disk). Leaders hand over to others.</summary>
+    /// <summary>
+    /// Set by the caller if this node can replicate but should not lead, as with a full disk. Leaders prefer other successors.
+    /// </summary>
     public bool IsUnfit { get => _state.IsUnfit; set => _state.IsUnfit = value; }
 
-    /// <summary>Told by the caller: a checkpoint would help this node. Told to the leader with heartbeats.</summary>
+    /// <summary>
+    /// Set by the caller if this node would benefit from a checkpoint. Heartbeat replies report this to the leader.
+    /// </summary>
     public bool WantsCheckpoint { get => _state.WantsCheckpoint; set => _state.WantsCheckpoint = value; }
 
-    /// <summary>At a leader: it or a peer that answers wants one.</summary>
+    /// <summary>On a leader, whether this node or any responsive peer wants a checkpoint.</summary>
     public bool IsCheckpointWanted => _state.WantsCheckpoint || _replication.IsCheckpointWanted();
 
-    /// <summary>False at a leader whose voters' disks are full but for a minority: new work would use up what is held for finishing.</summary>
+    /// <summary>
+    /// False on a leader if only a minority of voters have disk space, so that new work would use up the reserve for finishing
+    /// jobs.
+    /// </summary>
     public bool HasRoom => _replication.HasRoom();
 
-    /// <summary>At a leader: the disk of a peer that answers is full.</summary>
+    /// <summary>On a leader, whether any responsive peer has a full disk.</summary>
     public bool IsAnyFull => _replication.IsAnyFull();
 
-    /// <summary>Leadership is being handed over; proposals are refused.</summary>
+    /// <summary>Whether a leadership transfer is in progress, during which proposals are rejected.</summary>
     public bool IsTransferring => _transfer.IsRunning;
 
-    /// <summary>When <see cref="Tick"/> is due; earlier calls do nothing.</summary>
+    /// <summary>The time at which <see cref="Tick"/> must next be called. Earlier calls have no effect.</summary>
     public long NextDeadlineMs
     {
         get
@@ -172,7 +189,7 @@ public sealed class RaftNode
         }
     }
 
-    /// <summary>Lets due deadlines act.</summary>
+    /// <summary>Handles any timeouts that are due.</summary>
     public void Tick(long nowMs)
     {
         AdvanceTo(nowMs);
@@ -185,11 +202,13 @@ public sealed class RaftNode
 
         _transfer.Tick();
         if (_replication.Tick()) return;
-        LastStepDownReason = "no quorum answered for an election timeout";
+        LastStepDownReason = "no quorum responded within an election timeout";
         BecomeFollower(NodeId.None);
     }
 
-    /// <summary>Takes a message from a peer. What cannot be meant for this node now is dropped.</summary>
+    /// <summary>
+    /// Processes a message from a peer. Messages that are not valid for this node in its current state are dropped.
+    /// </summary>
     public void Step(Message message, long nowMs)
     {
         AdvanceTo(nowMs);
@@ -212,22 +231,23 @@ public sealed class RaftNode
         if (Role == Role.Leader) LeadOn();
     }
 
-    /// <summary>Whether <see cref="Propose"/> takes an entry with commands now: worth asking before a long one is built.</summary>
+    /// <summary>Whether <see cref="Propose"/> would accept commands now. Check this before building a large entry.</summary>
     public bool TakesCommands => Role == Role.Leader && !_transfer.IsRunning && _state.HasBegun && !_replication.IsBacklogFull;
 
     /// <summary>
-    /// Leader only: appends an entry, whose term and index must be <see cref="Term"/> and the one after <see cref="LastIndex"/>,
-    /// hands it out to be written and sends it. Entries of consensus itself are not subject to the byte limit.
+    /// Appends an entry on the leader, requests that it be written, and replicates it. The entry must have the current
+    /// <see cref="Term"/> and follow <see cref="LastIndex"/>. Consensus's own entries are exempt from the byte limit.
     /// </summary>
     /// <param name="awaitedElsewhere">
-    /// Another node answers a request when this is committed: it is told at once, not within <see cref="RaftOptions.CommitNoticeMs"/>.
+    /// Whether another node is waiting for this entry in order to respond to a request. If so, peers are notified of the commit
+    /// immediately instead of within <see cref="RaftOptions.CommitNoticeMs"/>.
     /// </param>
     public ProposeResult Propose(LogEntry entry, long nowMs, bool awaitedElsewhere = true)
     {
         AdvanceTo(nowMs);
         if (Role != Role.Leader) return ProposeResult.NotLeader;
         if (_transfer.IsRunning) return ProposeResult.Transferring;
-        Invariant.That(entry.Term == Term && entry.Index == LastIndex.Next, "a proposal stands at the end of the leader's log");
+        Invariant.That(entry.Term == Term && entry.Index == LastIndex.Next, "a proposal has the leader's term and the next log index");
         Invariant.That(entry.Header.Shard == _state.Options.Shard, "a proposal belongs to the shard");
         if (entry.Membership is { } record)
         {
@@ -245,8 +265,9 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// The own log is durable through the entry at <paramref name="index"/>, which has <paramref name="term"/>. Reports come in
-    /// the order of the writes; one about entries that were superseded since is ignored.
+    /// Reports that the local log is durable through the entry with the given <paramref name="index"/> and
+    /// <paramref name="term"/>. Reports must arrive in write order. A report for an entry that has since been overwritten is
+    /// ignored.
     /// </summary>
     public void Persisted(LogIndex index, Term term, long nowMs)
     {
@@ -263,7 +284,7 @@ public sealed class RaftNode
         }
     }
 
-    /// <summary>A hard state that <see cref="Effects.HardStateToSave"/> asked for is durable.</summary>
+    /// <summary>Reports that a hard state from <see cref="Effects.HardStateToSave"/> is durable.</summary>
     public void HardStatePersisted(HardState state, long nowMs)
     {
         AdvanceTo(nowMs);
@@ -273,26 +294,26 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// An own durable checkpoint covers the log up to here; entries at or before it may be released from now on.
+    /// Reports that a durable local checkpoint covers the log through this entry, so the covered entries may be released.
     /// </summary>
     public void Compacted(LogIndex upTo, Term term, MembershipRecord membership)
     {
         if (upTo <= _state.Log.CheckpointIndex) return;
-        Invariant.That(upTo <= CommitIndex, "only what is committed is in a checkpoint");
-        Invariant.That(_state.Log.TermAt(upTo) is not { } held || held == term, "a checkpoint stands in the own log");
+        Invariant.That(upTo <= CommitIndex, "a checkpoint covers only committed entries");
+        Invariant.That(_state.Log.TermAt(upTo) is not { } held || held == term, "a checkpoint's term matches the local log");
         _state.Log.Compact(upTo, term);
         _state.Membership.Compact(upTo, membership);
     }
 
     /// <summary>
-    /// A received checkpoint is durable here: the log goes on behind it, or with its tail when that matches. Ignored when everything
-    /// it covers is already committed here.
+    /// Installs a checkpoint from a peer once it is durable. The log's tail is kept if it matches; otherwise the log restarts
+    /// after the checkpoint. Ignored if this node has already committed everything that the checkpoint covers.
     /// </summary>
     public void InstallCheckpoint(LogIndex index, Term term, MembershipRecord membership, long nowMs)
     {
         AdvanceTo(nowMs);
         if (index <= CommitIndex || _elections.ForgotPromises) return;
-        // Another leader committed more than this node knows of: whatever it hoped to lead is over.
+        // Another leader has committed entries that this node does not know about, so it must stop leading or campaigning.
         if (Role != Role.Follower) BecomeFollower(NodeId.None);
         if (term > Term) StartTerm(term, NodeId.None);
         bool keepsTail = _state.Log.Install(index, term);
@@ -312,7 +333,7 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// Asks whether a read may be served (ReadIndex); answered once by <see cref="Effects.Reads"/> with the same context.
+    /// Requests a linearizable read (ReadIndex). Exactly one result with the same context appears in <see cref="Effects.Reads"/>.
     /// </summary>
     public void RequestRead(ulong context, long nowMs)
     {
@@ -322,8 +343,8 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// Hands leadership to a voter, or with none to the best caught-up one. False when not leader or when no voter can take over. Ends
-    /// by a new leader or after an election timeout.
+    /// Starts transferring leadership to the given voter or, if none is given, to the most up-to-date one. Returns false if this
+    /// node is not the leader or no voter can take over. The transfer ends with a new leader or after an election timeout.
     /// </summary>
     public bool TransferLeadership(NodeId to, long nowMs)
     {
@@ -339,7 +360,7 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// Of the leader: ends stickiness to it here and lets this node campaign within 30 ms (DESIGN, quick failover).
+    /// If the peer is the leader, ends leader stickiness and lets this node campaign within 30 ms (fast failover).
     /// </summary>
     public void ConnectionClosed(NodeId peer, long nowMs)
     {
@@ -348,22 +369,22 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// A first start: every configured member has answered as blank. <paramref name="initial"/> is in effect until the first entry,
-    /// which records it, is held. Ignored when the log has an entry or a membership is known.
+    /// Bootstraps a new cluster after every configured member has reported that it is blank. <paramref name="initial"/> is
+    /// provisional until the first log entry records it. Ignored if the node already has an entry or a membership.
     /// </summary>
     public void Bootstrap(MembershipRecord initial, long nowMs)
     {
         AdvanceTo(nowMs);
         if (_state.HasBegun || Membership is not null) return;
-        Invariant.That(!initial.IsJoint, "a first membership is simple");
+        Invariant.That(!initial.IsJoint, "the initial membership is not joint");
         _state.Membership.SetProvisional(initial);
         Effects.MembershipChanged = true;
         _elections.CampaignSoon(NodeId.None);
     }
 
     /// <summary>
-    /// The peer lives now under another, blank incarnation. A leader swaps it in by itself; the caller repeats this to each new
-    /// leader.
+    /// Reports that a peer now runs as a new, blank incarnation. A leader automatically swaps it into the membership. The caller
+    /// must repeat the report to each new leader.
     /// </summary>
     public void PeerIncarnation(NodeId peer, Incarnation seen, MemberInfo info, long nowMs)
     {
@@ -372,7 +393,9 @@ public sealed class RaftNode
         _changes.Swap(info with { Id = peer, Incarnation = seen });
     }
 
-    /// <summary>Asks the leader for one membership change; the steps appear in <see cref="WantsMembership"/>.</summary>
+    /// <summary>
+    /// Requests a membership change on the leader. The resulting steps appear in <see cref="WantsMembership"/>.
+    /// </summary>
     public MembershipChangeResult ProposeMembershipChange(MembershipChange change, long nowMs)
     {
         AdvanceTo(nowMs);
@@ -380,8 +403,9 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// This node should not lead (hung disk, diverged state, no space): a leader tells the best successor to campaign and follows;
-    /// any node stays out of elections for an election timeout. <paramref name="reason"/> is kept for display.
+    /// Gives up leadership because of a local problem, such as a stalled disk, diverged state or lack of space. A leader asks the
+    /// best successor to campaign and becomes a follower. In any role, the node does not campaign for an election timeout.
+    /// <paramref name="reason"/> is kept for display.
     /// </summary>
     public void StepDown(string reason, long nowMs)
     {
@@ -393,8 +417,9 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// Leader whose own log or apply has stood still for so long, 0 for not at all: an election would bring one that does better, because a
-    /// voter that could lead said so lately, or may, because one has said nothing for long. Otherwise stepping down would only interrupt.
+    /// Returns whether a leader whose log or apply loop has been stalled for the given time (0 if not stalled) should step down.
+    /// It should if a voter recently reported that it could lead, or if a voter has been silent for a long time and might be able
+    /// to. Otherwise an election would only be disruptive.
     /// </summary>
     public bool ShouldMakeWay(long logStuckMs, long applyStuckMs, long nowMs)
     {
@@ -402,10 +427,10 @@ public sealed class RaftNode
         return _replication.ShouldMakeWay(logStuckMs, applyStuckMs);
     }
 
-    /// <summary>Why this node last stepped down by itself or was told to; null when it never did.</summary>
+    /// <summary>The reason why this node last stepped down, or null if it never has.</summary>
     public string? LastStepDownReason { get; private set; }
 
-    /// <summary>The followers and learners as this leader sees them; empty on others. A copy.</summary>
+    /// <summary>Returns a snapshot of the leader's view of its followers and learners. Empty on other nodes.</summary>
     public IReadOnlyList<PeerProgress> DescribePeers() =>
     [
         .. _replication.Peers.Select(peer => new PeerProgress(
@@ -413,7 +438,7 @@ public sealed class RaftNode
             Membership?.IsVoter(peer.Id) == false, peer.InflightBytes, peer.LogHangs || peer.IsUnfit)),
     ];
 
-    /// <summary>Enters a higher term; everything about the old one is void.</summary>
+    /// <summary>Starts a higher term and discards the state of the previous one.</summary>
     internal void StartTerm(Term term, NodeId vote)
     {
         _messages.DropHeld();
@@ -423,7 +448,7 @@ public sealed class RaftNode
 
     internal void BecomeLeader()
     {
-        Invariant.That(Role == Role.Candidate && _state.Vote == _state.Self, "a leader was a candidate");
+        Invariant.That(Role == Role.Candidate && _state.Vote == _state.Self, "a new leader was a candidate that voted for itself");
         _state.SetRole(Role.Leader, _state.Self);
         _changes.Begin();
         _transfer.End();
@@ -447,7 +472,7 @@ public sealed class RaftNode
         BecomeFollower(NodeId.None);
     }
 
-    /// <summary>After whatever may have moved the leader's commit index or a follower's match.</summary>
+    /// <summary>Called after any input that may have advanced the leader's commit index or a follower's match index.</summary>
     private void LeadOn()
     {
         if (Role != Role.Leader) return;
@@ -479,13 +504,14 @@ public sealed class RaftNode
             or MessageKind.AppendReply or MessageKind.HeartbeatReply;
         if (!counted || message.FromIncarnation.IsNone) return true;
 
-        // Only what is counted is checked: a node that is behind may not know the present leader's incarnation yet.
+        // Only replies that count toward a quorum are checked, because a lagging node may not know the leader's incarnation yet.
         return Membership?.Find(message.From) is not { } member || member.Incarnation == message.FromIncarnation;
     }
 
     /// <summary>
-    /// This node has the state of a backup and no cluster yet, and the sender leads one that began with another: nothing that is here may be
-    /// taken for a part of that one's log. It helps by a checkpoint from behind this state.
+    /// Returns whether this node was restored from a backup and has not joined a cluster, while the sender leads a cluster that
+    /// started from a different state. The local state must not be mistaken for a prefix of that cluster's log. The node can only
+    /// catch up from a checkpoint that is later than its state.
     /// </summary>
     private bool IsOfOtherCluster(Message message)
     {
@@ -495,8 +521,8 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// The sender is behind. A leader must learn of the higher term, or a node that once raised its own would never be fed again:
-    /// its pre-votes fail and the leader's messages are too old for it.
+    /// Rejects a message from an earlier term. A stale leader must learn of the higher term. Otherwise a node that once raised
+    /// its term could never catch up, because its pre-votes fail and it ignores the leader's messages.
     /// </summary>
     private void AnswerEarlierTerm(Message message)
     {
@@ -551,7 +577,7 @@ public sealed class RaftNode
 
     private void Follow(Message message)
     {
-        Invariant.That(Role != Role.Leader, "a term has one leader");
+        Invariant.That(Role != Role.Leader, "a term has at most one leader");
         BecomeFollower(message.From);
         _elections.LeaderHeard();
         switch (message.Kind)
@@ -578,7 +604,7 @@ public sealed class RaftNode
         {
             slice.Clear();
             int count = stored.Read(at, _state.Log.LastIndex, SliceBytes, slice);
-            Invariant.That(count > 0, "entries behind the checkpoint can be read at the start");
+            Invariant.That(count > 0, "entries after the checkpoint are readable at startup");
             foreach (LogEntry entry in slice)
             {
                 if (entry.Membership is { } record) _state.Membership.Append(entry.Index, record);

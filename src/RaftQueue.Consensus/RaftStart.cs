@@ -2,29 +2,30 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Consensus;
 
-/// <summary>What recovery found. Everything that the stored log shows at this time is durable.</summary>
+/// <summary>The state that recovery found. All entries in the stored log are durable at this point.</summary>
 public sealed record RaftStart
 {
     /// <summary>
-    /// The default for a node that never had one. Null when both copies are damaged: the node has forgotten what it promised, so
-    /// it takes no part under this incarnation (it needs a new one, which the leader swaps in).
+    /// The stored hard state, or the default value on a new node. Null if both copies are corrupt: the node has then lost its
+    /// term and vote, and must not participate until the leader swaps in a new incarnation.
     /// </summary>
     public HardState? HardState { get; init; } = default(HardState);
 
-    /// <summary>The newest durable checkpoint; zero when there is none.</summary>
+    /// <summary>The index of the latest durable checkpoint, or zero if there is none.</summary>
     public LogIndex CheckpointIndex { get; init; }
 
     /// <summary>The term of the entry at <see cref="CheckpointIndex"/>.</summary>
     public Term CheckpointTerm { get; init; }
 
     /// <summary>
-    /// The membership at the checkpoint; null when there is no checkpoint, and when its state comes from a backup: then the cluster begins behind it.
+    /// The membership at the checkpoint. Null if there is no checkpoint, or if it comes from a backup, in which case the new
+    /// cluster's log starts after it.
     /// </summary>
     public MembershipRecord? CheckpointMembership { get; init; }
 
     /// <summary>
-    /// The last entry that the log may once have held when it is damaged: until the log's last entry is at least as up to date
-    /// (Raft thesis 3.6.1), the node does not campaign, and votes only for candidates that are.
+    /// If the log is corrupt, the last entry that it may have held. Until the log is at least that up to date again (Raft thesis
+    /// 3.6.1), the node does not campaign, and only votes for candidates that are.
     /// </summary>
     public (Term Term, LogIndex Index)? VoteFloor { get; init; }
 }

@@ -3,22 +3,23 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// ReadIndex (Raft thesis 6.4): a read is granted at the commit index of its arrival once a quorum has answered a heartbeat round
-/// that was sent after it. Rounds are numbered within a leadership; an answer confirms its own and earlier rounds, never later ones.
+/// Implements ReadIndex (Raft thesis 6.4). A read is granted at the commit index of its arrival, once a quorum has acknowledged a
+/// heartbeat round that was sent after it arrived. Rounds are numbered per leadership. A reply confirms its own round and earlier
+/// ones, but never later ones.
 /// </summary>
 internal sealed class Reads(NodeState state)
 {
     private readonly Queue<Pending> _pending = new();
     private ulong _roundGeneration;
 
-    /// <summary>The newest round that was sent.</summary>
+    /// <summary>The latest round that was sent.</summary>
     public ulong Round { get; private set; }
 
     public int Count => _pending.Count;
 
     private ulong Confirmed { get; set; }
 
-    /// <summary>A new leadership: its rounds begin after zero.</summary>
+    /// <summary>Rejects pending reads and restarts the round numbers for a new leadership.</summary>
     public void Reset()
     {
         RefuseAll();
@@ -26,7 +27,7 @@ internal sealed class Reads(NodeState state)
         Confirmed = 0;
     }
 
-    /// <summary>Numbers the round that the caller broadcasts now.</summary>
+    /// <summary>Allocates the number of the round that the caller is about to broadcast.</summary>
     public ulong NextRound()
     {
         _roundGeneration = state.Effects.Generation;
@@ -34,8 +35,8 @@ internal sealed class Reads(NodeState state)
     }
 
     /// <summary>
-    /// Takes a read that waits for a round which has not left yet. True when that round still has to be broadcast by the caller;
-    /// while an unanswered round is on its way, the next one waits for it.
+    /// Queues a read for a round that has not been sent yet. Returns true if the caller must broadcast that round now. While an
+    /// unconfirmed round is in flight, the next round waits for it.
     /// </summary>
     public bool Add(ulong context)
     {
@@ -52,7 +53,7 @@ internal sealed class Reads(NodeState state)
     }
 
     /// <summary>
-    /// A quorum has answered this round or later ones. True when reads wait for a round that should be sent now.
+    /// Records that a quorum has acknowledged this round or a later one. Returns true if another round should be sent now.
     /// </summary>
     public bool Confirm(ulong round)
     {
@@ -66,7 +67,7 @@ internal sealed class Reads(NodeState state)
         return _pending.TryPeek(out Pending waiting) && waiting.Round > Round && Confirmed >= Round;
     }
 
-    /// <summary>The node got no time for a while: answers to what was sent before no longer grant anything.</summary>
+    /// <summary>Called after the process was paused. Replies to earlier rounds no longer grant any reads.</summary>
     public void StartOver()
     {
         for (int i = _pending.Count; i > 0; i--)

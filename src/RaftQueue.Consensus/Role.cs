@@ -1,6 +1,8 @@
 namespace RaftQueue.Consensus;
 
-/// <summary>What a node is in its group. A PreCandidate asks whether a vote could be won and has not raised its term.</summary>
+/// <summary>
+/// A node's role in its Raft group. A PreCandidate checks whether it could win an election before it increments its term.
+/// </summary>
 public enum Role
 {
     Follower,

@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// Handing leadership over (Raft thesis 3.10): proposals are refused until the successor holds the whole log and is told to
-/// campaign, for at most an election timeout.
+/// Leadership transfer (Raft thesis 3.10). Proposals are rejected, for at most an election timeout, while the successor catches
+/// up and is asked to campaign.
 /// </summary>
 internal sealed class Transfer(NodeState state, Messages messages, LeaderReplication replication)
 {
@@ -15,7 +15,9 @@ internal sealed class Transfer(NodeState state, Messages messages, LeaderReplica
 
     public long DeadlineMs { get; private set; } = long.MaxValue;
 
-    /// <summary>Starts a transfer, or turns a running one to another node. False when no voter can take over.</summary>
+    /// <summary>
+    /// Starts a transfer, or redirects the current one to another node. Returns false if no voter can take over.
+    /// </summary>
     public bool Begin(NodeId to)
     {
         if (to.IsNone) to = BestSuccessor();
@@ -35,7 +37,7 @@ internal sealed class Transfer(NodeState state, Messages messages, LeaderReplica
         DeadlineMs = long.MaxValue;
     }
 
-    /// <summary>Tells the successor as soon as it holds everything.</summary>
+    /// <summary>Sends TimeoutNow as soon as the successor has the entire log.</summary>
     public void Advance()
     {
         if (_to.IsNone) return;
@@ -50,15 +52,15 @@ internal sealed class Transfer(NodeState state, Messages messages, LeaderReplica
         _told = true;
     }
 
-    /// <summary>Gives up when an election timeout has passed: proposals are taken again.</summary>
+    /// <summary>Aborts the transfer after an election timeout, so that proposals are accepted again.</summary>
     public void Tick()
     {
         if (state.NowMs >= DeadlineMs) End();
     }
 
     /// <summary>
-    /// The voter that was heard from lately and holds the most, of those that say they are fit to lead if there are any; none when
-    /// no voter was heard from.
+    /// Returns the most up-to-date voter that has responded recently, preferring voters that are fit to lead. Returns none if no
+    /// voter has responded.
     /// </summary>
     public NodeId BestSuccessor()
     {

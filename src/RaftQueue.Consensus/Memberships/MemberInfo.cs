@@ -3,12 +3,12 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// One member of a shard's group as a membership names it. Addresses are "host:port", UTF-8, at most
-/// <see cref="MembershipRecord.MaxAddressBytes"/> bytes. The incarnation is part of the identity: the same node id with another
-/// incarnation is another member.
+/// A member of a shard's Raft group. Addresses have the form <c>host:port</c> and at most
+/// <see cref="MembershipRecord.MaxAddressBytes"/> UTF-8 bytes. The incarnation is part of the identity: the same node id with
+/// another incarnation is a different member.
 /// </summary>
 public sealed record MemberInfo(NodeId Id, Incarnation Incarnation, string PeerAddress, string HttpAddress)
 {
-    /// <summary>A learner with this mark becomes a voter by itself as soon as it has caught up (a swapped node).</summary>
+    /// <summary>Whether this learner is automatically promoted to a voter once it has caught up, as a swapped node is.</summary>
     public bool PromoteWhenCaughtUp { get; init; }
 }

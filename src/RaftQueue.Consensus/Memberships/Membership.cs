@@ -3,37 +3,39 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// The membership in effect: the newest in the log, committed or not (Raft thesis 4.1), and the ones before it that come back
-/// when it is truncated.
+/// Tracks the effective membership, which is the latest one in the log, committed or not (Raft thesis 4.1), and the earlier
+/// memberships that take effect again if the log is truncated.
 /// </summary>
 internal sealed class Membership
 {
     private readonly List<(LogIndex Index, MembershipRecord Record)> _history = [];
 
-    /// <summary>Null while the node holds none.</summary>
+    /// <summary>The effective membership, or null if the node has none.</summary>
     public MembershipRecord? Current => _history.Count == 0 ? null : _history[^1].Record;
 
-    /// <summary>The one before it; null when the node holds none.</summary>
+    /// <summary>The membership before the effective one, or null if the node has none.</summary>
     public MembershipRecord? Previous => _history.Count < 2 ? null : _history[^2].Record;
 
-    /// <summary>Where the one in effect stands; zero for a provisional one or none.</summary>
+    /// <summary>The log index of the effective membership, or zero if it is provisional or there is none.</summary>
     public LogIndex CurrentIndex => _history.Count == 0 ? LogIndex.Zero : _history[^1].Index;
 
-    /// <summary>Of a first start: in effect until the first entry is held.</summary>
+    /// <summary>Sets the bootstrap membership, which is effective until the first entry is appended.</summary>
     public void SetProvisional(MembershipRecord record)
     {
-        Invariant.That(_history.Count == 0 || CurrentIndex.Value == 0, "a provisional membership comes before all others");
+        Invariant.That(_history.Count == 0 || CurrentIndex.Value == 0, "a provisional membership precedes all others");
         _history.Clear();
         _history.Add((LogIndex.Zero, record));
     }
 
     public void Append(LogIndex index, MembershipRecord record)
     {
-        Invariant.That(_history.Count == 0 || index > CurrentIndex, "memberships stand in log order");
+        Invariant.That(_history.Count == 0 || index > CurrentIndex, "memberships are appended in log order");
         _history.Add((index, record));
     }
 
-    /// <summary>Entries from <paramref name="index"/> on are gone. True when another membership is in effect now.</summary>
+    /// <summary>
+    /// Removes the memberships at or after <paramref name="index"/>. Returns true if the effective membership changed.
+    /// </summary>
     public bool Truncate(LogIndex index)
     {
         int before = _history.Count;
@@ -41,7 +43,7 @@ internal sealed class Membership
         return _history.Count != before;
     }
 
-    /// <summary>A checkpoint with this membership covers everything up to <paramref name="index"/>.</summary>
+    /// <summary>Replaces the memberships through <paramref name="index"/> with that of a checkpoint.</summary>
     public void Compact(LogIndex index, MembershipRecord record)
     {
         int covered = _history.FindLastIndex(held => held.Index <= index);
@@ -55,7 +57,7 @@ internal sealed class Membership
         _history.Insert(0, (index, record));
     }
 
-    /// <summary>The log was replaced by a checkpoint.</summary>
+    /// <summary>Resets the history after the log was replaced by a checkpoint.</summary>
     public void Reset(LogIndex index, MembershipRecord record)
     {
         _history.Clear();

@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// One change of the membership asked for by an operator. A learner whose <see cref="MemberInfo.PromoteWhenCaughtUp"/> is set
-/// becomes a voter by itself.
+/// A membership change requested by an operator. A learner with <see cref="MemberInfo.PromoteWhenCaughtUp"/> is promoted
+/// automatically.
 /// </summary>
 public sealed record MembershipChange
 {
@@ -19,7 +19,7 @@ public sealed record MembershipChange
 
     public NodeId Node { get; }
 
-    /// <summary>The new learner, else null.</summary>
+    /// <summary>The learner to add, or null for other kinds of change.</summary>
     public MemberInfo? Member { get; }
 
     public static MembershipChange AddLearner(MemberInfo member) => new(MembershipChangeKind.AddLearner, member.Id, member);

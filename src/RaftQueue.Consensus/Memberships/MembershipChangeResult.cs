@@ -1,31 +1,33 @@
 namespace RaftQueue.Consensus;
 
-/// <summary>What became of a <see cref="MembershipChange"/>.</summary>
+/// <summary>The result of requesting a <see cref="MembershipChange"/>.</summary>
 public enum MembershipChangeResult
 {
-    /// <summary>The leader carries it out; nothing is durable yet. A leader that fails before may leave it undone.</summary>
+    /// <summary>The leader will make the change. Nothing is durable yet, so the change may be lost if the leader fails.</summary>
     Accepted,
 
     NotLeader,
 
-    /// <summary>No entry of the leader's own term is committed yet, or it hands over.</summary>
+    /// <summary>The leader has not committed an entry in its term yet, or is transferring leadership.</summary>
     NotReady,
 
-    /// <summary>Another change is not finished.</summary>
+    /// <summary>Another change is in progress.</summary>
     InProgress,
 
-    /// <summary>No such member.</summary>
+    /// <summary>The member does not exist.</summary>
     Unknown,
 
-    /// <summary>The membership is already so.</summary>
+    /// <summary>The membership already reflects the change.</summary>
     AlreadyDone,
 
     /// <summary>The learner lags too far behind to be promoted.</summary>
     NotCaughtUp,
 
-    /// <summary>No voter would be left.</summary>
+    /// <summary>The change would remove the last voter.</summary>
     LastVoter,
 
-    /// <summary>The resulting membership is not possible: too many members, a bad address, an id in use.</summary>
+    /// <summary>
+    /// The resulting membership would be invalid: too many members, a malformed address, or an id that is in use.
+    /// </summary>
     Impossible,
 }

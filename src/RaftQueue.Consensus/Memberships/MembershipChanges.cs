@@ -3,13 +3,13 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// The leader's steps from one membership to another, by joint consensus (Raft thesis 4.3). Each step is derived from the
-/// membership in effect, so that a new leader goes on where an old one stopped. One step at a time, none before an entry of the
-/// leader's own term is committed.
+/// Drives membership changes on the leader, using joint consensus (Raft thesis 4.3). Each step is derived from the effective
+/// membership, so a new leader resumes where the previous one stopped. Steps run one at a time, and only after the leader has
+/// committed an entry in its term.
 /// </summary>
 internal sealed class MembershipChanges(NodeState state, LeaderReplication replication)
 {
-    /// <summary>A learner that lags no more than so many entries has caught up.</summary>
+    /// <summary>A learner counts as caught up if it lags by at most this many entries.</summary>
     private const long CaughtUpEntries = 128;
 
     private readonly SortedDictionary<int, MemberInfo> _swaps = [];
@@ -29,7 +29,7 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
         }
     }
 
-    /// <summary>The last membership is not committed yet.</summary>
+    /// <summary>Whether the latest membership is still uncommitted.</summary>
     private bool IsUnderWay => state.Membership.CurrentIndex > state.CommitIndex;
 
     public void Begin()
@@ -38,12 +38,12 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
         _swaps.Clear();
     }
 
-    /// <summary>The wanted membership was proposed.</summary>
+    /// <summary>Called after the pending membership was proposed.</summary>
     public void Proposed() => _requested = null;
 
     /// <summary>
-    /// A member lives under a new, blank incarnation: the old one never comes back, so it goes out and the new one comes in as a
-    /// learner, then as what the old one was.
+    /// Replaces a member that now runs as a new, blank incarnation. The old incarnation never returns, so it is removed. The new
+    /// one joins as a learner and is then promoted to the role of the old one.
     /// </summary>
     public void Swap(MemberInfo seen)
     {
@@ -129,7 +129,7 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
         MembershipRecord.FromOrdered(
             [.. voters.OrderBy(member => member.Id.Value)], [.. learners.OrderBy(member => member.Id.Value)], [.. outgoing]);
 
-    /// <summary>It also holds the membership that names it: before, it would not vote and be a voter in name only.</summary>
+    /// <summary>The learner must also have stored the membership that lists it, because until then it would not vote.</summary>
     private bool HasCaughtUp(NodeId id) =>
         replication.PeerOf(id) is { State: ProgressState.Replicate } peer
         && peer.Match >= state.Membership.CurrentIndex

@@ -5,9 +5,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// A membership's bytes, little endian: format u8 (1), voters u8, learners u8, outgoing u8, then the members of each list in that
-/// order: id i32, incarnation u64, flags u8 (bit 0: promote when caught up), peer address and HTTP address (length u8, UTF-8).
-/// Each membership has one encoding.
+/// Encodes a membership in little-endian order: format u8 (1), voter count u8, learner count u8, outgoing count u8, then the
+/// members of each list in that order. A member is: id i32, incarnation u64, flags u8 (bit 0: promote when caught up), peer
+/// address and HTTP address (each length u8, UTF-8). Each membership has exactly one encoding.
 /// </summary>
 internal static class MembershipCodec
 {
@@ -37,7 +37,7 @@ internal static class MembershipCodec
             foreach (MemberInfo member in list) at += Write(bytes.AsSpan(at), member);
         }
 
-        Invariant.That(at == size, "an encoded membership is as long as counted");
+        Invariant.That(at == size, "an encoded membership has the computed length");
         return bytes;
     }
 

@@ -3,15 +3,16 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// The nodes of a shard's group: simple, or joint while it changes (Raft thesis 4.3): then an agreement needs a majority of
-/// <see cref="Voters"/> and a majority of <see cref="Outgoing"/>. Immutable; each list is ordered by node id; equality is by value.
+/// The members of a shard's Raft group. During a change the membership is joint (Raft thesis 4.3), and a quorum needs a majority
+/// of both <see cref="Voters"/> and <see cref="Outgoing"/>. Instances are immutable and compared by value, and each list is
+/// ordered by node id.
 /// </summary>
 public sealed class MembershipRecord : IEquatable<MembershipRecord>
 {
-    /// <summary>No list is longer.</summary>
+    /// <summary>The maximum length of each list.</summary>
     public const int MaxMembers = 31;
 
-    /// <summary>No address is longer, in UTF-8 bytes.</summary>
+    /// <summary>The maximum length of an address, in UTF-8 bytes.</summary>
     public const int MaxAddressBytes = 255;
 
     private readonly MemberInfo[] _voters;
@@ -19,7 +20,7 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
     private readonly MemberInfo[] _learners;
 
     /// <summary>
-    /// Throws <see cref="ArgumentException"/> for lists that cannot be a membership; see <see cref="WhyImpossible"/>.
+    /// Throws <see cref="ArgumentException"/> if the lists are not a valid membership. See <see cref="WhyImpossible"/>.
     /// </summary>
     public MembershipRecord(
         IEnumerable<MemberInfo> voters, IEnumerable<MemberInfo>? learners = null, IEnumerable<MemberInfo>? outgoing = null)
@@ -36,27 +37,27 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
         _outgoing = outgoing;
     }
 
-    /// <summary>The voters, of a joint membership the incoming ones.</summary>
+    /// <summary>The voters. In a joint membership, these are the incoming voters.</summary>
     public IReadOnlyList<MemberInfo> Voters => _voters;
 
-    /// <summary>The former voters while the membership is joint, else empty.</summary>
+    /// <summary>The previous voters in a joint membership, otherwise empty.</summary>
     public IReadOnlyList<MemberInfo> Outgoing => _outgoing;
 
-    /// <summary>Members that receive the log and are counted nowhere.</summary>
+    /// <summary>The members that receive the log but do not count toward any quorum.</summary>
     public IReadOnlyList<MemberInfo> Learners => _learners;
 
     public bool IsJoint => _outgoing.Length > 0;
 
     /// <summary>
-    /// The member that lives under this id now: a voter, else a learner, else an outgoing voter. An outgoing voter whose id
-    /// already belongs to another incarnation is gone for good and is never found.
+    /// Returns the current member with this id, searching voters, learners and outgoing voters in that order. An outgoing voter
+    /// whose id now belongs to another incarnation is never returned.
     /// </summary>
     public MemberInfo? Find(NodeId id) => FindIn(_voters, id) ?? FindIn(_learners, id) ?? FindIn(_outgoing, id);
 
-    /// <summary>Whether this very incarnation of the node is named in any list.</summary>
+    /// <summary>Returns whether this exact incarnation of the node is a current member.</summary>
     public bool Names(NodeId id, Incarnation incarnation) => Find(id)?.Incarnation == incarnation;
 
-    /// <summary>Whether the member found under this id counts in an agreement (of either half).</summary>
+    /// <summary>Returns whether the current member with this id counts toward the quorum of either half.</summary>
     public bool IsVoter(NodeId id)
     {
         if (FindIn(_voters, id) is not null) return true;
@@ -64,10 +65,10 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
             && (FindIn(_learners, id) is not { } learner || learner.Incarnation == outgoing.Incarnation);
     }
 
-    /// <summary>Bounded little-endian bytes that <see cref="TryDecode"/> reads.</summary>
+    /// <summary>Returns the bounded binary encoding that <see cref="TryDecode"/> reads.</summary>
     public byte[] Encode() => MembershipCodec.Encode(this);
 
-    /// <summary>False for anything that <see cref="Encode"/> does not write; never throws.</summary>
+    /// <summary>Returns false for any input that <see cref="Encode"/> could not have produced. Never throws.</summary>
     public static bool TryDecode(ReadOnlySpan<byte> data, out MembershipRecord? record) => MembershipCodec.TryDecode(data, out record);
 
     public bool Equals(MembershipRecord? other) =>
@@ -94,39 +95,42 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
         return $"voters {voters}{learners}{outgoing}";
     }
 
-    /// <summary>Builds a record from lists that are already in order, or returns null when they cannot be a membership.</summary>
+    /// <summary>
+    /// Creates a record from lists that are already ordered, or returns null if they are not a valid membership.
+    /// </summary>
     internal static MembershipRecord? FromOrdered(MemberInfo[] voters, MemberInfo[] learners, MemberInfo[] outgoing) =>
         IsOrdered(voters) && IsOrdered(learners) && IsOrdered(outgoing) && WhyImpossible(voters, learners, outgoing) is null
             ? new MembershipRecord(voters, learners, outgoing)
             : null;
 
     /// <summary>
-    /// Null when the lists can be a membership: at least one voter, no id twice in a list, none both voter and learner, the same
-    /// incarnation wherever an id stands among the voters of both halves, lengths within the limits.
+    /// Returns why the lists are not a valid membership, or null if they are. A valid membership has at least one voter, no
+    /// duplicate id in a list, no node that is both voter and learner, the same incarnation for an id in both halves, and lengths
+    /// within the limits.
     /// </summary>
     internal static string? WhyImpossible(MemberInfo[] voters, MemberInfo[] learners, MemberInfo[] outgoing)
     {
-        if (voters.Length == 0) return "a membership has at least one voter";
+        if (voters.Length == 0) return "a membership must have at least one voter";
         foreach (MemberInfo[] list in new[] { voters, learners, outgoing })
         {
-            if (list.Length > MaxMembers) return "a membership has at most 31 members a list";
+            if (list.Length > MaxMembers) return "a membership must have at most 31 members per list";
             for (int i = 0; i < list.Length; i++)
             {
-                if (list[i].Id.Value <= 0) return "a member's id is 1 or more";
-                if (list[i].Incarnation.IsNone) return "a member's incarnation is known";
+                if (list[i].Id.Value <= 0) return "a member's id must be at least 1";
+                if (list[i].Incarnation.IsNone) return "a member must have an incarnation";
                 if (!MembershipCodec.AddressFits(list[i].PeerAddress) || !MembershipCodec.AddressFits(list[i].HttpAddress))
                 {
-                    return "a member's address is well formed and at most 255 bytes";
+                    return "a member's address must be well formed and at most 255 bytes";
                 }
 
-                if (i > 0 && list[i].Id == list[i - 1].Id) return "a member stands once in a list";
+                if (i > 0 && list[i].Id == list[i - 1].Id) return "a member must not appear twice in a list";
             }
         }
 
-        if (learners.Any(learner => FindIn(voters, learner.Id) is not null)) return "a learner is not a voter";
+        if (learners.Any(learner => FindIn(voters, learner.Id) is not null)) return "a learner must not also be a voter";
         if (outgoing.Any(old => FindIn(voters, old.Id) is { } now && now.Incarnation != old.Incarnation))
         {
-            return "a new incarnation joins as a learner first";
+            return "a new incarnation must join as a learner first";
         }
 
         return null;

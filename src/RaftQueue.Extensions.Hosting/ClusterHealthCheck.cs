@@ -3,7 +3,9 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Extensions.Hosting;
 
-/// <summary>Healthy when a node answers that knows a leader, and this program's workers are given jobs.</summary>
+/// <summary>
+/// Reports healthy if a node responds and knows a leader, and the application's workers are able to lease jobs.
+/// </summary>
 internal sealed class ClusterHealthCheck(RaftQueueClient client, RefusedQueues refused) : IHealthCheck
 {
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
@@ -12,9 +14,9 @@ internal sealed class ClusterHealthCheck(RaftQueueClient client, RefusedQueues r
         {
             ClusterInfo cluster = await client.GetClusterAsync(cancellationToken).ConfigureAwait(false);
             if (cluster.Shards.Any(shard => shard.Leader is null))
-                return new HealthCheckResult(context.Registration.FailureStatus, $"Node {cluster.NodeId} knows no leader.");
+                return new HealthCheckResult(context.Registration.FailureStatus, $"Node {cluster.NodeId} reports no leader.");
             foreach ((string queue, Exception error) in refused)
-                return new HealthCheckResult(context.Registration.FailureStatus, $"No jobs of queue {queue} can be taken: {error.Message}", error);
+                return new HealthCheckResult(context.Registration.FailureStatus, $"Cannot lease jobs from queue {queue}: {error.Message}", error);
             return HealthCheckResult.Healthy();
         }
         catch (RaftQueueException exception)

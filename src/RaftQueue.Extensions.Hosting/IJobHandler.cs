@@ -1,17 +1,19 @@
 namespace RaftQueue.Extensions.Hosting;
 
 /// <summary>
-/// Does jobs whose payload is a <typeparamref name="TJob"/>. Made anew for each job, in a scope of its own, so it may take a database context and
-/// everything else that is registered.
+/// Handles jobs whose payload is a <typeparamref name="TJob"/>. A new instance is resolved for each job in its own dependency
+/// injection scope, so it can depend on scoped services such as a database context.
 /// </summary>
 public interface IJobHandler<in TJob>
 {
     /// <summary>
-    /// Does the job. It has succeeded when this returns, unless <see cref="JobContext.Outcome"/> says otherwise. An exception is a failed attempt:
-    /// the job is tried again after its back-off, until its attempts are used up.
+    /// Processes a job. The job succeeds when this method returns, unless <see cref="JobContext.Outcome"/> was changed. An
+    /// exception fails the attempt, and the job is retried after its backoff until no attempts remain.
     /// </summary>
     /// <param name="job">The payload.</param>
-    /// <param name="context">The attempt, and what is to become of the job.</param>
-    /// <param name="cancel">The job's lease was lost, somebody cancelled the job, or the program ends and waits no longer.</param>
+    /// <param name="context">The attempt and its outcome.</param>
+    /// <param name="cancel">
+    /// Signaled when the lease is lost, the job is cancelled, or the host's shutdown timeout is about to elapse.
+    /// </param>
     Task HandleAsync(TJob job, JobContext context, CancellationToken cancel);
 }

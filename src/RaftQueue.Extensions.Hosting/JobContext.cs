@@ -6,7 +6,7 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Extensions.Hosting;
 
-/// <summary>An attempt at a job, for its handler.</summary>
+/// <summary>The context that a handler receives for one attempt of a job.</summary>
 public sealed class JobContext
 {
     private readonly JobRun _run;
@@ -17,21 +17,27 @@ public sealed class JobContext
         Services = services;
     }
 
-    /// <summary>The services that this job's handler is made of: a filter can set here what the handler takes.</summary>
+    /// <summary>
+    /// Gets the scoped services from which the handler is resolved. A filter can use them to initialize the handler's
+    /// dependencies.
+    /// </summary>
     public IServiceProvider Services { get; }
 
-    /// <summary>The whole job: id, tags, headers, earlier attempts.</summary>
+    /// <summary>Gets the full job, including its id, tags, headers and previous attempts.</summary>
     public Job Job => _run.Job;
 
-    /// <summary>1 for the first attempt.</summary>
+    /// <summary>Gets the attempt number, starting at 1.</summary>
     public int Attempt => _run.Job.Attempt;
 
-    /// <summary>Grows with every lease: pass it to systems that are to refuse a worker which is late.</summary>
+    /// <summary>
+    /// Gets the fencing token, which increases with every lease. Pass it to downstream systems that must reject a worker whose
+    /// lease has expired.
+    /// </summary>
     public long Fence => _run.Fence;
 
     /// <summary>
-    /// Shown to whoever looks at the job, within about a second; at most 4 KiB. A job that ends sooner shows none: what a finished job has to tell
-    /// is its result.
+    /// Gets or sets the progress that clients see when they read the job, at most 4 KiB. Changes are sent within about a second,
+    /// so a job that finishes sooner reports no progress. Use the job's result for final output.
     /// </summary>
     public JsonText? Progress
     {
@@ -40,10 +46,13 @@ public sealed class JobContext
     }
 
     /// <summary>
-    /// Returns the results of the job's dependencies in the order of <see cref="NewJob.DependsOn"/>; null for a dependency that failed
-    /// or has no result, so read numbers as <c>int?</c>. <see cref="Job.Dependencies"/> has the state of each.
+    /// Returns the results of the job's dependencies in the order of <see cref="NewJob.DependsOn"/>. The result is null for a
+    /// dependency that failed or has no result, so read numbers as <c>int?</c>. <see cref="Job.Dependencies"/> has the state of
+    /// each.
     /// </summary>
-    /// <exception cref="JsonException">A result does not fit the type, or there is none and the type has no null.</exception>
+    /// <exception cref="JsonException">
+    /// A result is not compatible with the type, or is missing and the type is not nullable.
+    /// </exception>
     /// <exception cref="InvalidOperationException">
     /// The results exceed the 8 MiB that a lease carries. Read them with <see cref="RaftQueueClient.ListDependenciesAsync"/>.
     /// </exception>
@@ -60,16 +69,19 @@ public sealed class JobContext
     }
 
     /// <inheritdoc cref="JobRun.Then"/>
-    [OverloadResolutionPriority(1)] // a NewJob is never a payload
+    [OverloadResolutionPriority(1)] // A NewJob is never treated as a payload.
     public void Then(string queue, NewJob job) => _run.Then(queue, job);
 
-    /// <summary>The same for any object, as <see cref="RaftQueueClient.EnqueueAsync{T}(string, T, NewJob?, CancellationToken)"/> takes it.</summary>
+    /// <summary>
+    /// Enqueues a follow-up job if this run succeeds. The payload is serialized as in
+    /// <see cref="RaftQueueClient.EnqueueAsync{T}(string, T, NewJob?, CancellationToken)"/>.
+    /// </summary>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
     public void Then<T>(string queue, T payload, NewJob? options = null) =>
         _run.Then(queue, Services.GetRequiredService<RaftQueueClient>().ToJob(payload, options));
 
     /// <inheritdoc cref="JobRun.ThenIfDead"/>
-    [OverloadResolutionPriority(1)] // a NewJob is never a payload
+    [OverloadResolutionPriority(1)] // A NewJob is never treated as a payload.
     public void ThenIfDead(string queue, NewJob job) => _run.ThenIfDead(queue, job);
 
     /// <inheritdoc cref="JobRun.ThenIfDead"/>
@@ -78,8 +90,9 @@ public sealed class JobContext
         _run.ThenIfDead(queue, Services.GetRequiredService<RaftQueueClient>().ToJob(payload, options));
 
     /// <summary>
-    /// What becomes of the job when the handler returns: done, unless this is set to, say, <c>JobOutcome.Again(TimeSpan.FromDays(1))</c>,
-    /// <c>JobOutcome.Dead("there is no such customer")</c> or <c>JobOutcome.Done(result)</c>.
+    /// Gets or sets what happens to the job when the handler returns. The default is success. Alternatives include
+    /// <c>JobOutcome.Reschedule(TimeSpan.FromDays(1))</c>, <c>JobOutcome.Dead("Customer not found")</c> and
+    /// <c>JobOutcome.Done(result)</c>.
     /// </summary>
     public JobOutcome Outcome { get; set; } = JobOutcome.Done();
 }

@@ -3,7 +3,7 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Extensions.Hosting;
 
-/// <summary>The handlers of one queue: finds the one for a job and runs it in a scope of its own.</summary>
+/// <summary>The handlers of one queue. Selects the handler for a job and runs it in a new scope.</summary>
 internal sealed class JobHandlers
 {
     private readonly IReadOnlyList<Registration> _registrations;
@@ -26,10 +26,12 @@ internal sealed class JobHandlers
             Claim(handler, handler.DerivedTypes.Where(type => !claimed.Contains(type)));
     }
 
-    /// <param name="Queue">The queue.</param>
-    /// <param name="Types">The <see cref="Job.Type"/> of the jobs that it takes; none where the payload's class has no name of its own.</param>
-    /// <param name="Configure">Changes how the queue's worker works.</param>
-    /// <param name="HandleAsync">Makes the handler in a scope, and runs it on the job.</param>
+    /// <param name="Queue">The queue name.</param>
+    /// <param name="Types">
+    /// The <see cref="Job.Type"/> values that the handler accepts. Empty if the payload type has no job type name.
+    /// </param>
+    /// <param name="Configure">Customizes the options of the queue's worker.</param>
+    /// <param name="HandleAsync">Resolves the handler from the job's scope and runs it.</param>
     internal sealed record Registration(
         string Queue,
         IReadOnlyList<string> Types,
@@ -55,13 +57,14 @@ internal sealed class JobHandlers
         _registrations.Aggregate(options, (changed, registration) => registration.Configure?.Invoke(changed) ?? changed);
 
     /// <summary>
-    /// The handler for jobs of a type; null when this program has none, as an old version has none for what a new one enqueues. A job without a
-    /// type, as programs in other languages enqueue it, goes to the queue's only handler, or to the one that names no types.
+    /// Returns the handler for a job type, or null if there is none, as when an old version of the application receives a job
+    /// from a newer one. A job without a type, such as one enqueued from another language, goes to the queue's only handler, or
+    /// to the handler that declares no types.
     /// </summary>
     public Registration? Find(string? type) =>
         type is null ? _untyped : _byType.GetValueOrDefault(type) ?? (_registrations is [{ Types.Count: 0 } only] ? only : null);
 
-    /// <summary>Runs a handler and the filters around it.</summary>
+    /// <summary>Runs a handler inside the registered filters.</summary>
     public static async Task<JobOutcome> HandleAsync(Registration handler, IServiceProvider services, JobRun run, CancellationToken cancel)
     {
         await using AsyncServiceScope scope = services.CreateAsyncScope();
@@ -89,7 +92,7 @@ internal sealed class JobHandlers
         }
     }
 
-    /// <summary>Runs the program's filters around an enqueue.</summary>
+    /// <summary>Returns a function that runs an enqueue inside the registered filters.</summary>
     public static Func<EnqueueContext, Func<Task>, Task> AroundEnqueues(IServiceProvider services) =>
         (context, send) => Filter(services, (filter, next) => filter.EnqueueAsync(context, next), send)();
 

@@ -5,13 +5,13 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Extensions.Hosting;
 
-/// <summary>Runs a worker for each queue that has handlers, for as long as the program runs.</summary>
+/// <summary>Runs one worker for each queue that has handlers, for the lifetime of the application.</summary>
 internal sealed class JobWorkers(
     RaftQueueClient client, IEnumerable<JobHandlers.Registration> registrations, IServiceProvider services, RefusedQueues refused,
     IOptions<HostOptions> host, ILogger<JobWorkers> logger)
     : IHostedService, IDisposable
 {
-    /// <summary>What is left of the program's time to end when jobs that still run are cancelled: enough to hand them back.</summary>
+    /// <summary>Running jobs are cancelled this long before the shutdown timeout, which leaves time to release them.</summary>
     private static readonly TimeSpan HandBackTime = TimeSpan.FromSeconds(3);
 
     private readonly CancellationTokenSource _stop = new();
@@ -25,7 +25,10 @@ internal sealed class JobWorkers(
         return Task.CompletedTask;
     }
 
-    /// <summary>Takes no more jobs and waits for those that run. Shortly before the host gives up, they are cancelled and handed back.</summary>
+    /// <summary>
+    /// Stops leasing and waits for running jobs. Shortly before the shutdown timeout, the remaining jobs are cancelled and
+    /// released.
+    /// </summary>
     public async Task StopAsync(CancellationToken cancellationToken)
     {
         TimeSpan patience = host.Value.ShutdownTimeout;

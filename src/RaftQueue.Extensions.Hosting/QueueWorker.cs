@@ -4,7 +4,9 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Extensions.Hosting;
 
-/// <summary>The worker of one queue: gives jobs to their handlers, and logs what has to be known. It goes on whatever goes wrong.</summary>
+/// <summary>
+/// The worker of one queue. It dispatches jobs to their handlers, logs failures, and restarts itself after any error.
+/// </summary>
 internal sealed class QueueWorker(
     RaftQueueClient client, JobHandlers handlers, IServiceProvider services, RefusedQueues refused, ILogger logger)
 {
@@ -30,21 +32,24 @@ internal sealed class QueueWorker(
                     OnFinished = LogFinished + options.OnFinished,
                     OnLeaseRequest = NoteLeaseRequest,
                 };
-                logger.LogInformation("Works on queue {Queue}, {Concurrency} jobs at once", handlers.Queue, options.Concurrency);
+                logger.LogInformation("Processing queue {Queue} with concurrency {Concurrency}", handlers.Queue, options.Concurrency);
                 await new Worker(client, options, HandleAsync).RunAsync(stop, abort).ConfigureAwait(false);
                 return;
             }
             catch (Exception exception)
             {
-                // An exception in a hosted service would end the program, and a queue without its worker would be noticed late.
+                // An unhandled exception in a hosted service would stop the application, and a missing worker could go unnoticed.
                 refused[handlers.Queue] = exception;
-                logger.LogError(exception, "The worker of queue {Queue} has failed, and begins again in half a minute", handlers.Queue);
+                logger.LogError(exception, "The worker for queue {Queue} failed and will restart in 30 seconds", handlers.Queue);
                 await Task.Delay(PauseAfterFailure, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }
 
-    /// <summary>How long a job of a type without a handler rests: half the time since it was first handed back, so that others get it soon.</summary>
+    /// <summary>
+    /// Returns the delay for releasing a job that has no handler here: half the time since it was first released, so that another
+    /// worker can pick it up soon.
+    /// </summary>
     internal static TimeSpan HandBackFor(Job job)
     {
         DateTimeOffset[] starts = [.. job.Attempts.Reverse().TakeWhile(attempt => attempt.Outcome is "running" or "released").Select(attempt => attempt.StartedAt)];
@@ -64,7 +69,7 @@ internal sealed class QueueWorker(
         if (_unknownTypes.TryAdd(job.Type ?? "", true))
         {
             logger.LogWarning(
-                "Queue {Queue} has jobs {Type}; this program has no handler for them, and leaves them to one that has. "
+                "Queue {Queue} has jobs {Type}, but this application has no handler for them, so they are released for other workers. "
                 + "Handled types: {Types}",
                 handlers.Queue, job.Type is null ? "without a type" : $"of type {job.Type}", string.Join(", ", handlers.Types));
         }
@@ -75,7 +80,7 @@ internal sealed class QueueWorker(
     private void NoteLeaseRequest(RaftQueueException? error)
     {
         if (error is not null) refused[handlers.Queue] = error;
-        else if (refused.TryRemove(handlers.Queue, out _)) logger.LogInformation("Jobs of queue {Queue} can be taken again", handlers.Queue);
+        else if (refused.TryRemove(handlers.Queue, out _)) logger.LogInformation("Leasing from queue {Queue} has recovered", handlers.Queue);
     }
 
     private void LogError(RaftQueueException error)
@@ -92,19 +97,19 @@ internal sealed class QueueWorker(
         if (result.Status != LeaseStatus.Ok)
         {
             logger.LogWarning(
-                exception, "What became of job {Queue}/{JobId} does not count ({Status}): its lease had ended; it may run elsewhere",
+                exception, "The outcome of job {Queue}/{JobId} was not confirmed ({Status}). Its lease has ended, and the job may run again elsewhere",
                 job.Queue, job.Id, result.Status);
         }
         else if (failure is not null && run.IsCancelRequested)
         {
-            logger.LogInformation("Job {Queue}/{JobId} was cancelled while it ran", job.Queue, job.Id);
+            logger.LogInformation("Job {Queue}/{JobId} was cancelled while running", job.Queue, job.Id);
         }
         else if (failure is not null)
         {
             bool isDead = run.DiesOf(failure);
             logger.Log(
                 isDead ? LogLevel.Error : LogLevel.Warning, exception, "Job {Queue}/{JobId} {Outcome}, attempt {Attempt} of {MaxAttempts}: {Error}",
-                job.Queue, job.Id, isDead ? "is dead" : "failed and will be tried again", job.Attempt, job.MaxAttempts, exception?.Message ?? failure.Error);
+                job.Queue, job.Id, isDead ? "is dead" : "failed and will be retried", job.Attempt, job.MaxAttempts, exception?.Message ?? failure.Error);
         }
     }
 }

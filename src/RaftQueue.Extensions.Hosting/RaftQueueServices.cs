@@ -8,16 +8,19 @@ using RaftQueue.Extensions.Hosting;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Registers the client of a cluster, and what does its jobs.</summary>
+/// <summary>Extension methods that register the RaftQueue client, job handlers and health check.</summary>
 public static partial class RaftQueueServices
 {
-    private const string NeedsReflection = "Payloads are read by reflection.";
+    private const string NeedsReflection = "Payloads are deserialized using reflection.";
 
-    /// <summary>Registers a <see cref="RaftQueueClient"/> for these nodes: <c>builder.Services.AddRaftQueue("http://127.0.0.1:8001")</c>.</summary>
+    /// <summary>
+    /// Registers a <see cref="RaftQueueClient"/> for the given nodes:
+    /// <c>builder.Services.AddRaftQueue("http://127.0.0.1:8001")</c>.
+    /// </summary>
     public static IServiceCollection AddRaftQueue(this IServiceCollection services, params string[] servers) =>
         services.AddRaftQueue(_ => new RaftQueueClientOptions { Servers = [.. servers.Select(server => new Uri(server))] });
 
-    /// <summary>Registers a <see cref="RaftQueueClient"/> with options of the program's own.</summary>
+    /// <summary>Registers a <see cref="RaftQueueClient"/> with custom options.</summary>
     public static IServiceCollection AddRaftQueue(this IServiceCollection services, Func<IServiceProvider, RaftQueueClientOptions> options)
     {
         services.AddLogging();
@@ -29,8 +32,8 @@ public static partial class RaftQueueServices
             {
                 OnNoAnswer = error =>
                 {
-                    string met = error?.Message ?? "the node that was asked is silent";
-                    if (recent.IsNews(met)) logger.LogWarning("No node of the cluster has answered yet; still trying: {Error}", met);
+                    string met = error?.Message ?? "the request is still waiting for a response";
+                    if (recent.IsNews(met)) logger.LogWarning("No node in the cluster has responded yet; still trying: {Error}", met);
                 },
                 AroundEnqueues = JobHandlers.AroundEnqueues(provider),
             });
@@ -39,12 +42,15 @@ public static partial class RaftQueueServices
     }
 
     /// <summary>
-    /// Lets <typeparamref name="THandler"/> do the jobs of a queue, ten at once. A queue may have handlers for several types of jobs; they share
-    /// one worker. Jobs of a type that none of them takes are left to other programs, such as the next version of this one.
+    /// Registers <typeparamref name="THandler"/> to process the jobs of a queue, by default ten at a time. A queue can have
+    /// handlers for several job types, which share one worker. Jobs without a matching handler are released for other workers,
+    /// such as a newer version of the application.
     /// </summary>
-    /// <param name="services">The program's services; they need <see cref="AddRaftQueue(IServiceCollection, string[])"/> as well.</param>
-    /// <param name="queue">The queue.</param>
-    /// <param name="configure">How the queue's worker works: <c>worker => worker with { Concurrency = 50 }</c>.</param>
+    /// <param name="services">
+    /// The service collection. <see cref="AddRaftQueue(IServiceCollection, string[])"/> must also be called on it.
+    /// </param>
+    /// <param name="queue">The queue name.</param>
+    /// <param name="configure">Customizes the queue's worker: <c>worker => worker with { Concurrency = 50 }</c>.</param>
     /// <param name="types">
     /// The <see cref="Job.Type"/> values that the handler accepts. The default is the name of <typeparamref name="TJob"/> (see
     /// <see cref="JobTypes.NameOf"/>) and of the derived types that it lists with <c>[JsonDerivedType]</c>. If the type has no
@@ -52,13 +58,13 @@ public static partial class RaftQueueServices
     /// queue's only handler. If two handlers of a queue claim the same type, the host fails to start with an
     /// <see cref="InvalidOperationException"/>.
     /// </param>
-    /// <exception cref="ArgumentException">No queue can have this name.</exception>
+    /// <exception cref="ArgumentException">The queue name is invalid.</exception>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
     public static IServiceCollection AddJobHandler<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this IServiceCollection services, string queue, Func<WorkerOptions, WorkerOptions>? configure = null, IReadOnlyList<string>? types = null)
         where THandler : class, IJobHandler<TJob>
     {
-        if (!QueueName().IsMatch(queue)) throw new ArgumentException($"\"{queue}\" is no queue's name; use letters, digits and . _ : -", nameof(queue));
+        if (!QueueName().IsMatch(queue)) throw new ArgumentException($"\"{queue}\" is not a valid queue name. Use 1 to 128 letters, digits and . _ : -", nameof(queue));
         services.TryAddScoped<THandler>();
         IReadOnlyList<string> derivedTypes = types is null ? [.. JobTypes.DerivedTypesOf(typeof(TJob)).Keys] : [];
         types ??= JobTypes.NameOf(typeof(TJob)) is { } name ? [name] : [];
@@ -76,7 +82,10 @@ public static partial class RaftQueueServices
         return services;
     }
 
-    /// <summary>Adds a check that the cluster can be reached and has a leader, and that it gives jobs to the program's handlers.</summary>
+    /// <summary>
+    /// Adds a health check that verifies that the cluster is reachable and has a leader, and that the application's workers can
+    /// lease jobs.
+    /// </summary>
     public static IHealthChecksBuilder AddRaftQueue(this IHealthChecksBuilder builder, string name = "raftqueue", HealthStatus? failureStatus = null)
     {
         builder.Services.TryAddSingleton<RefusedQueues>();

@@ -2,7 +2,9 @@ using System.Collections.Concurrent;
 
 namespace RaftQueue.Extensions.Hosting;
 
-/// <summary>Keeps a log from being filled by what goes on being wrong: while a cluster is away, each running job's extension fails, and again.</summary>
+/// <summary>
+/// Suppresses repeated log messages. For example, while the cluster is unreachable, every lease extension fails repeatedly.
+/// </summary>
 internal sealed class RecentMessages
 {
     private const long AgainAfterMs = 60_000;
@@ -10,7 +12,7 @@ internal sealed class RecentMessages
 
     private readonly ConcurrentDictionary<string, long> _loggedAt = new(StringComparer.Ordinal);
 
-    /// <summary>Whether to log a message: not when it was logged within the last minute.</summary>
+    /// <summary>Returns true unless the same message was logged within the last minute.</summary>
     public bool IsNews(string message)
     {
         long now = Environment.TickCount64;

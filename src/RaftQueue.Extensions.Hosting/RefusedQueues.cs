@@ -2,5 +2,5 @@ using System.Collections.Concurrent;
 
 namespace RaftQueue.Extensions.Hosting;
 
-/// <summary>The queues whose worker gets no jobs, and why: for the health check.</summary>
+/// <summary>The queues whose workers cannot lease jobs, with the errors. The health check reports them.</summary>
 internal sealed class RefusedQueues() : ConcurrentDictionary<string, Exception>(StringComparer.Ordinal);

@@ -6,13 +6,16 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Faktory;
 
-/// <summary>Answers clients of Faktory, workers and those that push, in its protocol of version 2. Their jobs are jobs like all others. Thread-safe.</summary>
-/// <param name="requests">To the node that clients ask.</param>
-/// <param name="lists">Of the node.</param>
-/// <param name="clock">Of the node.</param>
-/// <param name="limits">What clients may send.</param>
-/// <param name="password">Null: no client needs one.</param>
-/// <param name="stopping">Clients that wait for nothing are let go: the node is about to stop.</param>
+/// <summary>
+/// Serves Faktory workers and producers using version 2 of the Faktory protocol. Their jobs are ordinary RaftQueue jobs.
+/// Thread-safe.
+/// </summary>
+/// <param name="requests">Submits requests to the local node.</param>
+/// <param name="lists">Lists the node's jobs.</param>
+/// <param name="clock">The node's clock.</param>
+/// <param name="limits">The size limits for clients.</param>
+/// <param name="password">The password, or null if none is required.</param>
+/// <param name="stopping">Signaled when the node is stopping, which disconnects idle clients.</param>
 public sealed class FaktoryDoor(HeldRequests requests, JobLists lists, IClock clock, FaktoryLimits limits, FaktoryPassword? password, CancellationToken stopping) : IDisposable
 {
     private readonly long _startedAt = clock.MonotonicMicroseconds;
@@ -38,8 +41,9 @@ public sealed class FaktoryDoor(HeldRequests requests, JobLists lists, IClock cl
     public void Dispose() => Leased.Dispose();
 
     /// <summary>
-    /// Serves one client until it goes, does not keep to the protocol, or the node stops. Throws for bugs, and an <see cref="IOException"/> or a
-    /// <see cref="TimeoutException"/> when the connection broke or the client takes no answers: then it is to be closed at once.
+    /// Serves one client until it disconnects or violates the protocol, or the node stops. Throws an <see cref="IOException"/> or
+    /// a <see cref="TimeoutException"/> if the connection fails or the client stops reading, in which case the caller must close
+    /// it immediately. Any other exception is a bug.
     /// </summary>
     public async Task ServeAsync(IFaktoryConnection client)
     {
@@ -50,7 +54,7 @@ public sealed class FaktoryDoor(HeldRequests requests, JobLists lists, IClock cl
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested || client.Closed.IsCancellationRequested)
         {
-            // The node stops, or the client has gone: there is nobody to tell.
+            // The node is stopping or the client disconnected, so there is nothing to report.
         }
         finally
         {
@@ -60,10 +64,10 @@ public sealed class FaktoryDoor(HeldRequests requests, JobLists lists, IClock cl
 
     internal void CountCommand() => Interlocked.Increment(ref _commands);
 
-    /// <param name="verb">An ack, a nack or an extend.</param>
-    /// <param name="token">Of the job.</param>
-    /// <param name="error">Of a nack.</param>
-    /// <param name="leaseMs">Of an extend: how long from now.</param>
+    /// <summary>
+    /// Acks, nacks or extends a lease. <paramref name="error"/> applies to a nack, and <paramref name="leaseMs"/> is the new
+    /// duration for an extend.
+    /// </summary>
     internal async Task<TokenResult> FinishAsync(CommandType verb, LeaseToken token, byte[]? error = null, long? leaseMs = null)
     {
         byte[] text = Encoding.ASCII.GetBytes(token.ToString());

@@ -4,26 +4,26 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Faktory;
 
-/// <summary>Ends a command with an error that its client is told.</summary>
+/// <summary>Fails a command with an error message that is returned to the client.</summary>
 internal sealed class FaktoryException(string message) : Exception(message)
 {
-    public const string NoLeader = "the cluster has no leader at the moment; send the command again";
+    public const string NoLeader = "the cluster currently has no leader; retry the command";
 
     public static void ThrowUnlessDone(in CommandOutcome outcome)
     {
         if (ErrorOf(outcome) is { } error) throw new FaktoryException(error);
     }
 
-    /// <summary>Null when the command was carried out.</summary>
+    /// <summary>Returns the error message for an outcome, or null if the command succeeded.</summary>
     public static string? ErrorOf(in CommandOutcome outcome) => outcome switch
     {
         { Kind: OutcomeKind.Applied, Code: ResultCode.Ok or ResultCode.Empty } => null,
-        { Kind: OutcomeKind.NotApplied, Reason: NotAppliedReason.TooLarge } => "the command is longer than it may be; push fewer jobs at once",
+        { Kind: OutcomeKind.NotApplied, Reason: NotAppliedReason.TooLarge } => "the command is too large; push fewer jobs at a time",
         { Kind: OutcomeKind.NotApplied } => NoLeader,
-        { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } => "it is not known whether the command was carried out; send it again",
-        { Code: ResultCode.QueueFull or ResultCode.BatchTooLarge } => "the queue holds as many jobs as it may",
-        { Code: ResultCode.TooManyQueues } => "there are as many queues as there may be",
-        _ when HeldRequests.IsRefusedForNow(outcome) => "the cluster holds as much as it may; nothing was done",
-        _ => "the cluster refused the command as invalid; nothing was done",
+        { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } => "the outcome of the command is unknown; retry it",
+        { Code: ResultCode.QueueFull or ResultCode.BatchTooLarge } => "the queue is full",
+        { Code: ResultCode.TooManyQueues } => "the maximum number of queues has been reached",
+        _ when HeldRequests.IsRefusedForNow(outcome) => "the cluster is at capacity; nothing was applied",
+        _ => "the cluster rejected the command as invalid; nothing was applied",
     };
 }

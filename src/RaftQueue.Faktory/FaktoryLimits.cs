@@ -1,14 +1,14 @@
 namespace RaftQueue.Faktory;
 
-/// <summary>What a client may send and get: the node's own settings.</summary>
+/// <summary>The size limits for Faktory clients, which come from the node's settings.</summary>
 public sealed record FaktoryLimits
 {
-    /// <summary>Of the <c>args</c> of a job, as JSON text.</summary>
+    /// <summary>The maximum size of a job's <c>args</c>, as JSON text.</summary>
     public required int ArgumentBytes { get; init; }
 
-    /// <summary>Of the line that pushes several jobs.</summary>
+    /// <summary>The maximum length of a PUSHB line.</summary>
     public required int BatchBytes { get; init; }
 
-    /// <summary>Jobs that are enqueued in one step.</summary>
+    /// <summary>The maximum number of jobs that are enqueued atomically.</summary>
     public required int BatchJobs { get; init; }
 }

@@ -5,8 +5,8 @@ using System.Text;
 namespace RaftQueue.Faktory;
 
 /// <summary>
-/// What a client has to know. It sends a hash that is made of the password and of a salt that it is told; the salt is the same as long as the process lives,
-/// so that the one hash that is right is all that is kept.
+/// Verifies the Faktory password. The client sends a hash of the password and a salt from the server's greeting. The salt is
+/// fixed for the lifetime of the process, so only the expected hash needs to be kept in memory.
 /// </summary>
 public sealed class FaktoryPassword
 {
@@ -25,10 +25,10 @@ public sealed class FaktoryPassword
 
     private string Salt { get; }
 
-    /// <summary>What the greeting says of it, as fields of a JSON object.</summary>
+    /// <summary>The iteration count and salt for the greeting, as JSON object fields.</summary>
     internal string Fields => string.Create(CultureInfo.InvariantCulture, $"\"i\":{Iterations},\"s\":\"{Salt}\"");
 
-    /// <param name="proof">The client's hash in hexadecimal digits. Each wrong one takes the same time.</param>
+    /// <summary>Verifies the client's hexadecimal hash in constant time.</summary>
     internal bool IsProvedBy(string proof)
     {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];

@@ -2,25 +2,29 @@ using System.IO.Pipelines;
 
 namespace RaftQueue.Faktory;
 
-/// <summary>The connection of one client, and what the server that listens allows on it.</summary>
+/// <summary>A client connection, with the admission control of the server that accepted it.</summary>
 public interface IFaktoryConnection
 {
     IDuplexPipe Transport { get; }
 
-    /// <summary>The client has gone, or sends nothing any more.</summary>
+    /// <summary>Signaled when the client disconnects or closes its sending side.</summary>
     CancellationToken Closed { get; }
 
-    /// <summary>A command begins: until <see cref="End"/> the connection is not idle.</summary>
+    /// <summary>Marks the start of a command. The connection is not idle until <see cref="End"/> is called.</summary>
     void Begin();
 
-    /// <summary>The command was answered.</summary>
+    /// <summary>Marks that the response to the command was sent.</summary>
     void End();
 
-    /// <summary>False while there are as many connections as there may be: then this one may only finish work.</summary>
+    /// <summary>
+    /// Returns false while the connection limit is reached, in which case this connection may only finish work.
+    /// </summary>
     bool MayBeginWork();
 
-    /// <summary>Waits for room for a long line. Null when there is none for now; to be disposed when the line was answered.</summary>
-    /// <param name="bytes">How long it may be.</param>
-    /// <param name="isFinishing">It ends work, and so goes before new work.</param>
+    /// <summary>
+    /// Reserves buffer capacity for a long line, or returns null if none is available. Dispose the reservation after responding.
+    /// </summary>
+    /// <param name="bytes">The maximum length of the line.</param>
+    /// <param name="isFinishing">Whether the command finishes work, which takes priority over new work.</param>
     ValueTask<IDisposable?> RoomForAsync(int bytes, bool isFinishing);
 }

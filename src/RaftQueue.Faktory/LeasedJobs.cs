@@ -10,17 +10,18 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Faktory;
 
 /// <summary>
-/// Finds the lease of a job by its <c>jid</c>, which is all that a worker says when it is done. This node remembers what it handed out; what another one did,
-/// or this one before it was started again, is found among the leased jobs. Thread-safe.
+/// Finds a job's lease by its <c>jid</c>, which is the only identifier that a worker sends when it finishes. Leases granted by
+/// this process are cached. Those granted by another node, or before a restart, are found by scanning the leased jobs.
+/// Thread-safe.
 /// </summary>
 internal sealed class LeasedJobs(HeldRequests requests, JobLists lists) : IDisposable
 {
-    /// <summary>Some 300 bytes each. Beyond it jobs are looked for.</summary>
+    /// <summary>The cache capacity, at about 300 bytes per entry. Leases that do not fit are found by scanning.</summary>
     private const int MostKnown = 100_000;
 
     private const int JobsPerPage = 1000;
 
-    /// <summary>A worker that was too slow may still be heard after the end of its lease.</summary>
+    /// <summary>A slow worker may still finish a job after its lease has expired.</summary>
     private static readonly TimeSpan KnownAfterLease = TimeSpan.FromHours(1);
 
     private readonly MemoryCache _known = new(new MemoryCacheOptions { SizeLimit = MostKnown });
@@ -32,9 +33,10 @@ internal sealed class LeasedJobs(HeldRequests requests, JobLists lists) : IDispo
 
     public void Remove(string jid) => _known.Remove(jid);
 
-    /// <summary>Null when no job of this name is leased by the worker.</summary>
-    /// <param name="jid">The job's name.</param>
-    /// <param name="worker">The worker that asks; empty when it did not say who it is.</param>
+    /// <summary>
+    /// Returns the lease token, or null if the worker has not leased a job with this <c>jid</c>. <paramref name="worker"/> is
+    /// empty if the client did not identify itself.
+    /// </summary>
     /// <exception cref="FaktoryException">There is no leader.</exception>
     public async ValueTask<LeaseToken?> FindAsync(string jid, byte[] worker)
     {
@@ -42,7 +44,7 @@ internal sealed class LeasedJobs(HeldRequests requests, JobLists lists) : IDispo
         var what = new JobQuery(FilterOf(worker), [], JobParts.TagsAndHeaders);
         foreach (ShardId shard in requests.Node.Shards)
         {
-            // The lists show what is applied here: it must not be older than the lease.
+            // Listings use the locally applied state, so first wait until that state includes the lease.
             ReadOutcome read = await requests.ReadAsync(
                 () => requests.Node.ReadAsync(shard, ReadConsistency.Linearizable, 0, static (_, _, _) => true), CancellationToken.None).ConfigureAwait(false);
             if (!read.Decided) throw new FaktoryException(FaktoryException.NoLeader);
@@ -63,8 +65,10 @@ internal sealed class LeasedJobs(HeldRequests requests, JobLists lists) : IDispo
         return null;
     }
 
-    /// <param name="Token">What finishes the job.</param>
-    /// <param name="Worker">Who has it. A worker that had it before, and was too slow, must not finish it for this one.</param>
+    /// <param name="Token">The lease token.</param>
+    /// <param name="Worker">
+    /// The lease holder. A slow worker that held the job earlier must not finish it on this worker's behalf.
+    /// </param>
     private sealed record Lease(LeaseToken Token, byte[] Worker);
 
     private static byte[] FilterOf(byte[] worker)

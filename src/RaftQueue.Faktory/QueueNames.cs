@@ -8,10 +8,10 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Faktory;
 
-/// <summary>Queues as clients name them.</summary>
+/// <summary>Validates and enumerates the queue names that Faktory clients use.</summary>
 internal static class QueueNames
 {
-    /// <summary>Where a job goes, and is fetched from, when no queue is named.</summary>
+    /// <summary>The queue that is used if a job or a fetch does not name one.</summary>
     public const string Default = "default";
 
     private const int PageRows = 1000;
@@ -23,10 +23,10 @@ internal static class QueueNames
     public static byte[] Checked(string name)
     {
         byte[] utf8 = Encoding.UTF8.GetBytes(name);
-        return QueueName.IsValid(utf8) ? utf8 : throw new FaktoryException("queue names have 1 to 128 of A-Z, a-z, 0-9 and . _ : -");
+        return QueueName.IsValid(utf8) ? utf8 : throw new FaktoryException("queue names must consist of 1 to 128 characters from A-Z, a-z, 0-9 and . _ : -");
     }
 
-    /// <summary>Shows all queues, as this node has them.</summary>
+    /// <summary>Visits all queues, using this node's local state.</summary>
     public static async Task ReadAllAsync(Node node, Visit visit)
     {
         string after = "";

@@ -8,22 +8,22 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Faktory.Commands;
 
-/// <summary>FETCH.</summary>
+/// <summary>Implements FETCH.</summary>
 internal static class Fetching
 {
     private const long WaitMs = 2000;
 
-    /// <summary>One job is granted however large.</summary>
+    /// <summary>A lease always grants at least one job, regardless of its size.</summary>
     private const int MaxBytes = 1;
 
     public static async Task<ReadOnlyMemory<byte>> FetchAsync(CommandContext context)
     {
         string[] names = context.Words();
         byte[][] queues = [.. (names.Length == 0 ? [QueueNames.Default] : names).Distinct(StringComparer.Ordinal).Select(QueueNames.Checked)];
-        if (queues.Length > JobLimits.MaxQueuesPerLease) throw new FaktoryException($"a worker may fetch from {JobLimits.MaxQueuesPerLease} queues");
+        if (queues.Length > JobLimits.MaxQueuesPerLease) throw new FaktoryException($"a worker can fetch from at most {JobLimits.MaxQueuesPerLease} queues");
         LeaseOutcome outcome = await context.Door.Requests.LeaseAsync(Order, WaitMs, context.CallerGone).ConfigureAwait(false);
         if (outcome.IsGrant) return await HandOutAsync(context, outcome.Leased).ConfigureAwait(false);
-        // An outage is no error for who waits for a job: there is none meanwhile.
+        // During an outage, a waiting worker gets an empty response instead of an error.
         if (!HeldRequests.IsRefusedForNow(outcome.Leased)) FaktoryException.ThrowUnlessDone(outcome.Leased);
         return Reply.Nothing;
 
@@ -33,7 +33,7 @@ internal static class Fetching
     private static async Task<ReadOnlyMemory<byte>> HandOutAsync(CommandContext context, CommandOutcome leased)
     {
         FetchedJob job = Read(leased);
-        // How long the worker may keep a job stands in the job. Workers never extend a lease.
+        // The reservation time is stored in the job, and Faktory workers never extend a lease, so extend it here.
         if (job.ReserveMs != Reservation.DefaultMs && !context.CallerGone.IsCancellationRequested)
         {
             TokenResult kept = await context.Door.FinishAsync(CommandType.Extend, job.Token, leaseMs: job.ReserveMs).ConfigureAwait(false);

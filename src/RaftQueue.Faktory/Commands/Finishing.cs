@@ -7,8 +7,8 @@ using RaftQueue.JobService;
 namespace RaftQueue.Faktory.Commands;
 
 /// <summary>
-/// ACK and FAIL. A job that is done, or that another worker has by now, is no error: its worker could do nothing about it, and some repeat the command until
-/// it is answered with OK.
+/// Implements ACK and FAIL. A job that is already finished or leased by another worker is not an error, because the worker could
+/// not act on it, and some clients retry the command until they receive OK.
 /// </summary>
 internal static class Finishing
 {
@@ -36,7 +36,7 @@ internal static class Finishing
 
     private static string JidOf(JsonDocument json) => json.RootElement.Text("jid") ?? throw new FaktoryException("missing jid");
 
-    /// <summary>As people read it: class and message in the first line, then the backtrace.</summary>
+    /// <summary>Formats a failure for people: the error type and message on the first line, followed by the backtrace.</summary>
     private static byte[] ErrorOf(JsonElement failure)
     {
         string message = failure.Text("message") ?? "";
@@ -56,7 +56,7 @@ internal static class Finishing
     private static byte[] Cut(byte[] utf8)
     {
         int end = Math.Min(utf8.Length, JobLimits.MaxErrorBytes);
-        while (end < utf8.Length && (utf8[end] & 0xC0) == 0x80) end--; // not within a character
+        while (end < utf8.Length && (utf8[end] & 0xC0) == 0x80) end--; // Do not split a UTF-8 character.
         return utf8[..end];
     }
 }

@@ -8,7 +8,7 @@ using RaftQueue.Jobs.Views;
 
 namespace RaftQueue.Faktory.Commands;
 
-/// <summary>INFO: figures as this node has them.</summary>
+/// <summary>Implements INFO, using this node's local state.</summary>
 internal static class Information
 {
     public static async Task<ReadOnlyMemory<byte>> TellAsync(CommandContext context)

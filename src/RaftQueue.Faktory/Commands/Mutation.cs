@@ -8,7 +8,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Faktory.Commands;
 
-/// <summary>MUTATE: changes of many jobs at once. They have begun when the command is answered.</summary>
+/// <summary>Implements MUTATE, which changes many jobs. The response is sent once the operation has started.</summary>
 internal static class Mutation
 {
     public static async Task<ReadOnlyMemory<byte>> RunAsync(CommandContext context)
@@ -22,7 +22,7 @@ internal static class Mutation
         {
             "clear" or "discard" => isDead ? BulkAction.Delete : BulkAction.Cancel,
             "requeue" when isDead => BulkAction.Retry,
-            "requeue" or "kill" => throw new FaktoryException($"RaftQueue cannot {change} {target} jobs; its HTTP API can change each of them"),
+            "requeue" or "kill" => throw new FaktoryException($"RaftQueue cannot {change} {target} jobs; use the HTTP API to change them individually"),
             _ => throw new FaktoryException("unknown mutate operation"),
         };
         await ChangeAsync(context, action, new()
@@ -34,7 +34,7 @@ internal static class Mutation
         return Reply.Ok;
     }
 
-    /// <summary>Begins to change the jobs that a filter names.</summary>
+    /// <summary>Starts a bulk operation on the jobs that match a filter.</summary>
     public static Task ChangeAsync(CommandContext context, BulkAction action, in JobFilter filter) =>
         SendAsync(context, context.Door.Requests.Node.ShardsOf(filter.Queue), CommandOf(action, filter));
 
@@ -51,12 +51,12 @@ internal static class Mutation
             FaktoryException.ThrowUnlessDone(await context.Door.Requests.SubmitAsync(shard, CommandType.Bulk, command, CancellationToken.None).ConfigureAwait(false));
     }
 
-    /// <summary>Empty for all types.</summary>
+    /// <summary>Returns the job type to filter by, or an empty string for all types.</summary>
     private static string TypeOf(JsonElement mutation)
     {
         if (!mutation.TryGetProperty("filter", out JsonElement filter) || filter.ValueKind != JsonValueKind.Object) return "";
         if (filter.Text("regexp") is not (null or "" or "*") || (filter.TryGetProperty("jids", out JsonElement jids) && jids.ValueKind == JsonValueKind.Array && jids.GetArrayLength() > 0))
-            throw new FaktoryException("RaftQueue filters by jobtype alone, not by jids or regexp");
+            throw new FaktoryException("RaftQueue can only filter by jobtype, not by jids or regexp");
         return filter.Text("jobtype") ?? "";
     }
 }

@@ -9,7 +9,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Faktory.Commands;
 
-/// <summary>PUSH and PUSHB.</summary>
+/// <summary>Implements PUSH and PUSHB.</summary>
 internal static class Pushing
 {
     private const int MostJobs = 10_000;
@@ -21,12 +21,12 @@ internal static class Pushing
         return await EnqueueAsync(context, [job], part: 0).ConfigureAwait(false) is { } error ? throw new FaktoryException(error) : Reply.Ok;
     }
 
-    /// <summary>Answers with the errors of those jobs that were not enqueued, by their <c>jid</c>.</summary>
+    /// <summary>Responds with the errors of the jobs that were not enqueued, keyed by <c>jid</c>.</summary>
     public static async Task<ReadOnlyMemory<byte>> PushManyAsync(CommandContext context)
     {
         using JsonDocument json = JsonText.Parse(context.Arguments);
-        if (json.RootElement.ValueKind != JsonValueKind.Array) throw new FaktoryException("invalid JSON: an array of jobs is expected");
-        if (json.RootElement.GetArrayLength() > MostJobs) throw new FaktoryException($"at most {MostJobs} jobs may be pushed at once");
+        if (json.RootElement.ValueKind != JsonValueKind.Array) throw new FaktoryException("invalid JSON: expected an array of jobs");
+        if (json.RootElement.GetArrayLength() > MostJobs) throw new FaktoryException($"at most {MostJobs} jobs can be pushed at a time");
         var errors = new SortedDictionary<string, string>(StringComparer.Ordinal);
         var jobs = new List<PushedJob>();
         foreach (JsonElement element in json.RootElement.EnumerateArray())
@@ -51,11 +51,12 @@ internal static class Pushing
         return Reply.Json(JsonSerializer.SerializeToUtf8Bytes(errors));
     }
 
-    /// <summary>Enqueues jobs of one queue, all or none. Returns why it did not.</summary>
+    /// <summary>Atomically enqueues jobs into one queue. Returns the error message, or null on success.</summary>
     private static async Task<string?> EnqueueAsync(CommandContext context, PushedJob[] jobs, int part)
     {
         byte[] queue = jobs[0].Queue;
-        // A client that lost the answer sends the same line again: the jids in it make it another one than all others.
+        // A client that lost the response resends the same line, and the jids make each line unique, so the line serves as the
+        // key.
         string line = Convert.ToHexStringLower(SHA256.HashData(context.Arguments.Span));
         IdempotencyKey key = IdempotencyKey.Of("", $"faktory/{part}", line, body: default);
         return FaktoryException.ErrorOf(await context.Door.Requests.EnqueueAsync(queue, CommandOf(queue, jobs, key), CancellationToken.None).ConfigureAwait(false));

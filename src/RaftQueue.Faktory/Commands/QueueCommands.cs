@@ -9,13 +9,13 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Faktory.Commands;
 
-/// <summary>QUEUE PAUSE, RESUME, REMOVE and LATENCY, each with names of queues, or <c>*</c> for all.</summary>
+/// <summary>Implements QUEUE PAUSE, RESUME, REMOVE and LATENCY. Each takes queue names, or <c>*</c> for all queues.</summary>
 internal static class QueueCommands
 {
     public static async Task<ReadOnlyMemory<byte>> RunAsync(CommandContext context)
     {
         string[] words = context.Words();
-        if (words.Length < 2) throw new FaktoryException("QUEUE needs a verb and names of queues");
+        if (words.Length < 2) throw new FaktoryException("QUEUE requires a subcommand and at least one queue name");
         var names = words[1..].ToHashSet(StringComparer.Ordinal);
         if (words[0] == "LATENCY") return await TellLatencyAsync(context, names).ConfigureAwait(false);
         if (names.Contains("*")) await QueueNames.ReadAllAsync(context.Door.Requests.Node, (scoped in QueueView queue) => names.Add(Encoding.ASCII.GetString(queue.Name))).ConfigureAwait(false);
@@ -28,7 +28,7 @@ internal static class QueueCommands
     {
         if (verb == "REMOVE")
         {
-            // As with Faktory those that a worker has, and those that are due later, stay. Cancelled jobs can still be brought back.
+            // As in Faktory, leased and scheduled jobs are not removed. The cancelled jobs can still be retried.
             await Mutation.ChangeAsync(context, BulkAction.Cancel, new() { Queue = queue, States = (1 << (int)JobState.Ready) | (1 << (int)JobState.Blocked) }).ConfigureAwait(false);
             return;
         }
@@ -37,7 +37,7 @@ internal static class QueueCommands
         {
             "PAUSE" => CommandType.Pause,
             "RESUME" => CommandType.Resume,
-            _ => throw new FaktoryException("QUEUE has the verbs PAUSE, RESUME, REMOVE and LATENCY"),
+            _ => throw new FaktoryException("QUEUE supports the subcommands PAUSE, RESUME, REMOVE and LATENCY"),
         };
         CommandOutcome outcome = await context.Door.Requests.SubmitAsync(queue, type, CommandOf(queue), CancellationToken.None).ConfigureAwait(false);
         if (outcome.Code != ResultCode.QueueNotFound) FaktoryException.ThrowUnlessDone(outcome);
@@ -50,7 +50,7 @@ internal static class QueueCommands
         return command.WrittenSpan.ToArray();
     }
 
-    /// <summary>Seconds for which the oldest job has waited, by queue.</summary>
+    /// <summary>Returns how many seconds the oldest ready job of each queue has waited.</summary>
     private static async Task<ReadOnlyMemory<byte>> TellLatencyAsync(CommandContext context, HashSet<string> names)
     {
         long nowMs = context.Door.Requests.UnixMs;

@@ -3,16 +3,16 @@ using System.Text.Unicode;
 
 namespace RaftQueue.Faktory.Protocol;
 
-/// <summary>JSON of a client.</summary>
+/// <summary>Parses the JSON that clients send.</summary>
 internal static class JsonText
 {
-    /// <summary>Of the arguments of a job 64, as of any payload, and those around them when several jobs are pushed.</summary>
+    /// <summary>64 levels for a job's arguments, as for any payload, plus the enclosing job and the array of a PUSHB.</summary>
     private const int MaxDepth = 66;
 
-    /// <exception cref="FaktoryException">It is not JSON, or has text that is no Unicode.</exception>
+    /// <exception cref="FaktoryException">The text is not valid JSON or contains invalid Unicode.</exception>
     public static JsonDocument Parse(ReadOnlyMemory<byte> text)
     {
-        if (!Utf8.IsValid(text.Span)) throw new FaktoryException("invalid JSON: it is not UTF-8");
+        if (!Utf8.IsValid(text.Span)) throw new FaktoryException("invalid JSON: not valid UTF-8");
         try
         {
             CheckEscapes(text.Span);
@@ -24,20 +24,20 @@ internal static class JsonText
         }
     }
 
-    /// <summary>The same for a command that takes one object.</summary>
+    /// <summary>Parses the argument of a command that takes one JSON object.</summary>
     public static JsonDocument ParseObject(ReadOnlyMemory<byte> text)
     {
         JsonDocument document = Parse(text);
         if (document.RootElement.ValueKind == JsonValueKind.Object) return document;
         document.Dispose();
-        throw new FaktoryException("invalid JSON: an object is expected");
+        throw new FaktoryException("invalid JSON: expected an object");
     }
 
-    /// <summary>A text; null where there is none, or something else.</summary>
+    /// <summary>Returns a string property, or null if it is missing or not a string.</summary>
     public static string? Text(this JsonElement json, string name) =>
         json.TryGetProperty(name, out JsonElement value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 
-    /// <summary>Halves of surrogate pairs are found only when a text is read.</summary>
+    /// <summary>Unpaired surrogates are only detected when a string is decoded.</summary>
     private static void CheckEscapes(ReadOnlySpan<byte> text)
     {
         var reader = new Utf8JsonReader(text, new JsonReaderOptions { MaxDepth = MaxDepth });
@@ -50,7 +50,7 @@ internal static class JsonText
         }
         catch (InvalidOperationException)
         {
-            throw new FaktoryException("invalid JSON: it has half a surrogate pair");
+            throw new FaktoryException("invalid JSON: unpaired surrogate");
         }
     }
 }

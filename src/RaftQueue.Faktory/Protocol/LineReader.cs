@@ -3,14 +3,15 @@ using System.IO.Pipelines;
 
 namespace RaftQueue.Faktory.Protocol;
 
-/// <summary>Reads the lines of one client.</summary>
+/// <summary>Reads lines from one client.</summary>
 internal sealed class LineReader(PipeReader input)
 {
-    /// <summary>What <see cref="ReadAsync"/> found, without the end of the line; of a long line its beginning.</summary>
+    /// <summary>
+    /// The line that <see cref="ReadAsync"/> read, without its terminator. For a line that is too long, this is only the prefix.
+    /// </summary>
     public byte[] Line { get; private set; } = [];
 
-    /// <param name="most">Bytes that the line may have.</param>
-    /// <param name="cancel">Ends the wait with a cancellation.</param>
+    /// <summary>Reads the next line, up to <paramref name="most"/> bytes.</summary>
     public async ValueTask<LineState> ReadAsync(int most, CancellationToken cancel)
     {
         long searched = 0;
@@ -41,10 +42,10 @@ internal sealed class LineReader(PipeReader input)
         }
     }
 
-    /// <summary>An idle connection keeps no long line.</summary>
+    /// <summary>Releases the line, so that an idle connection does not retain a large buffer.</summary>
     public void Forget() => Line = [];
 
-    /// <summary>Leaves out the rest of a long line. False when the client has gone before its end.</summary>
+    /// <summary>Skips the rest of a long line. Returns false if the client disconnected before the end of the line.</summary>
     public async ValueTask<bool> SkipAsync(CancellationToken cancel)
     {
         while (true)

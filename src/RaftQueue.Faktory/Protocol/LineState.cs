@@ -1,13 +1,13 @@
 namespace RaftQueue.Faktory.Protocol;
 
-/// <summary>What was found of a line.</summary>
+/// <summary>The result of reading a line.</summary>
 internal enum LineState
 {
-    /// <summary>The client has sent all that it will.</summary>
+    /// <summary>The client has closed the stream.</summary>
     Ended,
 
     Whole,
 
-    /// <summary>It is longer than asked for, and is still to be read or skipped.</summary>
+    /// <summary>The line exceeds the requested length and must still be read or skipped.</summary>
     Long,
 }

@@ -3,15 +3,15 @@ using System.Text;
 
 namespace RaftQueue.Faktory.Protocol;
 
-/// <summary>Answers in RESP, the form that Redis has.</summary>
+/// <summary>Encodes responses in RESP, the Redis serialization protocol.</summary>
 internal static class Reply
 {
-    /// <summary>Of an error; clients show it in one line.</summary>
+    /// <summary>The maximum length of an error message, which clients display on one line.</summary>
     private const int MostCharacters = 500;
 
     public static readonly ReadOnlyMemory<byte> Ok = "+OK\r\n"u8.ToArray();
 
-    /// <summary>There is no job.</summary>
+    /// <summary>The null reply, which means that no job is available.</summary>
     public static readonly ReadOnlyMemory<byte> Nothing = "$-1\r\n"u8.ToArray();
 
     public static ReadOnlyMemory<byte> Line(string text) => Encoding.UTF8.GetBytes($"+{text}\r\n");

@@ -6,10 +6,10 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Faktory.Protocol;
 
-/// <summary>One client from its greeting to its end. Its commands are answered one after the other.</summary>
+/// <summary>One client session, from the greeting to the disconnect. Commands are processed sequentially.</summary>
 internal sealed class Session(FaktoryDoor door, IFaktoryConnection client)
 {
-    /// <summary>A longer line needs room first.</summary>
+    /// <summary>A longer line requires a buffer reservation.</summary>
     private const int ShortLineBytes = 16 * 1024;
 
     private const int MostVerbCharacters = 16;
@@ -29,7 +29,10 @@ internal sealed class Session(FaktoryDoor door, IFaktoryConnection client)
         while (goesOn) goesOn = await AnswerNextAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Null when the client may go on. All others are let go: what their first line was meant for is not this protocol.</summary>
+    /// <summary>
+    /// Performs the handshake. Returns null on success, or an error, after which the client is disconnected because it may be
+    /// speaking another protocol.
+    /// </summary>
     private async Task<string?> GreetAsync()
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(door.Stopping);
@@ -40,7 +43,7 @@ internal sealed class Session(FaktoryDoor door, IFaktoryConnection client)
         }
         catch (OperationCanceledException) when (!door.Stopping.IsCancellationRequested)
         {
-            return "HELLO did not come in time";
+            return "timed out waiting for HELLO";
         }
 
         try
@@ -48,7 +51,7 @@ internal sealed class Session(FaktoryDoor door, IFaktoryConnection client)
             using JsonDocument hello = JsonText.ParseObject(_lines.Line.AsMemory("HELLO ".Length));
             if (door.Password?.IsProvedBy(hello.RootElement.Text("pwdhash") ?? "") == false) return "Invalid password";
             _worker = Encoding.UTF8.GetBytes(hello.RootElement.Text("wid") ?? "");
-            return _worker.Length <= JobLimits.MaxWorkerBytes ? null : $"a wid may have {JobLimits.MaxWorkerBytes} bytes";
+            return _worker.Length <= JobLimits.MaxWorkerBytes ? null : $"a wid must be at most {JobLimits.MaxWorkerBytes} bytes";
         }
         catch (FaktoryException exception)
         {
@@ -56,7 +59,7 @@ internal sealed class Session(FaktoryDoor door, IFaktoryConnection client)
         }
     }
 
-    /// <summary>False when it was the last command.</summary>
+    /// <summary>Processes one command. Returns false if the session has ended.</summary>
     private async Task<bool> AnswerNextAsync()
     {
         LineState state = await _lines.ReadAsync(ShortLineBytes, door.Stopping).ConfigureAwait(false);
@@ -88,8 +91,8 @@ internal sealed class Session(FaktoryDoor door, IFaktoryConnection client)
             using IDisposable? room = isLong && command is not null ? await client.RoomForAsync(most, isFinishing: !command.IsNewWork).ConfigureAwait(false) : null;
             bool isRead = !isLong || await ReadLongAsync(room is null ? 0 : most).ConfigureAwait(false);
             if (command is null) throw new FaktoryException($"Unknown command {verb}");
-            if (!mayBegin) throw new FaktoryException("this node has as many connections as it may; come again shortly, or ask another one");
-            if (!isRead) throw new FaktoryException(room is null ? "this node holds as many long lines as it may; come again shortly" : $"the line is too long; it may have {most} bytes");
+            if (!mayBegin) throw new FaktoryException("connection limit reached; retry later or connect to another node");
+            if (!isRead) throw new FaktoryException(room is null ? "too many large commands are in progress; retry later" : $"the line is too long; the limit is {most} bytes");
             ReadOnlyMemory<byte> arguments = _lines.Line.AsMemory(Math.Min(verb.Length + 1, _lines.Line.Length));
             return await command.RunAsync(new CommandContext(door, _worker, arguments, client.Closed)).ConfigureAwait(false);
         }
@@ -99,7 +102,9 @@ internal sealed class Session(FaktoryDoor door, IFaktoryConnection client)
         }
     }
 
-    /// <summary>Reads a long line to its end. One that is longer than it may be is left out, so that the client reads why: false.</summary>
+    /// <summary>
+    /// Reads the rest of a long line. If it exceeds the limit, skips it so that the client can read the error, and returns false.
+    /// </summary>
     private async Task<bool> ReadLongAsync(int most)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(door.Stopping);
@@ -108,17 +113,19 @@ internal sealed class Session(FaktoryDoor door, IFaktoryConnection client)
         {
             bool isWhole = most > 0 && await _lines.ReadAsync(most, patience.Token).ConfigureAwait(false) == LineState.Whole;
             if (!isWhole) await _lines.SkipAsync(patience.Token).ConfigureAwait(false);
-            // To parse it takes its time, which other connections of this thread cannot wait for.
+            // Parsing a long line is slow, and must not block the other connections on this thread.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             return isWhole;
         }
         catch (OperationCanceledException exception) when (!door.Stopping.IsCancellationRequested)
         {
-            throw new TimeoutException("A line did not come in time.", exception);
+            throw new TimeoutException("Timed out reading a line.", exception);
         }
     }
 
-    /// <summary>A client that does not read its answers would keep its place for ever.</summary>
+    /// <summary>
+    /// Writes with a timeout, because a client that does not read its responses would otherwise hold its connection forever.
+    /// </summary>
     private async ValueTask SendAsync(ReadOnlyMemory<byte> answer)
     {
         ValueTask<FlushResult> sent = client.Transport.Output.WriteAsync(answer);

@@ -7,11 +7,11 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Faktory.WorkUnits;
 
-/// <summary>A job as a worker gets it.</summary>
-/// <param name="Jid">By what name the worker finishes it.</param>
-/// <param name="Token">Its lease.</param>
-/// <param name="ReserveMs">How long the worker may keep it.</param>
-/// <param name="Json">All of it.</param>
+/// <summary>A job in the form that a Faktory worker receives.</summary>
+/// <param name="Jid">The id with which the worker finishes the job.</param>
+/// <param name="Token">The lease token.</param>
+/// <param name="ReserveMs">How long the worker may hold the job.</param>
+/// <param name="Json">The complete job as JSON.</param>
 internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, ReadOnlyMemory<byte> Json)
 {
     private static readonly SearchValues<byte> LineEnds = SearchValues.Create("\r\n"u8);
@@ -33,7 +33,7 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
             json.WriteString("jid", jid);
             json.WriteString("queue", job.Queue);
             ReadOnlySpan<byte> type = JobContent.FindText(job.Content, ContentField.Type);
-            json.WriteString("jobtype", type.IsEmpty ? job.Queue : type); // workers choose the function by it
+            json.WriteString("jobtype", type.IsEmpty ? job.Queue : type); // Workers dispatch on this field.
             WriteArguments(json, job);
             var given = new HashSet<string>(StringComparer.Ordinal) { "jid", "enqueued_at" };
             if (job.Attempt > 1) given.Add("failure");
@@ -53,7 +53,7 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>A payload that is no array is the only argument.</summary>
+    /// <summary>A payload that is not an array becomes the only argument.</summary>
     private static void WriteArguments(Utf8JsonWriter json, scoped in JobView job)
     {
         json.WritePropertyName("args");
@@ -65,7 +65,9 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
         if (!isArray) json.WriteEndArray();
     }
 
-    /// <summary>Several clients take the end of a line for the end of the job. In JSON text it can only be white space.</summary>
+    /// <summary>
+    /// Replaces line breaks, which several clients treat as the end of the job. In JSON text they can only be whitespace.
+    /// </summary>
     private static ReadOnlySpan<byte> InOneLine(ReadOnlySpan<byte> json)
     {
         if (!json.ContainsAny(LineEnds)) return json;
@@ -74,7 +76,7 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
         return line;
     }
 
-    /// <summary>Of the attempt before. Faktory counts retries: a job that failed once has 0.</summary>
+    /// <summary>Describes the previous attempt. Faktory counts retries, so a job that has failed once has a count of 0.</summary>
     private static void WriteFailure(Utf8JsonWriter json, scoped in JobView job)
     {
         json.WriteStartObject("failure");

@@ -7,12 +7,15 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Faktory.WorkUnits;
 
-/// <summary>What a job of a Faktory client has beside queue, type and arguments: kept in one header, as JSON, and handed out again.</summary>
+/// <summary>
+/// Preserves the fields of a Faktory job other than its queue, type and arguments. They are stored as JSON in one header and
+/// returned to the worker.
+/// </summary>
 internal static class KeptFields
 {
     public const string Header = "faktory.job";
 
-    /// <summary>Of the header, so that all headers together are within their limit.</summary>
+    /// <summary>The maximum size of the header, which keeps the job's headers within their overall limit.</summary>
     private const int MostBytes = 60_000;
 
     public static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -31,11 +34,11 @@ internal static class KeptFields
             json.WriteEndObject();
         }
 
-        if (buffer.Length > MostBytes) throw new FaktoryException($"the job has {buffer.Length} bytes beside its args; it may have {MostBytes}");
+        if (buffer.Length > MostBytes) throw new FaktoryException($"the job has {buffer.Length} bytes excluding its args; the limit is {MostBytes}");
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>Null for a job that no client of Faktory pushed.</summary>
+    /// <summary>Returns the preserved fields, or null if the job was not pushed by a Faktory client.</summary>
     public static JsonDocument? Find(ReadOnlySpan<byte> content)
     {
         ReadOnlySpan<byte> headers = JobContent.Find(content, ContentField.Headers);
@@ -49,10 +52,10 @@ internal static class KeptFields
         return null;
     }
 
-    /// <summary>By what name a worker finishes the job.</summary>
+    /// <summary>Returns the id with which a worker finishes the job.</summary>
     public static string JidOf(JsonDocument? kept, JobId id) => kept?.RootElement.Text("jid") ?? id.ToString();
 
-    /// <summary>As with Faktory, empty fields are left out: some workers cannot read them.</summary>
+    /// <summary>As in Faktory, empty fields are omitted because some workers cannot parse them.</summary>
     private static bool IsAbsent(JsonElement value) => value.ValueKind == JsonValueKind.Null || (value.ValueKind == JsonValueKind.String && value.ValueEquals(""));
 
     private static JsonDocument? Parse(byte[] json)
@@ -63,7 +66,7 @@ internal static class KeptFields
         }
         catch (FaktoryException)
         {
-            return null; // somebody else's header of this name
+            return null; // Another producer used a header with the same name.
         }
     }
 }

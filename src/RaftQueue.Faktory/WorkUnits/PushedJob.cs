@@ -6,7 +6,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Faktory.WorkUnits;
 
-/// <summary>A job as a client pushes it.</summary>
+/// <summary>A job that a Faktory client has pushed.</summary>
 internal sealed class PushedJob
 {
     private const int LeastJidCharacters = 8;
@@ -15,7 +15,7 @@ internal sealed class PushedJob
     private const int DefaultRetries = 25;
     private const int MostRetries = 999_999;
 
-    /// <summary>25 retries take three weeks, as with Faktory: a fault of some days costs no job.</summary>
+    /// <summary>As in Faktory, 25 retries span three weeks, so that an outage of several days loses no jobs.</summary>
     private static readonly RetryPolicy Backoff = new(BackoffKind.Exponential, BaseMs: 15_000, MaxMs: 40 * 3_600_000, JitterPpm: 200_000);
 
     private readonly string _type;
@@ -29,9 +29,9 @@ internal sealed class PushedJob
     {
         Jid = job.Text("jid") is { Length: >= LeastJidCharacters } jid ? jid : throw new FaktoryException($"jobs must have a jid of {LeastJidCharacters} characters or more");
         _type = job.Text("jobtype") is { Length: > 0 and <= MostTypeCharacters } type ? type : throw new FaktoryException($"jobs must have a jobtype of 1 to {MostTypeCharacters} characters");
-        if (!job.TryGetProperty("args", out JsonElement arguments) || arguments.ValueKind != JsonValueKind.Array) throw new FaktoryException("jobs must have args, an array");
+        if (!job.TryGetProperty("args", out JsonElement arguments) || arguments.ValueKind != JsonValueKind.Array) throw new FaktoryException("jobs must have an args array");
         _arguments = Encoding.UTF8.GetBytes(arguments.GetRawText());
-        if (_arguments.Length > limits.ArgumentBytes) throw new FaktoryException($"the args have {_arguments.Length} bytes; they may have {limits.ArgumentBytes}");
+        if (_arguments.Length > limits.ArgumentBytes) throw new FaktoryException($"the args have {_arguments.Length} bytes; the limit is {limits.ArgumentBytes}");
         _kept = KeptFields.Of(job);
         Queue = QueueNames.Checked(job.Text("queue") is { Length: > 0 } queue ? queue : QueueNames.Default);
         _runAtMs = ReadTime(job);
@@ -44,11 +44,11 @@ internal sealed class PushedJob
 
     public byte[] Queue { get; }
 
-    /// <exception cref="FaktoryException">It is no job that can be enqueued.</exception>
+    /// <exception cref="FaktoryException">The job is invalid.</exception>
     public static PushedJob Read(JsonElement job, FaktoryLimits limits) =>
         job.ValueKind == JsonValueKind.Object ? new PushedJob(job, limits) : throw new FaktoryException("a job must be a JSON object");
 
-    /// <summary>Writes the job that it becomes.</summary>
+    /// <summary>Writes the equivalent RaftQueue job.</summary>
     public void Write(in MessagePackWriter writer)
     {
         using var content = new PooledBuffer();
@@ -67,11 +67,12 @@ internal sealed class PushedJob
             RunAtMs = _runAtMs,
             MaxAttempts = Math.Max(_retries, 0) + 1,
             Retry = Backoff,
-            KeepDeadMs = _retries == 0 ? 0 : null, // retry 0: a job that fails is forgotten; -1: it is dead and can be looked at
+            // With retry 0, a failed job is discarded. With -1, it is retained as dead.
+            KeepDeadMs = _retries == 0 ? 0 : null,
         }.Write(writer);
     }
 
-    /// <summary>Null where there is none. A whole number may be written as 5.0.</summary>
+    /// <summary>Returns null if the field is missing. An integer may be written as 5.0.</summary>
     private static long? Number(JsonElement job, string name)
     {
         if (!job.TryGetProperty(name, out JsonElement value) || value.ValueKind == JsonValueKind.Null) return null;
@@ -83,7 +84,7 @@ internal sealed class PushedJob
     private static long? ReadTime(JsonElement job)
     {
         if (job.Text("at") is not { Length: > 0 } text) return null;
-        // Without an offset it is anybody's guess which time is meant.
+        // A timestamp without an offset is ambiguous.
         return job.GetProperty("at").TryGetDateTime(out DateTime at) && at.Kind != DateTimeKind.Unspecified
             ? Math.Clamp(new DateTimeOffset(at.ToUniversalTime()).ToUnixTimeMilliseconds(), 0, JobLimits.MaxTimeMs)
             : throw new FaktoryException($"invalid timestamp for 'at': '{text}'");

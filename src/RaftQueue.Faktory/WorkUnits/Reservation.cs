@@ -2,12 +2,14 @@ using System.Text.Json;
 
 namespace RaftQueue.Faktory.WorkUnits;
 
-/// <summary>How long a worker may keep a job: its field <c>reserve_for</c>, in seconds, within the bounds that Faktory has.</summary>
+/// <summary>
+/// How long a worker may hold a job: the job's <c>reserve_for</c> field, in seconds, clamped to Faktory's bounds.
+/// </summary>
 internal static class Reservation
 {
     public const long MostSeconds = 86_400;
 
-    /// <summary>Of a job without the field.</summary>
+    /// <summary>The reservation of a job without that field.</summary>
     public const long DefaultMs = 1_800_000;
 
     private const long LeastSeconds = 60;

@@ -1,14 +1,14 @@
 namespace RaftQueue.Import;
 
-/// <summary>The end of a <see cref="Place"/> at which the next job stands. Producers write elsewhere.</summary>
+/// <summary>The end of a <see cref="Place"/> that holds the next job. Producers write to the other end.</summary>
 internal enum End
 {
-    /// <summary>Of a sorted set.</summary>
+    /// <summary>The lowest score of a sorted set.</summary>
     Lowest,
 
-    /// <summary>Of a list that is written at the right.</summary>
+    /// <summary>The left end of a list that is pushed on the right.</summary>
     Left,
 
-    /// <summary>Of a list that is written at the left.</summary>
+    /// <summary>The right end of a list that is pushed on the left.</summary>
     Right,
 }

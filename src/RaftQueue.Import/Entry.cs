@@ -2,8 +2,8 @@ using StackExchange.Redis;
 
 namespace RaftQueue.Import;
 
-/// <summary>What stands in a <see cref="Place"/>.</summary>
-/// <param name="Value">A job, or its id.</param>
-/// <param name="Score">In a sorted set.</param>
-/// <param name="Number">Only where jobs have no ids: two entries of a place never have the same one.</param>
+/// <summary>An element of a <see cref="Place"/>.</summary>
+/// <param name="Value">A job or a job id.</param>
+/// <param name="Score">The score, in a sorted set.</param>
+/// <param name="Number">For sources without job ids, a sequence number that is unique within the collection.</param>
 internal readonly record struct Entry(RedisValue Value, double Score = 0, long Number = 0);

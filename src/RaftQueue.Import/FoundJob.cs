@@ -4,34 +4,34 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Import;
 
-/// <summary>What an entry of Redis becomes here: a job, a schedule, or one that stays.</summary>
-/// <param name="Entry">As it stands in Redis.</param>
-/// <param name="Queue">Where it belongs.</param>
-/// <param name="Id">Names it to a person.</param>
+/// <summary>The result of converting a Redis entry: a job, a schedule, or a reason to skip it.</summary>
+/// <param name="Entry">The original Redis entry.</param>
+/// <param name="Queue">The job's queue.</param>
+/// <param name="Id">Identifies the job in messages.</param>
 internal sealed record FoundJob(Entry Entry, string Queue, string Id)
 {
     private const int MostKeyBytes = 256;
 
-    /// <summary>How long an import can be repeated without making a job twice.</summary>
+    /// <summary>How long an import can be repeated without creating duplicate jobs.</summary>
     public static readonly TimeSpan Window = TimeSpan.FromDays(30);
 
     public JobKind Kind { get; init; }
 
     public NewJob? Job { get; init; }
 
-    /// <summary>For a job that a schedule has made in advance: the schedule.</summary>
+    /// <summary>If the job was created in advance by a schedule, that schedule.</summary>
     public NewSchedule? Schedule { get; init; }
 
-    /// <summary>Why it is not moved.</summary>
+    /// <summary>The reason why the job is not imported.</summary>
     public string? Stays { get; init; }
 
-    /// <summary>False for an entry whose job has expired or went elsewhere.</summary>
+    /// <summary>False if the entry refers to a job that has expired or moved elsewhere.</summary>
     public bool IsJob => Job is not null || Schedule is not null || Stays is not null;
 
-    /// <summary>Keys of Redis that belong to this job alone.</summary>
+    /// <summary>The Redis keys that belong only to this job.</summary>
     public IReadOnlyList<string> Keys { get; init; } = [];
 
-    /// <summary>A key that the same job has in each import, and no other job.</summary>
+    /// <summary>Builds a unique key that identifies the same job in every import.</summary>
     public static UniqueOptions UniqueBy(params IEnumerable<string> parts)
     {
         string key = string.Join(':', parts);

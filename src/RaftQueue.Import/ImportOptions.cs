@@ -1,17 +1,19 @@
 namespace RaftQueue.Import;
 
-/// <summary>What is to be moved.</summary>
+/// <summary>Configures an import.</summary>
 public sealed record ImportOptions
 {
-    /// <summary>Only jobs of these queues; none means all.</summary>
+    /// <summary>The queues to import. If empty, all queues are imported.</summary>
     public IReadOnlyCollection<string> Queues { get; init; } = [];
 
-    /// <summary>Jobs that are in the cluster are removed from Redis, batch after batch. Else they stay there, too.</summary>
+    /// <summary>
+    /// Whether to remove each batch of jobs from Redis once the cluster has stored it. Otherwise the jobs are copied.
+    /// </summary>
     public bool Delete { get; init; }
 
-    /// <summary>Only counts.</summary>
+    /// <summary>Whether to only count the jobs, without importing them.</summary>
     public bool DryRun { get; init; }
 
-    /// <summary>Told after each batch: entries that were looked at, and how many there were at the start.</summary>
+    /// <summary>Called after each batch with the number of entries processed and the total number at the start.</summary>
     public Action<long, long>? OnProgress { get; init; }
 }

@@ -4,7 +4,10 @@ using StackExchange.Redis;
 
 namespace RaftQueue.Import;
 
-/// <summary>Brings the jobs of another queue from Redis into a cluster. Whatever interrupts it, it can be started again: no job is lost, and none comes twice.</summary>
+/// <summary>
+/// Imports the jobs of a Redis-based queue system into a cluster. An interrupted import can be restarted without losing or
+/// duplicating jobs.
+/// </summary>
 public sealed class Importer : IAsyncDisposable
 {
     private const string HintForPrograms = " To allow this multiplexer";
@@ -27,35 +30,41 @@ public sealed class Importer : IAsyncDisposable
             "celery" => new Celery(redis),
             "rq" => new Rq(redis),
             "bullmq" => new BullMq(redis),
-            _ => throw new ArgumentException($"There is no reader for {name}.", nameof(name)),
+            _ => throw new ArgumentException($"Unsupported source: {name}.", nameof(name)),
         };
     }
 
-    /// <summary>False where equal jobs cannot be told apart: a second copy would bring all of them again, so they can only be moved.</summary>
+    /// <summary>
+    /// False if identical jobs cannot be distinguished. A second copy would duplicate them all, so they can only be moved.
+    /// </summary>
     public bool CanCopy => _source.HasIds;
 
     /// <param name="source"><c>sidekiq</c>, <c>resque</c>, <c>celery</c>, <c>rq</c> or <c>bullmq</c>.</param>
-    /// <param name="address">Its Redis.</param>
-    /// <exception cref="IOException">Redis does not answer, or lets nobody in.</exception>
+    /// <param name="address">The address of the source's Redis server.</param>
+    /// <exception cref="IOException">Redis is unreachable, or authentication failed.</exception>
     public static Task<Importer> ConnectAsync(string source, RedisAddress address)
     {
         ArgumentNullException.ThrowIfNull(address);
         return AskAsync(address, async () => new Importer(source, address, await ConnectionMultiplexer.ConnectAsync(address.ToOptions()).ConfigureAwait(false)));
     }
 
-    /// <summary>A worker that still takes jobs there, or died without saying so, in words; null when there is none.</summary>
-    /// <exception cref="IOException">Redis does not answer.</exception>
+    /// <summary>
+    /// Returns a description of a worker that is still active or that died without deregistering, or null if there is none.
+    /// </summary>
+    /// <exception cref="IOException">Redis is unreachable.</exception>
     public Task<string?> FindWorkerAsync() => AskAsync(_address, _source.FindWorkerAsync);
 
-    /// <summary>Moves or copies all that there was at the start. Returns what became of it, by queue.</summary>
-    /// <exception cref="IOException">Redis does not answer.</exception>
-    /// <exception cref="RaftQueueException">The cluster does not answer, or takes no jobs at all. What was moved until then is safe.</exception>
+    /// <summary>Moves or copies all jobs that existed at the start, and returns the results by queue.</summary>
+    /// <exception cref="IOException">Redis is unreachable.</exception>
+    /// <exception cref="RaftQueueException">
+    /// The cluster is unreachable or rejects all jobs. Jobs that were already moved are safe.
+    /// </exception>
     public Task<IReadOnlyDictionary<string, QueueTally>> RunAsync(RaftQueueClient client, ImportOptions options) =>
         AskAsync(_address, () => new Mover(_connection.GetDatabase(), _source, _name, client, options).RunAsync());
 
     public ValueTask DisposeAsync() => _connection.DisposeAsync();
 
-    /// <summary>The library has four kinds of exceptions for a Redis that does not do what it was asked for.</summary>
+    /// <summary>Converts the Redis library's various exception types into an <see cref="IOException"/>.</summary>
     private static async Task<T> AskAsync<T>(RedisAddress address, Func<Task<T>> ask)
     {
         try

@@ -1,17 +1,17 @@
 namespace RaftQueue.Import;
 
-/// <summary>What a job was waiting for where it came from.</summary>
+/// <summary>The state of a job in the source system.</summary>
 public enum JobKind
 {
-    /// <summary>A worker.</summary>
+    /// <summary>Waiting for a worker.</summary>
     Waiting,
 
-    /// <summary>Its time.</summary>
+    /// <summary>Waiting for its due time.</summary>
     Scheduled,
 
-    /// <summary>Another attempt.</summary>
+    /// <summary>Waiting for a retry.</summary>
     Retrying,
 
-    /// <summary>Nothing: it has failed for good.</summary>
+    /// <summary>Failed permanently.</summary>
     Dead,
 }

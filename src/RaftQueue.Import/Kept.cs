@@ -5,24 +5,28 @@ using StackExchange.Redis;
 
 namespace RaftQueue.Import;
 
-/// <summary>What a job had beside its content goes on as JSON in one header, named after the source: its id, times and settings.</summary>
+/// <summary>
+/// Preserves a job's source metadata (id, timestamps and settings) as JSON in one header that is named after the source.
+/// </summary>
 internal static class Kept
 {
-    /// <summary>Leaves room for other headers within the server's limit of 4,096 bytes. Backtraces are longer.</summary>
+    /// <summary>
+    /// Leaves space for other headers within the server's limit of 4,096 bytes. Longer fields, such as backtraces, are dropped.
+    /// </summary>
     private const int MostBytes = 3500;
 
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <param name="source">The header's name.</param>
-    /// <param name="job">An object.</param>
-    /// <param name="without">Members that go elsewhere.</param>
+    /// <summary>
+    /// Builds the header from a JSON object, excluding the members in <paramref name="without"/>, which are stored elsewhere.
+    /// </summary>
     public static Dictionary<string, string> Header(string source, JsonElement job, params string[] without) =>
         Header(source, job.EnumerateObject().Where(member => !without.Contains(member.Name, StringComparer.Ordinal)).Select(static member => (member.Name, member.Value)));
 
-    /// <param name="source">The header's name.</param>
-    /// <param name="id">Of the job.</param>
-    /// <param name="job">A hash of Redis.</param>
-    /// <param name="without">Fields that go elsewhere.</param>
+    /// <summary>
+    /// Builds the header from a job id and a Redis hash, excluding the fields in <paramref name="without"/>, which are stored
+    /// elsewhere.
+    /// </summary>
     public static Dictionary<string, string> Header(string source, string id, Dictionary<string, RedisValue> job, params string[] without) =>
         Header(source, job.Where(field => !field.Value.IsNullOrEmpty && !without.Contains(field.Key, StringComparer.Ordinal)).Select(static field => (field.Key, field.Value.ToString()))
             .Prepend(("id", id)).Select(static field => (field.Item1, JsonSerializer.SerializeToElement(field.Item2))));

@@ -6,14 +6,14 @@ using StackExchange.Redis;
 namespace RaftQueue.Import;
 
 /// <summary>
-/// Takes one batch after the other from where the next jobs stand. A batch is removed from Redis once the cluster has it, in one step; where that did not happen, the
-/// next import finds the same jobs there, and the cluster knows them by their unique keys.
+/// Imports jobs in batches, in queue order. Each batch is atomically removed from Redis once the cluster has stored it. If the
+/// import stops before the removal, the next import finds the same jobs, and the cluster deduplicates them by their unique keys.
 /// </summary>
 internal sealed class Mover(IDatabase redis, Source source, string sourceName, RaftQueueClient client, ImportOptions options)
 {
     private const int BatchJobs = 500;
     private const int MostReasons = 10;
-    private static readonly TimeSpan KeepDead = TimeSpan.FromDays(180); // as Sidekiq does
+    private static readonly TimeSpan KeepDead = TimeSpan.FromDays(180); // The same retention as Sidekiq.
 
     private readonly SortedDictionary<string, QueueTally> _tallies = new(StringComparer.Ordinal);
     private long _seen;
@@ -29,8 +29,10 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
         return _tallies;
     }
 
-    /// <param name="place">Where from.</param>
-    /// <param name="length">What stands there now: producers that go on would keep the import going for ever.</param>
+    /// <summary>
+    /// Imports at most <paramref name="length"/> entries, the initial length, so that active producers cannot keep the import
+    /// running forever.
+    /// </summary>
     private async Task MoveAsync(Place place, long length)
     {
         string? counter = source.HasIds ? null : await CounterAsync(place).ConfigureAwait(false);
@@ -55,7 +57,7 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
 
     private QueueTally TallyOf(string queue) => _tallies.TryGetValue(queue, out QueueTally? tally) ? tally : _tallies[queue] = new QueueTally();
 
-    /// <summary>Enqueues jobs of one queue, and adds those that the cluster has to <paramref name="moved"/>.</summary>
+    /// <summary>Enqueues the jobs of one queue, and adds those that the cluster has stored to <paramref name="moved"/>.</summary>
     private async Task TakeAsync(Place place, IGrouping<string, FoundJob> queue, List<FoundJob> moved)
     {
         QueueTally tally = TallyOf(queue.Key);
@@ -80,8 +82,8 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
 
     private static void Stay(QueueTally tally, FoundJob job, string reason)
     {
-        // Some reasons tell the size of each job.
-        if (tally.Staying.Count >= MostReasons && !tally.Staying.ContainsKey(reason)) reason = "has another fault";
+        // Some reasons include the size of the job, so the number of distinct reasons must be capped.
+        if (tally.Staying.Count >= MostReasons && !tally.Staying.ContainsKey(reason)) reason = "has another problem";
         StayingJobs others = tally.Staying.TryGetValue(reason, out StayingJobs known) ? known : new StayingJobs(0, job.Id);
         tally.Staying[reason] = others with { Count = others.Count + 1 };
     }
@@ -95,11 +97,11 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
         }
         catch (RaftQueueException exception) when (exception.Code == "invalid_request")
         {
-            return $"belongs to a schedule that is refused: {(exception.Errors.Count > 0 ? exception.Errors[0].Detail : exception.Message)}";
+            return $"belongs to a schedule that was rejected: {(exception.Errors.Count > 0 ? exception.Errors[0].Detail : exception.Message)}";
         }
     }
 
-    /// <summary>Enqueues all of them but those that the cluster refuses.</summary>
+    /// <summary>Enqueues the jobs, skipping those that the cluster rejects.</summary>
     private async Task EnqueueAsync(QueueTally tally, FoundJob[] jobs, List<FoundJob> moved)
     {
         IReadOnlyList<EnqueuedJob> enqueued;
@@ -115,10 +117,10 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
 
         for (int i = 0; i < jobs.Length; i++)
         {
-            // A trial that was purged must not be the end of the real jobs.
+            // If a trial import was purged from the cluster, the original jobs must not be deleted from Redis.
             if (enqueued[i] is { Duplicate: true, State: JobState.Cancelled })
             {
-                Stay(tally, jobs[i], "was imported before, and cancelled or deleted there");
+                Stay(tally, jobs[i], "was imported before, and then cancelled or deleted in the cluster");
                 continue;
             }
 
@@ -128,7 +130,9 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
         }
     }
 
-    /// <summary>Enqueues those that are not to blame: the answer names the others, or half of the jobs is tried by itself.</summary>
+    /// <summary>
+    /// Enqueues the valid jobs of a rejected batch. If the response does not identify the invalid jobs, the batch is bisected.
+    /// </summary>
     private async Task LeaveOutAsync(QueueTally tally, FoundJob[] jobs, List<FoundJob> moved, RaftQueueException exception)
     {
         Dictionary<int, string> refused = RefusedIn(exception);
@@ -142,7 +146,7 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
 
         for (int i = 0; i < jobs.Length; i++)
         {
-            if (refused.Count == 0 || refused.ContainsKey(i)) Stay(tally, jobs[i], "is refused: " + refused.GetValueOrDefault(i, exception.Message));
+            if (refused.Count == 0 || refused.ContainsKey(i)) Stay(tally, jobs[i], "was rejected: " + refused.GetValueOrDefault(i, exception.Message));
         }
 
         FoundJob[] others = refused.Count == 0 ? [] : [.. jobs.Where((_, i) => !refused.ContainsKey(i))];
@@ -151,7 +155,7 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
 
     private NewJob ToNewJob(FoundJob job) => job.Job! with { Source = "import from " + sourceName, KeepDead = KeepDead };
 
-    /// <summary>The jobs that an answer names, by their place in the batch, with what is wrong.</summary>
+    /// <summary>Returns the errors in a response, keyed by the job's index in the batch.</summary>
     private static Dictionary<int, string> RefusedIn(RaftQueueException exception)
     {
         var refused = new Dictionary<int, string>();
@@ -166,7 +170,7 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
 
     private Task<long> LengthAsync(Place place) => place.Next == End.Lowest ? redis.SortedSetLengthAsync(place.Key) : redis.ListLengthAsync(place.Key);
 
-    /// <summary>The next entries behind those that stay.</summary>
+    /// <summary>Reads the next entries, after those that remain in Redis.</summary>
     private async Task<IReadOnlyList<Entry>> ReadAsync(Place place, long staying, long count, string? counter)
     {
         long last = staying + count - 1;
@@ -184,7 +188,7 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
 
         if (counter is null) return [.. (await redis.ListRangeAsync(place.Key, staying, last).ConfigureAwait(false)).Select(static value => new Entry(value))];
 
-        // In one step, so that the numbers are those of these entries.
+        // Read the counter and the entries in one transaction, so that the sequence numbers match the entries.
         ITransaction step = redis.CreateTransaction();
         Task<RedisValue> removed = step.StringGetAsync(counter);
         Task<RedisValue[]> values = step.ListRangeAsync(place.Key, staying, last);
@@ -194,8 +198,9 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
     }
 
     /// <summary>
-    /// Where jobs have no ids, each has a number: how many were removed before, and its place. The count stands in Redis, and changes in the step that removes. It begins
-    /// at the time, so that it never begins again at a number that was used.
+    /// Returns the key of a counter for sources without job ids. A job's sequence number is the counter plus its position in the
+    /// list. The counter is stored in Redis and advances in the transaction that removes jobs. It is initialized from the current
+    /// time, so that a recreated counter never reuses a number.
     /// </summary>
     private async Task<string> CounterAsync(Place place)
     {
@@ -204,11 +209,14 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
         return key;
     }
 
-    /// <param name="place">Where from.</param>
-    /// <param name="moved">What the cluster has.</param>
-    /// <param name="counter">Where jobs have no ids.</param>
-    /// <param name="count">What it was when the jobs got their numbers. With another value another import has been faster, and the answer is false.</param>
-    /// <param name="passed">How many numbers are used by now.</param>
+    /// <summary>Atomically removes imported jobs from Redis.</summary>
+    /// <param name="place">The collection to remove them from.</param>
+    /// <param name="moved">The jobs that the cluster has stored.</param>
+    /// <param name="counter">The counter key, for sources without job ids.</param>
+    /// <param name="count">
+    /// The counter's value when the jobs were numbered. If a concurrent import has changed it, this returns false.
+    /// </param>
+    /// <param name="passed">How many sequence numbers have been used.</param>
     private async Task<bool> RemoveAsync(Place place, List<FoundJob> moved, string? counter, long count, long passed)
     {
         ITransaction step = redis.CreateTransaction();

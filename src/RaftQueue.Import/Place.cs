@@ -1,9 +1,9 @@
 namespace RaftQueue.Import;
 
-/// <summary>A list or sorted set of Redis that has jobs, or their ids.</summary>
-/// <param name="Key">Its key.</param>
-/// <param name="Kind">What its jobs wait for.</param>
-/// <param name="Next">Where the next one stands.</param>
-/// <param name="Queue">The queue of its jobs; null where each names its own.</param>
-/// <param name="HasPriorities">Jobs without a priority come before those that have one.</param>
+/// <summary>A Redis list or sorted set that contains jobs or job ids.</summary>
+/// <param name="Key">The Redis key.</param>
+/// <param name="Kind">The state of its jobs.</param>
+/// <param name="Next">The end that holds the next job.</param>
+/// <param name="Queue">The queue of its jobs, or null if each job names its own.</param>
+/// <param name="HasPriorities">Whether priorities are in use. Jobs without a priority then run before those with one.</param>
 internal sealed record Place(string Key, JobKind Kind, End Next = End.Lowest, string? Queue = null, bool HasPriorities = false);

@@ -1,26 +1,28 @@
 namespace RaftQueue.Import;
 
-/// <summary>What became of the jobs of a queue.</summary>
+/// <summary>The import results for one queue.</summary>
 public sealed class QueueTally
 {
     private readonly long[] _moved = new long[Enum.GetValues<JobKind>().Length];
 
-    /// <summary>Jobs that the cluster has now, by what they were waiting for; in a dry run, that it would have.</summary>
+    /// <summary>The number of imported jobs of this kind. In a dry run, the number that would be imported.</summary>
     public long this[JobKind kind]
     {
         get => _moved[(int)kind];
         internal set => _moved[(int)kind] = value;
     }
 
-    /// <summary>Jobs that an earlier import had brought. They are in no other count.</summary>
+    /// <summary>The number of jobs that an earlier import had already added. They are not included in the other counts.</summary>
     public long Known { get; internal set; }
 
-    /// <summary>Schedules that the cluster has now.</summary>
+    /// <summary>The number of imported schedules.</summary>
     public long Schedules { get; internal set; }
 
-    /// <summary>Jobs that are left in Redis alone, by the reason.</summary>
+    /// <summary>The jobs that were not imported and remain only in Redis, by reason.</summary>
     public IDictionary<string, StayingJobs> Staying { get; } = new SortedDictionary<string, StayingJobs>(StringComparer.Ordinal);
 
-    /// <summary>Where they came from, jobs have priorities: those without one were first there, and have 9 here.</summary>
+    /// <summary>
+    /// Whether the source queue uses priorities. Jobs without one ran first in the source, so they are imported with priority 9.
+    /// </summary>
     public bool HasPriorities { get; internal set; }
 }

@@ -4,11 +4,13 @@ using StackExchange.Redis;
 
 namespace RaftQueue.Import;
 
-/// <summary>Where a Redis is: <c>redis://[[USER]:PASSWORD@]HOST[:PORT][/DB]</c>, or <c>rediss://</c> for TLS.</summary>
+/// <summary>
+/// The address of a Redis server: <c>redis://[[USER]:PASSWORD@]HOST[:PORT][/DB]</c>, or <c>rediss://</c> for TLS.
+/// </summary>
 public sealed class RedisAddress
 {
     private const int DefaultPort = 6379;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1); // a batch of large jobs takes its time
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1); // A batch of large jobs can take a long time.
 
     private readonly Uri _uri;
     private readonly int _database;
@@ -19,7 +21,9 @@ public sealed class RedisAddress
         _database = database;
     }
 
-    /// <summary>Null for what is no such address. Nobody may show the text: there may be a password in it.</summary>
+    /// <summary>
+    /// Returns null if the address is invalid. Callers must not display the input, which may contain a password.
+    /// </summary>
     public static RedisAddress? Parse(string text)
     {
         if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? uri) || uri.Scheme is not ("redis" or "rediss") || uri.Host.Length == 0) return null;
@@ -28,7 +32,7 @@ public sealed class RedisAddress
         return path.Length == 0 || int.TryParse(path, NumberStyles.None, CultureInfo.InvariantCulture, out database) ? new RedisAddress(uri, database) : null;
     }
 
-    /// <summary>Without user and password.</summary>
+    /// <summary>Returns the address without the user name and password.</summary>
     public override string ToString() => $"{_uri.Scheme}://{_uri.IdnHost}:{Port}/{_database}";
 
     private int Port => _uri.IsDefaultPort || _uri.Port < 0 ? DefaultPort : _uri.Port;
@@ -43,7 +47,7 @@ public sealed class RedisAddress
             User = access[0].Length > 0 ? Uri.UnescapeDataString(access[0]) : null,
             Password = access.Length > 1 ? Uri.UnescapeDataString(access[1]) : null,
             ClientName = "raftqueue import",
-            AllowAdmin = true, // for the list of clients, which tells of BullMQ's workers
+            AllowAdmin = true, // Required for CLIENT LIST, which is used to detect BullMQ workers.
             AsyncTimeout = (int)Patience.TotalMilliseconds,
             SyncTimeout = (int)Patience.TotalMilliseconds,
         };

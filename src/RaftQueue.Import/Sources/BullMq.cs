@@ -5,11 +5,12 @@ using StackExchange.Redis;
 
 namespace RaftQueue.Import.Sources;
 
-/// <summary>BullMQ: ids in lists and sorted sets for each queue, and a hash for each job.</summary>
+/// <summary>Reads BullMQ, which stores job ids in lists and sorted sets per queue, and a hash per job.</summary>
 internal sealed class BullMq(IDatabase redis) : Source(redis)
 {
     private const string Prefix = "bull:";
-    private const double ScoresOfAMillisecond = 4096; // of delayed jobs: their order within it
+    // The low bits of a delayed job's score order it within a millisecond.
+    private const double ScoresOfAMillisecond = 4096;
     private static readonly string[] Repeat = ["pattern", "cron", "tz", "every", "count", "offset", "key", "jobId", "immediately"];
 
     public override async Task<string?> FindWorkerAsync()
@@ -32,7 +33,8 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
         foreach (string queue in await QueuesAsync().ConfigureAwait(false))
         {
             string key = Prefix + queue;
-            bool hasPriorities = await Redis.KeyExistsAsync(key + ":pc").ConfigureAwait(false); // which counts jobs that have one
+            // This key counts the jobs that have a priority.
+            bool hasPriorities = await Redis.KeyExistsAsync(key + ":pc").ConfigureAwait(false);
             places.AddRange(
             [
                 new Place(key + ":active", JobKind.Waiting, End.Right, queue, hasPriorities),
@@ -60,9 +62,10 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
         _ = transaction.SortedSetRemoveAsync($"{Prefix}{place.Queue}:repeat", found.Id);
     }
 
-    /// <param name="place">Where its id stands.</param>
-    /// <param name="entry">The id.</param>
-    /// <param name="job">Its hash; empty when it is gone.</param>
+    /// <summary>
+    /// Converts a job. <paramref name="entry"/> holds its id, and <paramref name="job"/> is its hash, which is empty if the job
+    /// no longer exists.
+    /// </summary>
     public static FoundJob Read(Place place, Entry entry, Dictionary<string, RedisValue> job) => Read(place, entry, entry.Value.ToString(), () =>
     {
         string id = entry.Value.ToString();
@@ -89,13 +92,13 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
                 Headers = Kept.Header("bullmq", id, job, "data", "name", "stacktrace", "failedReason", "returnvalue"),
                 State = place.Kind == JobKind.Dead ? JobState.Dead : null,
                 Error = place.Kind == JobKind.Dead ? TextOf(job, "failedReason") : null,
-                // Ids are numbers, and begin again when a queue is made anew.
+                // Ids are sequential and restart when a queue is recreated, so the key includes the timestamp.
                 Unique = FoundJob.UniqueBy("bullmq", place.Queue!, id, TextOf(job, "timestamp")),
             },
         };
     });
 
-    /// <summary>A schedule always has its next job there. The job stands for it.</summary>
+    /// <summary>BullMQ always stores the next job of a schedule, so the schedule is reconstructed from that job.</summary>
     private static FoundJob ReadSchedule(FoundJob next, NewJob job, JsonElement repeat, Dictionary<string, RedisValue> hash)
     {
         string name = TextOf(hash, "rjk");
@@ -115,7 +118,9 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
         };
     }
 
-    /// <summary>While this key is there, BullMQ takes no other job with the same deduplication id.</summary>
+    /// <summary>
+    /// Returns the deduplication key. While it exists, BullMQ accepts no other job with the same deduplication id.
+    /// </summary>
     private static string[] KeptOut(Place place, Dictionary<string, RedisValue> job) =>
         job.TryGetValue("deid", out RedisValue id) ? [$"{Prefix}{place.Queue}:de:{id}"] : [];
 
@@ -130,12 +135,12 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
         };
     }
 
-    /// <summary>Versions before 5 have another name for it.</summary>
+    /// <summary>Versions before 5 use a different field name.</summary>
     private static int AttemptsMade(Dictionary<string, RedisValue> job) => NumberOf(job, "atm") ?? NumberOf(job, "attemptsMade") ?? 0;
 
     private static string KeyOf(Place place, Entry entry) => $"{Prefix}{place.Queue}:{entry.Value}";
 
-    /// <summary>Workers give their connections the name of their queue, and may add one of their own.</summary>
+    /// <summary>Workers name their connections after their queue, optionally followed by their own name.</summary>
     private static bool IsWorker(string client, string queue) => client == queue || client.StartsWith(queue + ":w:", StringComparison.Ordinal);
 
     private async Task<string[]> ClientsAsync()
@@ -146,7 +151,7 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
         }
         catch (RedisServerException)
         {
-            return []; // hosted ones may forbid the question: then only workers are seen that have a job
+            return []; // Managed Redis services may forbid this command. Only workers with an active job are detected then.
         }
     }
 

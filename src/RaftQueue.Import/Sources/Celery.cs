@@ -7,20 +7,23 @@ using StackExchange.Redis;
 namespace RaftQueue.Import.Sources;
 
 /// <summary>
-/// Celery: messages in a list for each queue and priority. Those that a worker had taken, and all that were due later, stand in a hash. They become what Celery itself
-/// would have sent to this cluster as its SQS, so that its workers go on with them.
+/// Reads Celery, which stores messages in a list per queue and priority. Messages that a worker had reserved, including all that
+/// are due later, are stored in a hash. Each is converted to what Celery would have sent to this cluster's SQS endpoint, so that
+/// Celery workers can continue processing it.
 /// </summary>
 internal sealed class Celery(IDatabase redis) : Source(redis)
 {
     private const string Binding = "_kombu.binding.";
-    private const string Inbox = "celery.pidbox"; // a worker takes orders there
+    private const string Inbox = "celery.pidbox"; // The control queue of the workers.
     private const string Separator = "\u0006\u0016";
     private const string Taken = "unacked_index";
     private const string TakenMessages = "unacked";
-    private const int MostAttempts = 1_000_000; // Celery counts its retries itself
+    private const int MostAttempts = 1_000_000; // Celery counts retries itself.
     private static readonly RetryOptions AtOnce = new() { Backoff = Backoff.Fixed, Base = TimeSpan.Zero, Jitter = 0 };
 
-    /// <summary>SQS allows few characters in a name, so Celery replaces the others, and its workers look there.</summary>
+    /// <summary>
+    /// SQS allows few characters in queue names. Celery replaces the others, and its workers poll the resulting name.
+    /// </summary>
     public override string NameHere(string queue) => string.Concat(queue.Select(static letter => letter switch
     {
         '-' or '_' => letter,
@@ -43,7 +46,7 @@ internal sealed class Celery(IDatabase redis) : Source(redis)
             foreach (string member in await MembersAsync(binding).ConfigureAwait(false))
             {
                 string queue = member.Split(Separator)[^1];
-                if (places.Exists(place => place.Queue == queue)) continue; // two routes lead there
+                if (places.Exists(place => place.Queue == queue)) continue; // Two routes lead to the same queue.
                 string[] others = [.. Enumerable.Range(1, 9).Select(priority => $"{queue}{Separator}{priority}")];
                 long[] lengths = await Task.WhenAll(others.Select(key => Redis.ListLengthAsync(key))).ConfigureAwait(false);
                 bool hasPriorities = lengths.Any(static length => length > 0);
@@ -66,9 +69,10 @@ internal sealed class Celery(IDatabase redis) : Source(redis)
         if (place.Key == Taken) _ = transaction.HashDeleteAsync(TakenMessages, found.Entry.Value);
     }
 
-    /// <param name="place">Where it stands.</param>
-    /// <param name="entry">What stands there.</param>
-    /// <param name="text">The message; of a taken one in an array with its exchange and queue.</param>
+    /// <summary>
+    /// Converts a message. For a reserved message, <paramref name="text"/> is an array of the message, its exchange and its
+    /// queue.
+    /// </summary>
     public static FoundJob Read(Place place, Entry entry, string text) => Read(place, entry, id: null, () =>
     {
         JsonElement stored = Parse(text);
@@ -92,14 +96,15 @@ internal sealed class Celery(IDatabase redis) : Source(redis)
                 Priority = PriorityOf(place, message.TryGetProperty("properties", out JsonElement properties) ? NumberOf(properties, "priority") : null),
                 MaxAttempts = MostAttempts,
                 Retry = AtOnce,
-                Headers = new Dictionary<string, string>(StringComparer.Ordinal), // a queue's default headers are attributes of SQS
-                // A task that is retried keeps its id.
+                // Empty, because a queue's default headers would appear as SQS attributes.
+                Headers = new Dictionary<string, string>(StringComparer.Ordinal),
+                // A retried task keeps its id, so the key includes the retry count.
                 Unique = FoundJob.UniqueBy("celery", queue, id, (NumberOf(headers, "retries") ?? 0).ToString(CultureInfo.InvariantCulture)),
             },
         };
     });
 
-    /// <summary>Only JSON can be looked into: what is pickled is passed on as it is.</summary>
+    /// <summary>Detects chains and chords. Only JSON bodies can be inspected; pickled messages are imported unchanged.</summary>
     private static bool IsPartOfMore(JsonElement message)
     {
         if (TextOf(message, "content-type") != "application/json") return false;
@@ -112,7 +117,7 @@ internal sealed class Celery(IDatabase redis) : Source(redis)
     private static bool HasMore(JsonElement task, string name) =>
         task.TryGetProperty(name, out JsonElement more) && more.ValueKind != JsonValueKind.Null && more.GetRawText() != "[]";
 
-    /// <summary>A time without an offset is in UTC, whatever the application's time zone.</summary>
+    /// <summary>A time without an offset is in UTC, regardless of the application's time zone.</summary>
     private static DateTimeOffset? TimeOf(JsonElement headers, string name) =>
         TextOf(headers, name) is { } text ? DateTimeOffset.Parse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal) : null;
 }

@@ -7,7 +7,9 @@ using StackExchange.Redis;
 
 namespace RaftQueue.Import.Sources;
 
-/// <summary>Resque: JSON in a list for each queue, and one list of all that failed. Jobs have no ids, and are tried once.</summary>
+/// <summary>
+/// Reads Resque, which stores JSON in a list per queue, and one list of all failed jobs. Jobs have no ids and are attempted once.
+/// </summary>
 internal sealed class Resque(IDatabase redis) : Source(redis)
 {
     public override bool HasIds => false;
@@ -33,8 +35,9 @@ internal sealed class Resque(IDatabase redis) : Source(redis)
         string queue = place.Queue ?? stored.GetProperty("queue").GetString()!;
         string type = job.GetProperty("class").GetString()!;
         var found = new FoundJob(entry, queue, type) { Kind = place.Kind };
-        if (TextOf(stored, "retried_at") is not null) return found; // it went back to its queue as another entry
-        // The content as well: workers may have taken jobs since an import that was killed, and others stand at their places now.
+        if (TextOf(stored, "retried_at") is not null) return found; // The job was requeued as another entry.
+        // The key includes the content, because workers may have consumed jobs since an interrupted import, which shifts the
+        // positions.
         string content = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
         return found with
         {

@@ -5,7 +5,10 @@ using StackExchange.Redis;
 
 namespace RaftQueue.Import.Sources;
 
-/// <summary>RQ: ids in a list for each queue and in sorted sets, and a hash for each job. The call is pickled: it goes on as bytes, and is never looked into.</summary>
+/// <summary>
+/// Reads RQ, which stores job ids in a list and sorted sets per queue, and a hash per job. The function call is pickled, so it is
+/// imported as bytes and never inspected.
+/// </summary>
 internal sealed class Rq(IDatabase redis) : Source(redis)
 {
     private const string QueuePrefix = "rq:queue:";
@@ -44,11 +47,12 @@ internal sealed class Rq(IDatabase redis) : Source(redis)
         return [.. entries.Select((entry, i) => Read(place, entry, jobs[i], dependents[i] > 0, errors[i]))];
     }
 
-    /// <param name="place">Where its id stands.</param>
-    /// <param name="entry">The id.</param>
-    /// <param name="job">Its hash; empty when it has expired.</param>
-    /// <param name="hasDependents">Others wait for it.</param>
-    /// <param name="error">What a dead one died of.</param>
+    /// <summary>Converts a job.</summary>
+    /// <param name="place">The collection that contains the id.</param>
+    /// <param name="entry">The job id.</param>
+    /// <param name="job">The job's hash, which is empty if the job has expired.</param>
+    /// <param name="hasDependents">Whether other jobs depend on it.</param>
+    /// <param name="error">The error of a dead job.</param>
     public static FoundJob Read(Place place, Entry entry, Dictionary<string, RedisValue> job, bool hasDependents, string? error) =>
         Read(place, entry, entry.Value.ToString(), () =>
         {
@@ -71,13 +75,15 @@ internal sealed class Rq(IDatabase redis) : Source(redis)
                     Headers = Kept.Header("rq", id, job, "data", "description", "meta", "exc_info", "result"),
                     State = place.Kind == JobKind.Dead ? JobState.Dead : null,
                     Error = error,
-                    // Programs may give the same id to one job after the other.
+                    // Applications may reuse an id for successive jobs, so the key includes the timestamps.
                     Unique = FoundJob.UniqueBy("rq", place.Queue!, id, TextOf(job, "created_at"), TextOf(job, "enqueued_at")),
                 },
             };
         });
 
-    /// <summary>The last line of the traceback says what went wrong. Versions before 1.12 keep it in the job.</summary>
+    /// <summary>
+    /// Returns the last line of the traceback, which describes the error. Versions before 1.12 store the traceback in the job.
+    /// </summary>
     private async Task<string?> ErrorAsync(string id, Dictionary<string, RedisValue> job)
     {
         byte[]? packed = (byte[]?)job.GetValueOrDefault("exc_info");

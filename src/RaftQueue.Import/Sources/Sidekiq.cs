@@ -5,7 +5,9 @@ using StackExchange.Redis;
 
 namespace RaftQueue.Import.Sources;
 
-/// <summary>Sidekiq: JSON in a list for each queue, and one sorted set each for what is scheduled, tried again and dead.</summary>
+/// <summary>
+/// Reads Sidekiq, which stores JSON in a list per queue, and one sorted set each for scheduled, retrying and dead jobs.
+/// </summary>
 internal sealed class Sidekiq(IDatabase redis) : Source(redis)
 {
     private const int DefaultRetries = 25;
@@ -54,15 +56,15 @@ internal sealed class Sidekiq(IDatabase redis) : Source(redis)
         };
     });
 
-    /// <summary>Those that are left; a dead job that is retried by hand has all of them again.</summary>
+    /// <summary>Returns the remaining attempts. A dead job gets all its attempts back, in case it is retried manually.</summary>
     private static int AttemptsOf(JsonElement job, bool isDead)
     {
         int retries = job.TryGetProperty("retry", out JsonElement retry) && retry.ValueKind == JsonValueKind.False ? 0 : NumberOf(job, "retry") ?? DefaultRetries;
-        int done = isDead ? 0 : NumberOf(job, "retry_count") + 1 ?? 0; // it is 0 after the first failure
+        int done = isDead ? 0 : NumberOf(job, "retry_count") + 1 ?? 0; // retry_count is 0 after the first failure.
         return Math.Max(1, retries + 1 - done);
     }
 
-    /// <summary>Where Rails tries a job again, it is a new one for Sidekiq.</summary>
+    /// <summary>Returns the Active Job id and execution count, because a retry by Rails is a new job for Sidekiq.</summary>
     private static string? RailsId(JsonElement job)
     {
         JsonElement args = job.GetProperty("args");

@@ -3,36 +3,39 @@ using StackExchange.Redis;
 
 namespace RaftQueue.Import.Sources;
 
-/// <summary>Knows where a kind of queue keeps its jobs in Redis, and what they mean.</summary>
+/// <summary>Describes where a queue system stores its jobs in Redis, and how to convert them.</summary>
 internal abstract class Source(IDatabase redis)
 {
     private const int MostTypeCharacters = 128;
-    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 1000 }; // what is too deep for a payload is the server's to refuse
+    // The server decides whether a payload is nested too deeply.
+    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 1000 };
 
     protected IDatabase Redis => redis;
 
     protected IServer Server => redis.Multiplexer.GetServers().First(static server => server.IsConnected && !server.IsReplica);
 
-    /// <summary>Whether a job can be told from another one with the same content.</summary>
+    /// <summary>Whether jobs with identical content can be distinguished.</summary>
     public virtual bool HasIds => true;
 
-    /// <summary>What the queue is called here.</summary>
+    /// <summary>Maps a source queue name to its name in the cluster.</summary>
     public virtual string NameHere(string queue) => queue;
 
-    /// <summary>A worker that lives, or died without saying so, in words; null when there is none.</summary>
+    /// <summary>
+    /// Returns a description of a worker that is still active or that died without deregistering, or null if there is none.
+    /// </summary>
     public abstract Task<string?> FindWorkerAsync();
 
-    /// <summary>All places, in the order in which their jobs are next.</summary>
+    /// <summary>Returns all collections, in the order in which their jobs would run.</summary>
     public abstract Task<IReadOnlyList<Place>> FindPlacesAsync();
 
     public abstract Task<IReadOnlyList<FoundJob>> ReadAsync(Place place, IReadOnlyList<Entry> entries);
 
-    /// <summary>Removes what belongs to a job beside its entry and <see cref="FoundJob.Keys"/>.</summary>
+    /// <summary>Removes any data that belongs to a job other than its entry and <see cref="FoundJob.Keys"/>.</summary>
     public virtual void Remove(ITransaction transaction, Place place, FoundJob found)
     {
     }
 
-    /// <summary>Reads one entry; what the reader trips over stays in Redis and is named.</summary>
+    /// <summary>Converts one entry. An entry that cannot be parsed is left in Redis and reported.</summary>
     protected static FoundJob Read(Place place, Entry entry, string? id, Func<FoundJob> read)
     {
         try
@@ -49,15 +52,15 @@ internal abstract class Source(IDatabase redis)
     protected async Task<IEnumerable<string>> MembersAsync(string set) =>
         (await redis.SetMembersAsync(set).ConfigureAwait(false)).Select(static member => member.ToString()).Order(StringComparer.Ordinal);
 
-    /// <summary>Keys by a pattern: looks at every key of the database.</summary>
+    /// <summary>Returns the keys that match a pattern. This scans the entire database.</summary>
     protected async Task<IReadOnlyList<string>> KeysAsync(string pattern)
     {
-        var keys = new HashSet<string>(StringComparer.Ordinal); // a scan may show one twice
+        var keys = new HashSet<string>(StringComparer.Ordinal); // SCAN may return a key more than once.
         await foreach (RedisKey key in Server.KeysAsync(redis.Database, pattern, pageSize: 1000).ConfigureAwait(false)) keys.Add(key.ToString());
         return [.. keys.Order(StringComparer.Ordinal)];
     }
 
-    /// <summary>The hashes of jobs whose places have ids.</summary>
+    /// <summary>Reads the hashes of jobs, for sources whose collections contain only ids.</summary>
     protected async Task<Dictionary<string, RedisValue>[]> HashesAsync(IEnumerable<string> keys) =>
         [.. (await Task.WhenAll(keys.Select(key => redis.HashGetAllAsync(key))).ConfigureAwait(false)).Select(static hash => hash.ToDictionary(static field => field.Name.ToString(), static field => field.Value, StringComparer.Ordinal))];
 
@@ -77,6 +80,8 @@ internal abstract class Source(IDatabase redis)
 
     protected static DateTimeOffset TimeOf(double unixSeconds) => DateTimeOffset.UnixEpoch.AddSeconds(unixSeconds);
 
-    /// <summary>The other queue's priorities run downwards from none, ours upwards from 0.</summary>
+    /// <summary>
+    /// In the source, no priority is the highest and larger numbers are lower. In RaftQueue, larger numbers are higher.
+    /// </summary>
     protected static int? PriorityOf(Place place, int? priority) => place.HasPriorities ? Math.Clamp(9 - (priority ?? 0), 0, 9) : null;
 }

@@ -6,33 +6,36 @@ using RaftQueue.Runtime;
 namespace RaftQueue.JobService;
 
 /// <summary>
-/// Requests of clients of other queues. While there is no leader they are held for up to 20 s and sent again: such clients take few errors before they give
-/// up, and some end their process. Thread-safe.
+/// Submits requests on behalf of clients of other queue protocols. While there is no leader, a request is held and retried for up
+/// to 20 seconds, because these clients tolerate few errors, and some exit their process. Thread-safe.
 /// </summary>
-/// <param name="node">The node that was asked.</param>
-/// <param name="leases">Of the node.</param>
-/// <param name="clock">Of the node.</param>
-/// <param name="stopping">The node is about to go: nothing waits for it any more.</param>
+/// <param name="node">The node that received the request.</param>
+/// <param name="leases">The node's lease service.</param>
+/// <param name="clock">The node's clock.</param>
+/// <param name="stopping">Signaled when the node is stopping, which ends all retries.</param>
 public class HeldRequests(Node node, LeaseService leases, IClock clock, CancellationToken stopping)
 {
     private const long PatienceMicroseconds = 20_000_000;
     private const int PauseMs = 100;
     private const long RoomWaitMs = 10_000;
 
-    /// <summary>Without a leader a request for jobs is answered no sooner: idle clients ask again at once.</summary>
+    /// <summary>
+    /// Without a leader, a lease request takes at least this long, because idle clients poll again immediately.
+    /// </summary>
     private const long LeastLeaseMicroseconds = 500_000;
 
     public Node Node => node;
 
     public long UnixMs => clock.WallUnixMs;
 
-    /// <param name="queue">Its name.</param>
-    /// <param name="command">What <see cref="EnqueueCommand"/> wrote, with an idempotency key: it may be sent several times.</param>
-    /// <param name="callerGone">The client does not wait any more.</param>
+    /// <summary>
+    /// Enqueues jobs. <paramref name="command"/> is an encoded <see cref="EnqueueCommand"/>, which must have an idempotency key
+    /// because it may be sent more than once.
+    /// </summary>
     public Task<CommandOutcome> EnqueueAsync(byte[] queue, ReadOnlyMemory<byte> command, CancellationToken callerGone) =>
         HoldAsync(() => node.EnqueueAsync(ShardOf(queue), queue, command, RoomWaitMs, callerGone), IsDecided, callerGone);
 
-    /// <summary>A command that may be carried out twice.</summary>
+    /// <summary>Submits a command that is safe to apply twice.</summary>
     public Task<CommandOutcome> SubmitAsync(byte[] queue, CommandType type, byte[] command, CancellationToken callerGone) =>
         SubmitAsync(ShardOf(queue), type, command, callerGone);
 
@@ -40,7 +43,7 @@ public class HeldRequests(Node node, LeaseService leases, IClock clock, Cancella
     public Task<CommandOutcome> SubmitAsync(ShardId shard, CommandType type, byte[] command, CancellationToken callerGone) =>
         HoldAsync(() => node.SubmitAsync(shard, type, command, callerGone), IsDecided, callerGone);
 
-    /// <summary>Finishes, extends or hands back what is leased. The batch is made anew for each try.</summary>
+    /// <summary>Finishes, extends or releases leases. The batch is rebuilt for each attempt.</summary>
     public async Task<IReadOnlyList<TokenResult>> FinishAsync(Func<TokenBatch> makeBatch, CancellationToken callerGone)
     {
         return await HoldAsync(SendAsync, static tokens => !tokens.Any(static token => token.State is TokenState.NotApplied or TokenState.Unknown), callerGone).ConfigureAwait(false);
@@ -52,13 +55,16 @@ public class HeldRequests(Node node, LeaseService leases, IClock clock, Cancella
         }
     }
 
-    /// <summary>Reads until the read is decided.</summary>
+    /// <summary>Retries a read until it has a definite result.</summary>
     public Task<ReadOutcome> ReadAsync(Func<ValueTask<ReadOutcome>> read, CancellationToken callerGone) => HoldAsync(read, static outcome => outcome.Decided, callerGone);
 
-    /// <summary>Waits for jobs, and for nothing else: during an outage there are none. The outcome is a grant, nothing, or why there can be none.</summary>
-    /// <param name="order">Makes the order that waits so many milliseconds.</param>
+    /// <summary>
+    /// Waits for jobs. An outage does not prolong the wait; it simply yields no jobs. The outcome is a grant, an empty result or
+    /// an error.
+    /// </summary>
+    /// <param name="order">Creates the request, given the remaining wait in milliseconds.</param>
     /// <param name="waitMs">How long to wait.</param>
-    /// <param name="callerGone">The client does not wait any more.</param>
+    /// <param name="callerGone">Signaled when the client disconnects.</param>
     public async Task<LeaseOutcome> LeaseAsync(Func<long, LeaseOrder> order, long waitMs, CancellationToken callerGone)
     {
         long until = clock.MonotonicMicroseconds + (waitMs * 1000);
@@ -72,7 +78,7 @@ public class HeldRequests(Node node, LeaseService leases, IClock clock, Cancella
         }
     }
 
-    /// <summary>The cluster may well carry the same command out later.</summary>
+    /// <summary>Returns whether the same command may succeed later.</summary>
     public static bool IsRefusedForNow(in CommandOutcome outcome) => outcome.Kind == OutcomeKind.Applied
         ? outcome.Code is ResultCode.DuplicateRequest or ResultCode.StateFull or ResultCode.IdempotencyFull or ResultCode.OperationsFull
         : outcome.Reason != NotAppliedReason.TooLarge;
@@ -82,7 +88,7 @@ public class HeldRequests(Node node, LeaseService leases, IClock clock, Cancella
     private static bool IsDecided(CommandOutcome outcome) =>
         (outcome.Kind == OutcomeKind.Applied && outcome.Code != ResultCode.DuplicateRequest) || outcome.Reason == NotAppliedReason.TooLarge;
 
-    /// <summary>Sends until the outcome is decided or the time is up, and returns the last one.</summary>
+    /// <summary>Retries until the outcome is definite or the timeout elapses, and returns the last outcome.</summary>
     private async Task<T> HoldAsync<T>(Func<ValueTask<T>> send, Predicate<T> isDecided, CancellationToken callerGone)
     {
         long until = clock.MonotonicMicroseconds + PatienceMicroseconds;

@@ -6,7 +6,8 @@ using RaftQueue.Jobs.Commands;
 namespace RaftQueue.JobService;
 
 /// <summary>
-/// A request's <c>Idempotency-Key</c> as commands carry it: SHA-256, cut to 16 bytes, of caller, path and key, and of the body.
+/// A request's <c>Idempotency-Key</c> in the form that commands carry: one hash of the caller, path and key, and one hash of the
+/// body. Each is SHA-256 truncated to 16 bytes.
 /// </summary>
 public sealed class IdempotencyKey
 {
@@ -24,23 +25,25 @@ public sealed class IdempotencyKey
 
     public CommandEnvelope Envelope => new() { ScopedKey = _scopedKey, BodyHash = _bodyHash };
 
-    /// <summary>1 to 128 printable ASCII characters.</summary>
+    /// <summary>Returns whether the key consists of 1 to 128 printable ASCII characters.</summary>
     public static bool IsValid(string key) => key.Length is >= 1 and <= MaxLength && key.All(c => c is >= ' ' and <= '~');
 
-    /// <param name="caller">The name of the client; empty for anonymous.</param>
-    /// <param name="path">The request's path, without the query.</param>
+    /// <param name="caller">The client's name, or empty if it is anonymous.</param>
+    /// <param name="path">The request path, without the query.</param>
     /// <param name="key">A valid key.</param>
-    /// <param name="body">The body as received.</param>
+    /// <param name="body">The body as it was received.</param>
     public static IdempotencyKey Of(string caller, string path, string key, ReadOnlySpan<byte> body)
     {
-        // None of the three can hold a zero character.
+        // None of the three parts can contain a NUL character, so the separator is unambiguous.
         return new IdempotencyKey(Hash(Encoding.UTF8.GetBytes($"{caller}\0{path}\0{key}")), Hash(body));
     }
 
-    /// <summary>The same key of another body.</summary>
+    /// <summary>Returns the same key with a different body hash.</summary>
     public IdempotencyKey WithBody(ReadOnlySpan<byte> body) => new(_scopedKey, Hash(body));
 
-    /// <summary>Of one of several commands that a request is turned into: each is remembered for itself.</summary>
+    /// <summary>
+    /// Derives a separate key for one of several commands that a request produces, so that each is deduplicated independently.
+    /// </summary>
     public IdempotencyKey Part(CommandType command) => new(Hash([.. _scopedKey, (byte)command]), _bodyHash);
 
     private static byte[] Hash(ReadOnlySpan<byte> bytes) => SHA256.HashData(bytes)[..CommandEnvelope.HashBytes];

@@ -8,10 +8,13 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>Named limits. Each shard has all that are set, and counts by itself. Thread-safe.</summary>
+/// <summary>Manages named limits. Every shard stores all limits and counts their usage separately. Thread-safe.</summary>
 public sealed class LimitService(Node node)
 {
-    /// <summary>Sets a limit, or takes it back when it is null. Where not all shards answered, a repeat completes it.</summary>
+    /// <summary>
+    /// Sets a limit, or deletes it if <paramref name="limit"/> is null. If some shards did not respond, repeating the call
+    /// completes it.
+    /// </summary>
     public async Task<ShardOutcomes> PutAsync(byte[] name, Limit? limit)
     {
         using var body = new PooledBuffer();
@@ -29,7 +32,7 @@ public sealed class LimitService(Node node)
     public static ReadOutcome[] Combine(ReadOutcome[] reads) =>
         [reads[0] with { Result = Sum(reads.Select(read => read.Result)) }];
 
-    /// <summary>The <see cref="LimitView"/> of a limit that every shard has just set.</summary>
+    /// <summary>Returns the <see cref="LimitView"/> of a limit that every shard has just set.</summary>
     public static byte[] ViewAfterPut(ShardOutcomes outcomes) => Sum(outcomes.Decided.Select(static outcome =>
     {
         bool isRead = CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result)

@@ -4,14 +4,13 @@ using RaftQueue.Jobs;
 namespace RaftQueue.JobService;
 
 /// <summary>
-/// The id of an operation as clients see it: the ids of its parts, one for each shard that has one, in the order of shards with <c>~</c>
-/// between them.
+/// The id of an operation as clients see it: the ids of its per-shard parts, in shard order, separated by <c>~</c>.
 /// </summary>
 public sealed record OperationName(IReadOnlyList<OperationId> Parts)
 {
     private const char Between = '~';
 
-    /// <summary>Null for anything that <see cref="ToString"/> does not write.</summary>
+    /// <summary>Returns null for any text that <see cref="ToString"/> could not have produced.</summary>
     public static OperationName? Parse(string text, int shards)
     {
         string[] parts = text.Split(Between, shards);

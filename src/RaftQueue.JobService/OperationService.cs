@@ -6,15 +6,20 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>Purges, redrives and bulk changes: one operation that has a part in each shard that it is for. Thread-safe.</summary>
+/// <summary>
+/// Runs purges, redrives and bulk changes. An operation has one part in each shard that it affects. Thread-safe.
+/// </summary>
 public sealed class OperationService(Node node)
 {
-    /// <summary>Begins one in the queue's shard or, when <paramref name="queue"/> is empty, in all at once.</summary>
-    /// <returns>A repeat with the same key completes what only some shards have begun. The command may change when this returns its task.</returns>
+    /// <summary>
+    /// Starts an operation in the queue's shard, or in all shards concurrently if <paramref name="queue"/> is empty. If only some
+    /// shards started it, repeating the call with the same key starts the rest. The command buffer may be reused as soon as this
+    /// method returns its task.
+    /// </summary>
     public async Task<ShardOutcomes> BeginAsync(CommandType type, byte[] queue, ReadOnlyMemory<byte> command) => new(await Task.WhenAll(
         node.ShardsOf(queue).Select(shard => node.SubmitAsync(shard, type, command.Span).AsTask())).ConfigureAwait(false));
 
-    /// <summary>The name of an operation that all shards have begun.</summary>
+    /// <summary>Returns the id of an operation that all shards have started.</summary>
     public static OperationName NameOf(ShardOutcomes begun) => new([.. begun.Decided.Select(static outcome =>
     {
         bool isWhole = CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result);
@@ -25,7 +30,7 @@ public sealed class OperationService(Node node)
     public Task<ReadOutcome[]> ReadAsync(OperationName name, ReadConsistency consistency) => Task.WhenAll(name.Parts.Select(part => node.ReadAsync(
         part.Shard, consistency, part, static (store, id, into) => store.TryWriteOperation(id, new MessagePackWriter(into))).AsTask()));
 
-    /// <summary>How far an operation is, by its parts. Null when there is none.</summary>
+    /// <summary>Combines the progress of an operation's parts. Returns null if the operation does not exist.</summary>
     public static OperationView? Sum(IEnumerable<ReadOutcome> parts) => Sum([.. parts.Select(static read =>
     {
         if (!read.Found) return (OperationView?)null;
@@ -34,7 +39,10 @@ public sealed class OperationService(Node node)
         return view;
     })]);
 
-    /// <summary>One part that was done long ago may be forgotten while others run: as long as any does the operation can be seen.</summary>
+    /// <summary>
+    /// A part that finished long ago may have expired while others are still running. The operation is visible as long as any
+    /// part runs.
+    /// </summary>
     internal static OperationView? Sum(IReadOnlyList<OperationView?> parts)
     {
         List<OperationView> known = [.. parts.OfType<OperationView>()];

@@ -8,18 +8,18 @@ using RaftQueue.Runtime;
 namespace RaftQueue.JobService;
 
 /// <summary>
-/// Puts, deletes and steers schedules. A schedule lives in the shard of its queue, so that a fire is one step. Which that is its name does not
-/// tell: what names a schedule asks the shards one after the other, and does nothing in those without it. Thread-safe.
+/// Creates, deletes and controls schedules. A schedule is stored in the shard of its queue, so that firing it is atomic. Its name
+/// does not identify that shard, so commands try each shard in turn and have no effect in the others. Thread-safe.
 /// </summary>
 public sealed class ScheduleService(Node node)
 {
     /// <summary>
-    /// Creates or replaces a schedule. A schedule that moves to a queue in another shard is deleted in the old shard first, so that
-    /// it never fires in both, and stays paused if it was.
+    /// Creates or replaces a schedule. A schedule that moves to a queue in another shard is deleted in the old shard first, so
+    /// that it never fires in both, and stays paused if it was.
     /// </summary>
     /// <param name="name">A valid name.</param>
-    /// <param name="queue">Where its jobs go.</param>
-    /// <param name="command">What <see cref="PutScheduleCommand"/> wrote.</param>
+    /// <param name="queue">The queue that receives its jobs.</param>
+    /// <param name="command">An encoded <see cref="PutScheduleCommand"/>.</param>
     public async Task<ShardOutcomes> PutAsync(byte[] name, byte[] queue, byte[] command)
     {
         ShardId home = QueueName.ShardOf(queue, node.Shards.Count);
@@ -38,7 +38,7 @@ public sealed class ScheduleService(Node node)
 
     public async Task<ShardOutcomes> DeleteAsync(byte[] name) => new(await DeleteAsync(name, node.Shards).ConfigureAwait(false));
 
-    /// <summary>Pauses, resumes or runs it.</summary>
+    /// <summary>Pauses, resumes or runs a schedule.</summary>
     public async Task<CommandOutcome> SteerAsync(CommandType type, byte[] name, IdempotencyKey? key)
     {
         byte[] command = Body(name, key);

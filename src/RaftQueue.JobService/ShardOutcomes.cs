@@ -3,13 +3,15 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>What became of one request that goes to several shards.</summary>
+/// <summary>The outcomes of a request that was sent to several shards.</summary>
 public sealed class ShardOutcomes(IReadOnlyList<CommandOutcome> all)
 {
-    /// <summary>The one that says what became of the whole: the worst, but that a shard does not have what was named counts least.</summary>
+    /// <summary>
+    /// The outcome that represents the whole request. It is the worst one, except that "not found" in a shard ranks lowest.
+    /// </summary>
     public CommandOutcome Decisive { get; } = all.MaxBy(Weight);
 
-    /// <summary>In how many shards it took effect.</summary>
+    /// <summary>The number of shards in which the request took effect.</summary>
     public int Effects { get; } = all.Count(outcome => Weight(outcome) == 1);
 
     public CommandOutcome[] Decided { get; } = [.. all.Where(outcome => outcome.Kind == OutcomeKind.Applied)];

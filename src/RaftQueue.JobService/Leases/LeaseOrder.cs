@@ -6,21 +6,21 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>A request for jobs.</summary>
+/// <summary>A request to lease jobs.</summary>
 public sealed class LeaseOrder
 {
-    /// <summary>Names in the order in which they are asked.</summary>
+    /// <summary>The queue names, in the order in which they are tried.</summary>
     public required IReadOnlyList<byte[]> Queues { get; init; }
 
-    /// <summary>One for each queue, to ask them in turns; null to ask them in their order.</summary>
+    /// <summary>One weight per queue for weighted selection, or null to try the queues in strict order.</summary>
     public IReadOnlyList<int>? Weights { get; init; }
 
     public int MaxJobs { get; init; } = 1;
 
-    /// <summary>Bytes of jobs that are granted at once, or one job.</summary>
+    /// <summary>The maximum total size of the granted jobs. A single job may exceed it.</summary>
     public required int MaxBytes { get; init; }
 
-    /// <summary>Null: the queue's own.</summary>
+    /// <summary>The lease duration, or null for the queue's default.</summary>
     public long? LeaseMs { get; init; }
 
     /// <summary>How long to wait for a job.</summary>
@@ -30,16 +30,16 @@ public sealed class LeaseOrder
 
     public byte[] Worker { get; init; } = [];
 
-    /// <summary>What is to be finished first.</summary>
+    /// <summary>The outcomes to apply before leasing.</summary>
     public IReadOnlyList<TokenBatch> Finish { get; init; } = [];
 
-    /// <summary>The queues are of one shard then.</summary>
+    /// <summary>The idempotency key. If it is set, all queues must belong to one shard.</summary>
     public IdempotencyKey? Key { get; init; }
 
-    /// <summary>The same key with what is to be finished as its body.</summary>
+    /// <summary>The same key, with the outcomes to apply as its body.</summary>
     public IdempotencyKey? FinishKey { get; init; }
 
-    /// <summary>Lease commands, one for each run of queues on one shard.</summary>
+    /// <summary>Builds one lease command for each run of consecutive queues in the same shard.</summary>
     internal List<LeaseSegment> Segments(int shards, QueueTurns turns)
     {
         var segments = new List<LeaseSegment>(1);
@@ -60,7 +60,7 @@ public sealed class LeaseOrder
         return segments;
     }
 
-    /// <summary>A key stands for all that was asked but how long to wait.</summary>
+    /// <summary>The key covers every parameter of the request except the wait time.</summary>
     private CommandEnvelope EnvelopeOfAll(IdempotencyKey whole, PooledBuffer buffer)
     {
         WriteSegment(new MessagePackWriter(buffer), default, Queues, 0, Queues.Count, maxBytes: 0);

@@ -3,9 +3,9 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>What became of a <see cref="LeaseOrder"/>.</summary>
-/// <param name="Leased">Of leasing.</param>
-/// <param name="Finished">One for each of <see cref="LeaseOrder.Finish"/>.</param>
+/// <summary>The outcome of a request with <see cref="LeaseOrder"/>.</summary>
+/// <param name="Leased">The outcome of leasing.</param>
+/// <param name="Finished">One result for each batch in <see cref="LeaseOrder.Finish"/>.</param>
 public readonly record struct LeaseOutcome(CommandOutcome Leased, IReadOnlyList<TokenResults> Finished)
 {
     public bool IsGrant => Leased is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok };

@@ -5,22 +5,23 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>Leases jobs, and finishes, extends and hands back what is leased. Thread-safe.</summary>
+/// <summary>Leases jobs, and finishes, extends and releases leases. Thread-safe.</summary>
 public sealed class LeaseService(Node node)
 {
     private readonly QueueTurns _turns = new();
 
     /// <summary>
-    /// Finishes, then leases. Jobs that did not reach the caller go back when <paramref name="callerGone"/> is cancelled, but for what was granted under an
-    /// idempotency key: it may be in the hands of another call. The order's buffers are free when this returns its task.
+    /// Applies the request's outcomes, then leases jobs. If <paramref name="callerGone"/> is signaled, the granted jobs are
+    /// released, unless they were granted under an idempotency key, because a retry may already have received them. The request's
+    /// buffers may be reused as soon as this method returns its task.
     /// </summary>
     public async Task<LeaseOutcome> LeaseAsync(LeaseOrder order, CancellationToken callerGone)
     {
         List<LeaseSegment> segments = order.Segments(node.Shards.Count, _turns);
         if (order.Finish.Count == 0) return new LeaseOutcome(await node.LeaseAsync(segments, order.WaitMs, callerGone).ConfigureAwait(false), []);
 
-        // The first lease command goes with those that finish, so that both take one way through the log. What it does not get may be there
-        // once these are decided, so only then the request waits.
+        // The first lease command is submitted together with the outcomes, so that they share one round trip through the log.
+        // Applying the outcomes may make more jobs available, so the request only starts waiting afterwards.
         Task<TokenResults>[] finishing = [.. order.Finish.Select(FinishAsync)];
         CommandOutcome leased = await node.LeaseAsync(segments, waitMs: 0, callerGone).ConfigureAwait(false);
         TokenResults[] finished = await Task.WhenAll(finishing).ConfigureAwait(false);
@@ -35,7 +36,10 @@ public sealed class LeaseService(Node node)
         return outcome;
     }
 
-    /// <summary>Sends the commands to all shards at once. The batch's buffers are free when this returns its task.</summary>
+    /// <summary>
+    /// Submits the batch's commands to all shards concurrently. Its buffers may be reused as soon as this method returns its
+    /// task.
+    /// </summary>
     public async Task<TokenResults> FinishAsync(TokenBatch batch)
     {
         var sent = new List<Task<CommandOutcome>>(1);

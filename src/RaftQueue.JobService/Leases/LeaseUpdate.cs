@@ -4,16 +4,18 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.JobService;
 
-/// <summary>What an ack, nack, extend, release or reschedule says of one lease; each reads only its own fields.</summary>
+/// <summary>
+/// The arguments of an ack, nack, extend, release or reschedule for one lease. Each operation reads only its own fields.
+/// </summary>
 public ref struct LeaseUpdate
 {
     /// <summary>When the job runs again and, for a reschedule, its new payload and priority.</summary>
     public JobSpec Job;
 
-    /// <summary>Whether a reschedule brings a payload at all.</summary>
+    /// <summary>Whether a reschedule replaces the payload.</summary>
     public bool HasPayload;
 
-    /// <summary>Result of an ack or progress of an extend, as JSON text; empty when not given.</summary>
+    /// <summary>The result of an ack or the progress of an extend, as JSON text. Empty if not given.</summary>
     public ReadOnlySpan<byte> Json;
 
     public ReadOnlySpan<byte> Error;
@@ -22,10 +24,10 @@ public ref struct LeaseUpdate
 
     public bool Dead;
 
-    /// <summary>What is enqueued in the same step: an array of <see cref="FollowUp"/>s, empty for nothing.</summary>
+    /// <summary>The jobs to enqueue atomically, as an array of <see cref="FollowUp"/> items. Empty if there are none.</summary>
     public ReadOnlySpan<byte> FollowUps;
 
-    /// <summary>Writes the item of the verb's command.</summary>
+    /// <summary>Writes this update as an item of the given command type.</summary>
     internal readonly void Write(CommandType verb, LeaseReference lease, MessagePackWriter writer)
     {
         switch (verb)

@@ -3,18 +3,20 @@ using RaftQueue.Primitives;
 namespace RaftQueue.JobService;
 
 /// <summary>
-/// In which order lease requests ask queues that have weights: each is the first as often as its share of the weights says, and where that one has nothing
-/// the others are in the same way. Thread-safe.
+/// Chooses the order in which a lease request tries weighted queues. Each queue comes first in proportion to its weight, and the
+/// remaining queues are ordered in the same way. Thread-safe.
 /// </summary>
 public sealed class QueueTurns
 {
-    /// <summary>Of 2^64. Multiples of it are spread evenly, so that already a few requests come near to the shares.</summary>
+    /// <summary>
+    /// 2^64 divided by the golden ratio. Its multiples are evenly distributed, so even a few requests approximate the weights.
+    /// </summary>
     private const ulong GoldenRatio = 0x9E3779B97F4A7C15;
 
     private ulong _last;
 
-    /// <param name="queues">At least one.</param>
-    /// <param name="weights">One for each, 1 or more.</param>
+    /// <param name="queues">At least one queue.</param>
+    /// <param name="weights">One weight per queue, each at least 1.</param>
     public IReadOnlyList<byte[]> Next(IReadOnlyList<byte[]> queues, IReadOnlyList<int> weights)
     {
         ulong at = Interlocked.Add(ref _last, GoldenRatio);

@@ -5,11 +5,11 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.JobService;
 
-/// <summary>Lease tokens that one verb is meant for, written into one command for each of their shards.</summary>
+/// <summary>A batch of lease tokens for one operation, encoded as one command per shard.</summary>
 /// <param name="verb">An ack, nack, extend, release or reschedule.</param>
-/// <param name="shards">How many shards the cluster has.</param>
+/// <param name="shards">The number of shards in the cluster.</param>
 /// <param name="key">The request's idempotency key.</param>
-/// <param name="expectedBytes">About how long the commands become together.</param>
+/// <param name="expectedBytes">The estimated total size of the commands.</param>
 public sealed class TokenBatch(CommandType verb, int shards, IdempotencyKey? key, int expectedBytes = 0) : IDisposable
 {
     private readonly List<ShardId?> _shardOfEach = [];
@@ -17,10 +17,10 @@ public sealed class TokenBatch(CommandType verb, int shards, IdempotencyKey? key
 
     public CommandType Verb => verb;
 
-    /// <summary>Where each token goes, in the order in which they were added; null where it goes nowhere.</summary>
+    /// <summary>The shard of each token, in the order in which they were added. Null for a token that is not submitted.</summary>
     public IReadOnlyList<ShardId?> ShardOfEach => _shardOfEach;
 
-    /// <summary>Adds a token. A text that is none was never given out, and so has lost its lease.</summary>
+    /// <summary>Adds a token. A malformed token was never issued, so it is reported as a lost lease.</summary>
     public void Add(ReadOnlySpan<byte> token, scoped in LeaseUpdate update)
     {
         ShardId? shard = null;
@@ -33,7 +33,7 @@ public sealed class TokenBatch(CommandType verb, int shards, IdempotencyKey? key
         _shardOfEach.Add(shard);
     }
 
-    /// <summary>Keeps the place of a token that the caller refuses itself.</summary>
+    /// <summary>Reserves the position of a token that the caller has already rejected.</summary>
     public void Skip() => _shardOfEach.Add(null);
 
     public void Dispose()
@@ -41,14 +41,16 @@ public sealed class TokenBatch(CommandType verb, int shards, IdempotencyKey? key
         foreach (ShardTokens shard in _byShard.Values) shard.Dispose();
     }
 
-    /// <summary>The command bodies, by shard, to be taken out of their buffers; none when no token goes anywhere.</summary>
+    /// <summary>
+    /// Returns the command body for each shard, which the caller may take from its buffer. Empty if no token is submitted.
+    /// </summary>
     internal IEnumerable<(ShardId Shard, PooledBuffer Body)> Commands() =>
         _byShard.Select(pair => (new ShardId(pair.Key), pair.Value.Finish()));
 
     private ShardTokens TokensOf(ShardId shard)
     {
         if (_byShard.TryGetValue(shard.Value, out ShardTokens? tokens)) return tokens;
-        // Mostly all are of one shard.
+        // Usually all tokens belong to one shard.
         tokens = new ShardTokens(key, _byShard.Count == 0 ? expectedBytes : 0);
         _byShard.Add(shard.Value, tokens);
         return tokens;

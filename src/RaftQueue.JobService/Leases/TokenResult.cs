@@ -2,14 +2,14 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.JobService;
 
-/// <summary>What became of one lease token.</summary>
-/// <param name="State">Whether the verb counted.</param>
-/// <param name="Refusal">Why it is <see cref="TokenState.Invalid"/>.</param>
-/// <param name="ExpiresAtMs">Of an extended lease: when it ends.</param>
-/// <param name="RemainingMs">And how long that is from now.</param>
-/// <param name="CancelRequested">The job is to be cancelled.</param>
+/// <summary>The result for one lease token.</summary>
+/// <param name="State">Whether the operation took effect.</param>
+/// <param name="Refusal">The error, if the state is <see cref="TokenState.Invalid"/>.</param>
+/// <param name="ExpiresAtMs">For an extend, when the lease expires.</param>
+/// <param name="RemainingMs">For an extend, the time until the lease expires.</param>
+/// <param name="CancelRequested">Whether cancellation of the job was requested.</param>
 /// <param name="FollowUps">See <see cref="Jobs.Views.TokenRow.FollowUps"/>.</param>
-/// <param name="Refused">Which of the jobs that were to follow was refused; null where it is not that.</param>
+/// <param name="Refused">The index of the follow-up job that was rejected, or null if none was.</param>
 public readonly record struct TokenResult(
     TokenState State,
     ResultCode Refusal = default,

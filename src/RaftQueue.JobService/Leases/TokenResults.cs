@@ -6,7 +6,7 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>What became of a <see cref="TokenBatch"/> in all shards it went to, joined in the order of its tokens.</summary>
+/// <summary>The results of a <see cref="TokenBatch"/> from all its shards, merged into the order of its tokens.</summary>
 public sealed class TokenResults
 {
     private readonly TokenResult[] _tokens;
@@ -25,16 +25,16 @@ public sealed class TokenResults
 
     public CommandType Verb { get; }
 
-    /// <summary>In the order in which the tokens were added.</summary>
+    /// <summary>The result for each token, in the order in which they were added.</summary>
     public IReadOnlyList<TokenResult> Tokens => _tokens;
 
-    /// <summary>The commands that were decided, at most one a shard.</summary>
+    /// <summary>The commands that were applied, at most one per shard.</summary>
     public CommandOutcome[] Decided { get; }
 
-    /// <summary>The outcome that keeps every token from being decided; null when the tokens have each their own result.</summary>
+    /// <summary>The failure that affects every token, or null if the tokens have individual results.</summary>
     public CommandOutcome? ForAll { get; }
 
-    /// <summary>Whether this batch changed nothing, because an idempotency key decided for every shard.</summary>
+    /// <summary>Whether the batch changed nothing, because every shard had already seen its idempotency key.</summary>
     public bool AreReplayed { get; }
 
     public bool AreOk => Array.TrueForAll(_tokens, static token => token.State == TokenState.Ok);
@@ -51,7 +51,7 @@ public sealed class TokenResults
     private static bool IsConflict(in CommandOutcome outcome) =>
         outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.IdempotencyConflict };
 
-    /// <summary>The state of every token that went to this shard, when they share one.</summary>
+    /// <summary>Returns the state of all tokens that were sent to this shard, or null if they have individual results.</summary>
     private static TokenState? StateOfAll(in CommandOutcome outcome) => outcome switch
     {
         { Kind: OutcomeKind.NotApplied } => TokenState.NotApplied,
@@ -68,7 +68,7 @@ public sealed class TokenResults
         if (shared is null)
         {
             bool isRead = CommandResultReader.TryRead(outcome.Result.Span, out result) && result.Body.TryReadArrayHeader(out _);
-            Invariant.That(isRead, "the result of finishing can be read");
+            Invariant.That(isRead, "the result of a token command can be read");
         }
 
         for (int i = 0; i < _tokens.Length; i++)
@@ -82,11 +82,11 @@ public sealed class TokenResults
     {
         if (Verb == CommandType.Extend)
         {
-            Invariant.That(ExtendRow.TryRead(ref body, out ExtendRow row), "a row of an extend can be read");
+            Invariant.That(ExtendRow.TryRead(ref body, out ExtendRow row), "a result row of an extend can be read");
             return new TokenResult(StateOf(row.Status), ResultCode.Ok, row.ExpiresAtMs, row.RemainingMs, row.CancelRequested);
         }
 
-        Invariant.That(TokenRow.TryRead(ref body, out TokenRow finished), "a row of finishing can be read");
+        Invariant.That(TokenRow.TryRead(ref body, out TokenRow finished), "a result row of a token command can be read");
         return finished.Status == TokenStatus.Refused
             ? new TokenResult(TokenState.Invalid, finished.Refusal, Refused: finished.Refused)
             : new TokenResult(StateOf(finished.Status), FollowUps: finished.FollowUps);

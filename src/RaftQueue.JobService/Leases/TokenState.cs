@@ -1,19 +1,19 @@
 namespace RaftQueue.JobService;
 
-/// <summary>Whether an ack, nack, extend, release or reschedule counted.</summary>
+/// <summary>Whether an ack, nack, extend, release or reschedule took effect.</summary>
 public enum TokenState
 {
     Ok,
 
-    /// <summary>The job is not leased under this token any more, or never was.</summary>
+    /// <summary>The job is not leased under this token, or never was.</summary>
     LeaseLost,
 
-    /// <summary>It had no effect and can be repeated.</summary>
+    /// <summary>The operation had no effect and can be retried.</summary>
     NotApplied,
 
-    /// <summary>It may have had its effect; a repeat finds out.</summary>
+    /// <summary>The operation may have taken effect. A retry returns the actual result.</summary>
     Unknown,
 
-    /// <summary>It can have no effect as it is.</summary>
+    /// <summary>The operation is invalid, so retrying it unchanged cannot succeed.</summary>
     Invalid,
 }

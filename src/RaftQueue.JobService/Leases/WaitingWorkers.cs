@@ -5,10 +5,12 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>The workers whose lease requests wait for a job, with the queues that they ask.</summary>
+/// <summary>Lists the workers whose lease requests are waiting for a job, with the queues that they poll.</summary>
 public static class WaitingWorkers
 {
-    /// <summary>Of all nodes that answer before <paramref name="patience"/> is cancelled.</summary>
+    /// <summary>
+    /// Collects the waiting workers from all nodes that respond before <paramref name="patience"/> is signaled.
+    /// </summary>
     public static async Task<SortedDictionary<string, SortedSet<string>>> ReadAsync(Node node, CancellationToken patience)
     {
         var workers = new SortedDictionary<string, SortedSet<string>>(StringComparer.Ordinal);
@@ -16,13 +18,14 @@ public static class WaitingWorkers
         return workers;
     }
 
-    /// <summary>A worker with several requests is one.</summary>
+    /// <summary>Multiple requests from the same worker are merged.</summary>
     private static void Add(SortedDictionary<string, SortedSet<string>> workers, ReadOnlySpan<byte> leases)
     {
         var reader = new MessagePackReader(leases);
         while (reader.Position < leases.Length)
         {
-            if (!LeaseCommand.TryRead(leases[reader.Position..], out LeaseCommand command) || !reader.TrySkip()) return; // another version's
+            // The command was written by another version.
+            if (!LeaseCommand.TryRead(leases[reader.Position..], out LeaseCommand command) || !reader.TrySkip()) return;
             string worker = Encoding.UTF8.GetString(command.Worker);
             if (!workers.TryGetValue(worker, out SortedSet<string>? queues)) workers.Add(worker, queues = new SortedSet<string>(StringComparer.Ordinal));
             for (int i = 0; i < command.QueueCount; i++)

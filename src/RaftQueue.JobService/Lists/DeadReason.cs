@@ -2,9 +2,9 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.JobService;
 
-/// <summary>Jobs that died of one error or, without one, for one reason.</summary>
-/// <param name="Error">The line that says most, with <c>#</c> in place of ids and numbers; may be empty.</param>
-/// <param name="Why">What counts where there is no error.</param>
+/// <summary>A group of dead jobs with the same error or, if they have no error, the same reason.</summary>
+/// <param name="Error">The most informative line of the error, with ids and numbers replaced by <c>#</c>. May be empty.</param>
+/// <param name="Why">The reason, which is used if there is no error.</param>
 public sealed record DeadReason(string Error, JobReason Why)
 {
     public long Count { get; internal set; }

@@ -7,22 +7,26 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.JobService;
 
-/// <summary>How many jobs died of which error. Errors that differ in ids and numbers only are one.</summary>
-/// <param name="Reasons">The most frequent first.</param>
-/// <param name="Others">Jobs that died of something else.</param>
+/// <summary>Counts dead jobs by error. Errors that differ only in ids and numbers are grouped together.</summary>
+/// <param name="Reasons">The groups, most frequent first.</param>
+/// <param name="Others">The number of jobs that are not in any of these groups.</param>
 public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long Others)
 {
     private const int JobsPerPage = 1000;
 
-    /// <summary>Reasons that are told, and those that are counted one by one; jobs of the rest are counted together.</summary>
+    /// <summary>
+    /// The maximum number of reasons that are reported and (below) tracked individually. The remaining jobs are counted together.
+    /// </summary>
     private const int MostTold = 100;
     private const int MostCounted = 1000;
 
-    /// <summary>Counts jobs whose error has a text in it, whatever the case; empty for all. Null when this node cannot be read from any more.</summary>
-    /// <param name="lists">Where the jobs are from.</param>
-    /// <param name="what">Which jobs, with <see cref="JobParts.Error"/>.</param>
-    /// <param name="text">Also found where it has <c>#</c> in place of ids and numbers, as a reason has.</param>
-    /// <param name="cancel">Ends the count.</param>
+    /// <summary>Counts the jobs whose error contains a given text. Returns null if this node can no longer serve reads.</summary>
+    /// <param name="lists">The source of the jobs.</param>
+    /// <param name="what">Selects the jobs. It must include <see cref="JobParts.Error"/>.</param>
+    /// <param name="text">
+    /// The case-insensitive text, or empty for all jobs. As in a reason, <c>#</c> matches an id or number.
+    /// </param>
+    /// <param name="cancel">Cancels the count.</param>
     public static async Task<DeadReasons?> CountAsync(JobLists lists, JobQuery what, string text, CancellationToken cancel)
     {
         var tally = new Tally(text);
@@ -38,7 +42,9 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
         return new DeadReasons(told, tally.Count - told.Sum(reason => reason.Count));
     }
 
-    /// <summary>UUIDs, long words with three digits or more, and numbers. The page's format.js has the same.</summary>
+    /// <summary>
+    /// Matches UUIDs, long words with at least three digits, and numbers. Keep it in sync with the dashboard's format.js.
+    /// </summary>
     [GeneratedRegex(
         "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|\\b(?=\\w{12})(?:[a-z_]*[0-9]){3}\\w*|#?[0-9]+(?:[.,][0-9]+)*",
         RegexOptions.ECMAScript | RegexOptions.IgnoreCase, matchTimeoutMilliseconds: 1000)]
@@ -46,7 +52,9 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
 
     private static string WithoutIds(string text) => IdsAndNumbers().Replace(text, "#");
 
-    /// <summary>The line of an error that says most: the last of a Python trace, else the first.</summary>
+    /// <summary>
+    /// Returns the most informative line of an error: the last line of a Python traceback, otherwise the first.
+    /// </summary>
     private static string Headline(string error)
     {
         string[] lines = error.Trim().Split('\n');
@@ -61,7 +69,7 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
 
         public long Count { get; private set; }
 
-        /// <summary>Counts jobs that stand one behind the other as <see cref="JobView"/>s.</summary>
+        /// <summary>Counts jobs that are encoded as consecutive <see cref="JobView"/> values.</summary>
         public void Add(ShardId shard, ReadOnlySpan<byte> jobs)
         {
             for (int start = 0; start < jobs.Length;)
@@ -92,7 +100,7 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
             reason.LastJob = new JobId(job.Sequence, shard, job.Slot);
         }
 
-        /// <summary>Also where the text has <c>#</c> in place of ids and numbers, as a reason has.</summary>
+        /// <summary>Also matches if the search text has <c>#</c> in place of ids and numbers, as a reason does.</summary>
         private bool Has(string error) =>
             error.Contains(text, StringComparison.OrdinalIgnoreCase) || WithoutIds(error).Contains(text, StringComparison.OrdinalIgnoreCase);
     }

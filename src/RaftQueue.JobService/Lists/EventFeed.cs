@@ -5,9 +5,9 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>What happens to jobs, in the order in which this node applies it. One reader's own.</summary>
-/// <param name="node">The node.</param>
-/// <param name="queue">Its events alone; empty for those of all queues.</param>
+/// <summary>A feed of job events, in the order in which this node applies them. Each reader has its own instance.</summary>
+/// <param name="node">The local node.</param>
+/// <param name="queue">The queue to follow, or empty for all queues.</param>
 public sealed class EventFeed(Node node, byte[] queue)
 {
     private const int EventsAtATime = 1_000;
@@ -15,12 +15,14 @@ public sealed class EventFeed(Node node, byte[] queue)
     private readonly FollowedShard[] _shards = [.. node.ShardsOf(queue).Select(shard => new FollowedShard(shard))];
 
     /// <summary>
-    /// How far the feed has come in each shard; any node goes on from there. Null while it is to begin with what happens next, and this node has
-    /// not told yet where that is.
+    /// The feed's position in each shard, from which any node can resume. Null if the feed starts with the next event and this
+    /// node has not determined that position yet.
     /// </summary>
     public string? Position => Array.Exists(_shards, shard => shard.Position is null) ? null : PositionText();
 
-    /// <summary>Begins behind a <see cref="Position"/>, which may be from another node. False when the text is none of this feed.</summary>
+    /// <summary>
+    /// Resumes after a <see cref="Position"/>, which may come from another node. Returns false if it is not valid for this feed.
+    /// </summary>
     public bool TryGoOnFrom(string position)
     {
         string[] positions = position.Split('-');
@@ -37,14 +39,16 @@ public sealed class EventFeed(Node node, byte[] queue)
         return true;
     }
 
-    /// <summary>Finds out where a feed begins that does not go on from a position.</summary>
+    /// <summary>Determines the starting position of a feed that does not resume from an earlier one.</summary>
     public async ValueTask StartAsync()
     {
         foreach (FollowedShard shard in _shards.Where(shard => shard.Position is null)) await shard.ReadAsync(node).ConfigureAwait(false);
     }
 
-    /// <summary>Appends what happened since the last call, each with the feed's position behind it; null for events that were missed.</summary>
-    /// <returns>Whether there may be more already.</returns>
+    /// <summary>
+    /// Appends the events since the last call, each with the feed's position after it. A null event marks a gap.
+    /// </summary>
+    /// <returns>Whether more events may already be available.</returns>
     public async ValueTask<bool> ReadAsync(List<(JobEvent? Event, string Position)> into)
     {
         bool isMore = false;
@@ -68,7 +72,7 @@ public sealed class EventFeed(Node node, byte[] queue)
         : position == EventPosition.EndOf(position.Index) ? position.Index.Value.ToString(CultureInfo.InvariantCulture)
         : string.Create(CultureInfo.InvariantCulture, $"{position.Index.Value}.{position.Number}")));
 
-    /// <summary>How far one shard's events were read.</summary>
+    /// <summary>The read position in one shard's events.</summary>
     private sealed class FollowedShard(ShardId id)
     {
         private readonly JobEvent[] _events = new JobEvent[EventsAtATime];
@@ -77,29 +81,30 @@ public sealed class EventFeed(Node node, byte[] queue)
         private LogIndex _readAt;
         private bool _isFromElsewhere;
 
-        /// <summary>Null: the stream begins with what happens next, and this node has not told yet where that is.</summary>
+        /// <summary>Null if the feed starts with the next event and this node has not determined that position yet.</summary>
         public EventPosition? Position { get; set; }
 
-        /// <summary>What the last <see cref="ReadAsync"/> found.</summary>
+        /// <summary>The events that the last <see cref="ReadAsync"/> returned.</summary>
         public IEnumerable<JobEvent> Events => _events.Take(_count);
 
-        /// <summary>Events before those were missed.</summary>
+        /// <summary>Whether events were missed before those in <see cref="Events"/>.</summary>
         public bool HasGap { get; private set; }
 
-        /// <summary>The client names a position, which it may have from another node.</summary>
+        /// <summary>Resumes from a position that the client supplied, which may come from another node.</summary>
         public void GoOnFrom(EventPosition position) => (Position, _isFromElsewhere) = (position, true);
 
-        /// <summary>All that was found is sent.</summary>
+        /// <summary>Advances the position after all events from the last read were sent.</summary>
         public void Next()
         {
             if (_count < _events.Length && Position < EventPosition.EndOf(_readAt)) Position = EventPosition.EndOf(_readAt);
         }
 
-        /// <summary>True when there may be more.</summary>
+        /// <summary>Reads the next events. Returns true if more may be available.</summary>
         public async ValueTask<bool> ReadAsync(Node node)
         {
             (_count, HasGap) = (0, false);
-            // Once this node has all that was committed, a position behind that is of another log, as after a restore.
+            // After a linearizable read, a position beyond this node's log must belong to another log, for example from before a
+            // restore.
             ReadOutcome read = await node.ReadAsync(id, _isFromElsewhere ? ReadConsistency.Linearizable : ReadConsistency.Stale, this, static (store, shard, _) =>
             {
                 if (shard.Position is { } after) shard._count = store.CopyEvents(shard._events, after, out shard._knownSince);

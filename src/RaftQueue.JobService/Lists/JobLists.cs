@@ -6,24 +6,26 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>Lists of jobs, the oldest or the newest first, page by page. Thread-safe.</summary>
+/// <summary>Lists jobs in pages, oldest or newest first. Thread-safe.</summary>
 public sealed class JobLists(Node node) : IDisposable
 {
-    /// <summary>A page ends with the job that reaches this.</summary>
+    /// <summary>A page ends with the job that makes it reach this size.</summary>
     private const int PageBytes = 1024 * 1024;
 
-    /// <summary>So many jobs are read in one go, while no entry is applied.</summary>
+    /// <summary>The number of jobs per read. No entries are applied during a read.</summary>
     private const int JobsPerRead = 100;
 
     private readonly JobSearch _search = new(node);
 
     public void Dispose() => _search.Dispose();
 
-    /// <summary>Waits until the state of this node is as new as wanted: all pages read it as it is.</summary>
+    /// <summary>
+    /// Waits until the local state satisfies the requested consistency. The pages are then read from the local state.
+    /// </summary>
     public Task<ReadOutcome[]> CatchUpAsync(JobQuery what, ReadConsistency consistency) => Task.WhenAll(
         node.ShardsOf(what.Queue).Select(shard => node.ReadAsync(shard, consistency, 0, static (_, _, _) => true).AsTask()));
 
-    /// <summary>The next jobs behind a place. Null when this node cannot be read from any more.</summary>
+    /// <summary>Returns the next page after a cursor, or null if this node can no longer serve reads.</summary>
     public async Task<JobPage?> ReadAsync(JobQuery what, ListPlace behind, int limit, CancellationToken cancel)
     {
         if (await _search.FindAsync(what.Filter, node.ShardsOf(what.Queue), behind, cancel).ConfigureAwait(false) is not { } found) return null;
@@ -49,7 +51,7 @@ public sealed class JobLists(Node node) : IDisposable
         return new JobPage(parts, last);
     }
 
-    /// <summary>As many of the first as are of one shard.</summary>
+    /// <summary>Returns the longest prefix whose jobs belong to the same shard.</summary>
     private static ReadOnlyMemory<JobPlace> OfOneShard(ReadOnlyMemory<JobPlace> places, int most)
     {
         int count = 1;
@@ -57,12 +59,14 @@ public sealed class JobLists(Node node) : IDisposable
         return places[..count];
     }
 
-    /// <summary>How many places were looked at, how many of their jobs still fit, and these.</summary>
+    /// <summary>
+    /// Writes the number of positions that were examined, the number of jobs that still match, and then those jobs.
+    /// </summary>
     private static bool WriteJobs(JobStore store, (JobQuery What, ReadOnlyMemory<JobPlace> Places) wanted, PooledBuffer into)
     {
         ReadOnlySpan<JobPlace> places = wanted.Places.Span;
         into.Write(stackalloc byte[2 * sizeof(int)]);
-        Invariant.That(JobFilter.TryRead(wanted.What.Filter, out JobFilter filter), "a filter of this node can be read");
+        Invariant.That(JobFilter.TryRead(wanted.What.Filter, out JobFilter filter), "a locally encoded filter can be read");
         int looked = 0;
         int fitting = 0;
         while (looked < places.Length && into.Length < PageBytes)

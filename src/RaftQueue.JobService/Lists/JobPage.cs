@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.JobService;
 
-/// <summary>A page of a list of jobs.</summary>
-/// <param name="Parts">Jobs of one shard each, as <see cref="Jobs.Views.JobView"/>s one behind the other.</param>
-/// <param name="Next">The next page begins behind it; null on the last.</param>
+/// <summary>A page of a job listing.</summary>
+/// <param name="Parts">Runs of jobs from one shard each, encoded as consecutive <see cref="Jobs.Views.JobView"/> values.</param>
+/// <param name="Next">The position after which the next page starts, or null on the last page.</param>
 public sealed record JobPage(IReadOnlyList<(ShardId Shard, ReadOnlyMemory<byte> Jobs)> Parts, JobPlace? Next);

@@ -4,13 +4,17 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.JobService;
 
-/// <summary>Where a job stands among those of all shards, the oldest first. As text it is a cursor, and so good on any node.</summary>
+/// <summary>
+/// The position of a job in the oldest-first order across all shards. Its text form is a cursor that is valid on any node.
+/// </summary>
 public readonly record struct JobPlace(ShardId Shard, ListedJob Job)
 {
-    /// <summary>Behind all jobs.</summary>
+    /// <summary>The position after all jobs.</summary>
     public static JobPlace End { get; } = new(new ShardId(ushort.MaxValue), new ListedJob(long.MaxValue, ulong.MaxValue, 0));
 
-    /// <summary>Jobs of this shard stand before the place if they are older than this, and behind it if this is older than they.</summary>
+    /// <summary>
+    /// Returns the equivalent bound within a shard: older jobs of that shard precede this position, and newer ones follow it.
+    /// </summary>
     public ListedJob In(ShardId shard) =>
         Job with { Sequence = shard == Shard ? Job.Sequence : shard.Value < Shard.Value ? ulong.MaxValue : 0 };
 

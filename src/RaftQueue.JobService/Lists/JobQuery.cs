@@ -2,8 +2,8 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.JobService;
 
-/// <summary>Which jobs a list is of, and what is shown of them.</summary>
+/// <summary>Selects the jobs of a listing and the parts to include.</summary>
 /// <param name="Filter">An encoded <see cref="JobFilter"/>.</param>
-/// <param name="Queue">The queue that it names; empty for all.</param>
-/// <param name="Parts">What is shown of each.</param>
+/// <param name="Queue">The filter's queue, or empty for all queues.</param>
+/// <param name="Parts">The parts of each job to include.</param>
 public sealed record JobQuery(byte[] Filter, byte[] Queue, JobParts Parts);

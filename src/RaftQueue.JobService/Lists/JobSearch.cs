@@ -9,15 +9,18 @@ using RaftQueue.Runtime;
 namespace RaftQueue.JobService;
 
 /// <summary>
-/// Finds the next jobs behind a place that fit a filter, in the order of their enqueue or the newest first. All records may have to be looked at for
-/// that, so what was found beyond a page is kept for the pages that follow. Another node, or this one later, looks again.
+/// Finds the jobs after a cursor that match a filter, oldest or newest first. This may require scanning all records, so the
+/// matches beyond the current page are cached for the following pages. On another node, or after the cache expires, the scan is
+/// repeated.
 /// </summary>
 internal sealed class JobSearch(Node node) : IDisposable
 {
-    /// <summary>What one search finds at most: with more jobs than this that fit, it is made again when a reader gets there.</summary>
+    /// <summary>
+    /// The maximum number of results of one scan. If more jobs match, the scan is repeated when the reader reaches the end.
+    /// </summary>
     private const int MostFound = 65_536;
 
-    /// <summary>Of all searches together, some 32 bytes each.</summary>
+    /// <summary>The cache capacity across all searches, in results of about 32 bytes each.</summary>
     private const int MostKept = 16 * MostFound;
 
     private static readonly TimeSpan KeptFor = TimeSpan.FromMinutes(1);
@@ -26,11 +29,11 @@ internal sealed class JobSearch(Node node) : IDisposable
 
     public void Dispose() => _kept.Dispose();
 
-    /// <summary>Null when this node cannot be read from any more.</summary>
+    /// <summary>Returns the matches, or null if this node can no longer serve reads.</summary>
     /// <param name="filter">An encoded <see cref="JobFilter"/>.</param>
-    /// <param name="shards">Where to look.</param>
-    /// <param name="behind">Where the page before ended.</param>
-    /// <param name="cancel">Ends the search.</param>
+    /// <param name="shards">The shards to search.</param>
+    /// <param name="behind">The end of the previous page.</param>
+    /// <param name="cancel">Cancels the search.</param>
     public async Task<FoundJobs?> FindAsync(byte[] filter, IReadOnlyList<ShardId> shards, ListPlace behind, CancellationToken cancel)
     {
         (string, ListPlace) key = KeyOf(filter, behind);
@@ -39,7 +42,7 @@ internal sealed class JobSearch(Node node) : IDisposable
         return found;
     }
 
-    /// <summary>Keeps the rest for the page that begins behind a place.</summary>
+    /// <summary>Caches the remaining matches for the page that starts after the given cursor.</summary>
     public void Keep(byte[] filter, ListPlace behind, FoundJobs rest) =>
         _kept.Set(KeyOf(filter, behind), rest, new MemoryCacheEntryOptions { Size = rest.Places.Length, AbsoluteExpirationRelativeToNow = KeptFor });
 
@@ -86,7 +89,7 @@ internal sealed class JobSearch(Node node) : IDisposable
         public bool Run(JobStore store, PooledBuffer into)
         {
             into.Write(stackalloc byte[sizeof(long)]);
-            Invariant.That(JobFilter.TryRead(Filter, out JobFilter filter), "a filter of this node can be read");
+            Invariant.That(JobFilter.TryRead(Filter, out JobFilter filter), "a locally encoded filter can be read");
             long next = store.FindJobs(filter, After, Before, From, into);
             BinaryPrimitives.WriteInt64LittleEndian(into.Patch(0, sizeof(long)), next);
             return true;
@@ -94,5 +97,5 @@ internal sealed class JobSearch(Node node) : IDisposable
     }
 }
 
-/// <summary>In the order of the list. Not <paramref name="IsAll"/>: behind the last there may be others that fit.</summary>
+/// <summary>Matching jobs in list order. If <paramref name="IsAll"/> is false, more matches may follow the last one.</summary>
 internal sealed record FoundJobs(ReadOnlyMemory<JobPlace> Places, bool IsAll);

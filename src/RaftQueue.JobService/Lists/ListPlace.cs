@@ -1,4 +1,4 @@
 namespace RaftQueue.JobService;
 
-/// <summary>The end of a page of jobs: where the next one begins.</summary>
+/// <summary>The end of a page of jobs, after which the next page starts.</summary>
 public readonly record struct ListPlace(JobPlace Job, bool NewestFirst);

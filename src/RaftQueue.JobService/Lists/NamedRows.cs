@@ -6,16 +6,19 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>A list over all shards by name, as of queues and of schedules. A row is an array that begins with its name.</summary>
-/// <param name="writeRows">Writes up to so many rows behind a name, one after the other; the first to reach the bytes is the last.</param>
+/// <summary>
+/// A listing across all shards, ordered by name, such as that of queues or schedules. Each row is an array that starts with its
+/// name.
+/// </summary>
+/// <param name="writeRows">Writes consecutive rows after a name, until it reaches the row limit or the byte limit.</param>
 public sealed class NamedRows(NamedRows.WriteRows writeRows)
 {
-    /// <summary>A page ends with the row that reaches this: one can be long.</summary>
+    /// <summary>A page ends with the row that makes it reach this size. Individual rows can be large.</summary>
     private const int PageBytes = 512 * 1024;
 
     public delegate int WriteRows(JobStore store, ReadOnlySpan<byte> afterName, int limit, int maxBytes, PooledBuffer into);
 
-    /// <summary>Reads what a page may need: the first rows behind a name, in each shard.</summary>
+    /// <summary>Reads the candidates for a page: the first rows after a name in each shard.</summary>
     public Task<ReadOutcome[]> ReadAsync(Node node, ReadConsistency consistency, byte[] after, int limit) =>
         Task.WhenAll(node.Shards.Select(shard => node.ReadAsync(shard, consistency, (after, limit, writeRows), static (store, rows, into) =>
         {
@@ -23,7 +26,10 @@ public sealed class NamedRows(NamedRows.WriteRows writeRows)
             return true;
         }).AsTask()));
 
-    /// <summary>The first of all rows. Behind the last of a shard whose rows were cut short there may be others of it: the page ends there.</summary>
+    /// <summary>
+    /// Merges the shards' rows into one page. If a shard's rows were truncated, more may follow, so the page ends at its last
+    /// row.
+    /// </summary>
     public static (IReadOnlyList<Row> Rows, bool HasMore) Merge(ReadOutcome[] reads, int limit)
     {
         var rows = new List<Row>();
@@ -50,6 +56,6 @@ public sealed class NamedRows(NamedRows.WriteRows writeRows)
         return (rows[..count], end is not null || rows.Count > count);
     }
 
-    /// <summary>A queue or a schedule as the state machine wrote it.</summary>
+    /// <summary>A queue or schedule, as encoded by the state machine.</summary>
     public sealed record Row(string Name, ShardId Shard, ReadOnlyMemory<byte> Encoded);
 }

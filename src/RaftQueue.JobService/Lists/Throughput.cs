@@ -4,11 +4,12 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>How many jobs came and ended lately, in steps of <see cref="JobCounts.StepMs"/>.</summary>
+/// <summary>The recent counts of enqueued and finished jobs, in intervals of <see cref="JobCounts.StepMs"/>.</summary>
 public static class Throughput
 {
-    /// <param name="node">The node, as it is.</param>
-    /// <param name="untilMs">The end of the last step, Unix ms.</param>
+    /// <summary>
+    /// Reads the counts from the node's local state. <paramref name="untilMs"/> is the end of the last interval, in Unix ms.
+    /// </summary>
     public static Task<ReadOutcome[]> ReadAsync(Node node, long untilMs) =>
         Task.WhenAll(node.Shards.Select(shard => node.ReadAsync(shard, ReadConsistency.Stale, untilMs, static (store, until, into) =>
         {
@@ -16,7 +17,9 @@ public static class Throughput
             return true;
         }).AsTask()));
 
-    /// <summary>All shards together, for as long as each of them is known. One without any entry since the start had no jobs.</summary>
+    /// <summary>
+    /// Sums the shards over the period for which all of them have data. A shard with no entries since startup had no jobs.
+    /// </summary>
     public static JobCounts[] Sum(ReadOutcome[] reads)
     {
         ReadOutcome[] known = [.. reads.Where(read => !read.Result.IsEmpty)];

@@ -4,55 +4,63 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// What applying an entry gave, beside the new state: reused, appended to by <see cref="JobStore.Apply"/>, drained by the runtime,
-/// which then calls <see cref="Clear"/>. Nothing of it flows back into state.
+/// The outputs of applying an entry, other than the new state. The object is reused: <see cref="JobStore.Apply"/> appends to it,
+/// and the runtime drains it and calls <see cref="Clear"/>. Nothing in it affects the replicated state.
 /// </summary>
 public sealed class ApplyOutput : IDisposable
 {
     private const int MaxResultBytes = 1024 * 1024 * 1024;
 
-    /// <summary>With more shown to readers who wait for jobs, others look themselves.</summary>
+    /// <summary>The budget for rendering awaited jobs. Beyond it, waiting readers read the job themselves.</summary>
     internal const int MaxAwaitedBytes = 16 * 1024 * 1024;
 
-    /// <summary>With more rendered, repeats of requests with a key are answered as unknown, and find what they ask for when they come again.</summary>
+    /// <summary>
+    /// Beyond this many rendered bytes, replays of keyed requests get an unknown outcome, and receive their result on a retry.
+    /// </summary>
     internal const int MaxReplayedBytes = 16 * 1024 * 1024;
 
-    /// <summary>A result whose body is as long has an array of its own: a buffer for thousands of them would be twice as large each time it grows.</summary>
+    /// <summary>
+    /// A result of at least this size gets its own array, because a shared buffer for thousands of them would keep doubling.
+    /// </summary>
     internal const int OwnArrayBytes = 16 * 1024;
 
-    /// <summary>Buffers that long results made larger than this are not kept for the next ones. Each shard of a node has some.</summary>
+    /// <summary>
+    /// Buffers that grew beyond this size are not retained for reuse, because each shard of a node has several.
+    /// </summary>
     public const int KeptBytes = 128 * 1024;
 
     private long _longBytes;
 
-    /// <summary>Results are rendered only for commands of this origin.</summary>
+    /// <summary>The local incarnation. Results are only rendered for commands that originated here.</summary>
     public Incarnation Local { get; set; }
 
-    /// <summary>In the order of the commands.</summary>
+    /// <summary>The rendered results, in command order.</summary>
     public List<CommandResult> Results { get; } = [];
 
-    /// <summary>What every command came to, whoever asked, in the order of the commands.</summary>
+    /// <summary>The result code of every command from any origin, in command order.</summary>
     public List<ResultCode> Codes { get; } = [];
 
-    /// <summary>What every fire of a recurring schedule came to, in order.</summary>
+    /// <summary>The result code of every schedule that fired, in order.</summary>
     public List<ResultCode> FireCodes { get; } = [];
 
-    /// <summary>Whether a dead letter queue of this shard took a job, of each that was brought to it, in order.</summary>
+    /// <summary>The result code of every attempt to add a job to a dead-letter queue in this shard, in order.</summary>
     public List<ResultCode> MoveCodes { get; } = [];
 
-    /// <summary>Encoded results that are not long.</summary>
+    /// <summary>The encoded results, except for large ones.</summary>
     public PooledBuffer Buffer { get; } = new(64 * 1024, MaxResultBytes);
 
-    /// <summary>One for every lease request of any origin.</summary>
+    /// <summary>The outcome of every lease request from any origin.</summary>
     public List<GrantOutcome> Grants { get; } = [];
 
     /// <summary>
-    /// Queues in which a job became ready, or was scheduled so that a pull-ahead may take it; each at most once until
-    /// <see cref="Clear"/>. The arrays are the store's own: do not write to them.
+    /// The queues in which a job became ready, or was scheduled within reach of a pull-ahead. Each appears at most once until
+    /// <see cref="Clear"/>. The arrays belong to the store and must not be modified.
     /// </summary>
     public List<byte[]> QueueWakes { get; } = [];
 
-    /// <summary>Jobs that were made, in order, for who follows a whole log; null where nobody asks.</summary>
+    /// <summary>
+    /// The jobs that were created, in order, for callers that follow the entire log. Null if they are not needed.
+    /// </summary>
     public List<JobId>? Created { get; init; }
 
     /// <summary>
@@ -61,41 +69,43 @@ public sealed class ApplyOutput : IDisposable
     /// </summary>
     public List<(ulong Operation, ulong Sequence)>? OperationSteps { get; init; }
 
-    /// <summary>Jobs that became succeeded, dead or cancelled, or were deleted before.</summary>
+    /// <summary>The jobs that succeeded, died or were cancelled, or were deleted before finishing.</summary>
     public List<JobId> Finished { get; } = [];
 
-    /// <summary>For each lease how long its job had been due, in ms. The arrays are the store's own.</summary>
+    /// <summary>For each lease, how long the job had been due, in ms. The arrays belong to the store.</summary>
     public List<(byte[] Queue, long Milliseconds)> Waited { get; } = [];
 
-    /// <summary>For each attempt that ended, not for those that were given back, how long it took, in ms.</summary>
+    /// <summary>The duration of each attempt that ended, in ms, excluding released attempts.</summary>
     public List<(byte[] Queue, long Milliseconds)> Ran { get; } = [];
 
-    /// <summary>Whether readers here wait for a job to be finished. Null: none do.</summary>
+    /// <summary>Returns whether a local reader is waiting for a job to finish. Null if there are no such readers.</summary>
     public Func<JobId, bool>? IsAwaited { get; init; }
 
-    /// <summary>Of <see cref="Finished"/>, those that are awaited, as <see cref="Views.JobView"/> reads them.</summary>
+    /// <summary>The awaited jobs among <see cref="Finished"/>, each encoded as a <see cref="Views.JobView"/>.</summary>
     public Dictionary<JobId, byte[]> Awaited { get; } = [];
 
     internal long AwaitedBytes { get; set; }
 
-    /// <summary>A <see cref="CommandType.Checkpoint"/> was applied: a checkpoint is to be taken at this entry.</summary>
+    /// <summary>
+    /// Whether a <see cref="CommandType.Checkpoint"/> was applied, so that a checkpoint must be taken at this entry.
+    /// </summary>
     public bool CheckpointStarted { get; internal set; }
 
-    /// <summary>What the results take in memory.</summary>
+    /// <summary>The memory that the rendered results use.</summary>
     internal long RenderedBytes => Buffer.Length + _longBytes;
 
-    /// <summary>Tells one drain from the next, so that a wake is reported once in each.</summary>
+    /// <summary>Distinguishes one drain from the next, so that each wake-up is reported once per drain.</summary>
     internal ulong Generation { get; private set; } = 1;
 
-    /// <summary>An encoded result, until <see cref="Clear"/>.</summary>
+    /// <summary>Returns an encoded result that is valid until <see cref="Clear"/>.</summary>
     public ReadOnlySpan<byte> Encoded(in CommandResult result) => result.OwnArray ?? Buffer.WrittenSpan.Slice(result.Offset, result.Length);
 
-    /// <summary>An encoded result, for ever. It must not be changed.</summary>
+    /// <summary>Returns an encoded result that remains valid indefinitely. It must not be modified.</summary>
     public byte[] Take(in CommandResult result) => result.OwnArray ?? Buffer.WrittenSpan.Slice(result.Offset, result.Length).ToArray();
 
     /// <summary>
-    /// A long result has an array of its own, which goes to whoever asked without another copy: what of it is in the buffer behind
-    /// <paramref name="offset"/>, and <paramref name="body"/>.
+    /// Moves a large result into its own array, which is passed to the requester without another copy. The result consists of the
+    /// buffer's content from <paramref name="offset"/> onward, followed by <paramref name="body"/>.
     /// </summary>
     internal byte[] MakeLong(int offset, ReadOnlySpan<byte> body)
     {

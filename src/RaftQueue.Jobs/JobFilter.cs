@@ -4,42 +4,42 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Names jobs by what they are, a MessagePack array (see <see cref="Write"/> for the order). A job fits when everything that is given
-/// does. All spans point into the caller's buffer.
+/// Selects jobs by their properties. It is encoded as a MessagePack array (see <see cref="Write"/> for the order). A job matches
+/// if it meets every specified criterion. All spans point into the caller's buffer.
 /// </summary>
 public ref struct JobFilter
 {
-    private const int FieldCount = 8; // then, where they are given, retrying and the group
+    private const int FieldCount = 8; // Optionally followed by retrying and the group.
     internal const int AllStates = (1 << JobStates.Count) - 1;
 
-    /// <summary>Empty: all queues.</summary>
+    /// <summary>The queue, or empty for all queues.</summary>
     public ReadOnlySpan<byte> Queue;
 
-    /// <summary>A bit for each <see cref="JobState"/> that fits; 0 when any does.</summary>
+    /// <summary>A bit mask of the matching <see cref="JobState"/> values, or 0 for any state.</summary>
     public int States;
     public ReadOnlySpan<byte> Type;
 
-    /// <summary>An encoded MessagePack array of strings, all of which the job has.</summary>
+    /// <summary>An encoded MessagePack array of tags, all of which the job must have.</summary>
     public ReadOnlySpan<byte> Tags;
     public ReadOnlySpan<byte> UniqueKey;
 
-    /// <summary>Has the job leased, or had it last.</summary>
+    /// <summary>The worker that holds the job's lease or held it last.</summary>
     public ReadOnlySpan<byte> Worker;
 
-    /// <summary>Enqueued later than this, Unix ms.</summary>
+    /// <summary>Matches jobs that were enqueued after this time, in Unix ms.</summary>
     public long? CreatedAfterMs;
 
-    /// <summary>Enqueued earlier than this, Unix ms.</summary>
+    /// <summary>Matches jobs that were enqueued before this time, in Unix ms.</summary>
     public long? CreatedBeforeMs;
 
-    /// <summary>Whether the job waits for another attempt after one that failed; null: either fits.</summary>
+    /// <summary>Whether the job must be waiting for a retry after a failed attempt, or null for either.</summary>
     public bool? Retrying;
     public ReadOnlySpan<byte> Group;
 
-    /// <summary>Any job fits.</summary>
+    /// <summary>Whether the filter matches every job.</summary>
     public readonly bool IsEmpty => Queue.IsEmpty && States == 0 && !LooksInside && CreatedAfterMs is null && CreatedBeforeMs is null && Retrying is null;
 
-    /// <summary>A job's fixed part does not tell whether it fits.</summary>
+    /// <summary>Whether matching requires more than the job's fixed-size record.</summary>
     internal readonly bool LooksInside => !Type.IsEmpty || !Tags.IsEmpty || !UniqueKey.IsEmpty || !Worker.IsEmpty || !Group.IsEmpty;
 
     public readonly void Write(in MessagePackWriter writer)
@@ -58,7 +58,7 @@ public ref struct JobFilter
         if (!Group.IsEmpty) writer.WriteString(Group);
     }
 
-    /// <summary>False when it is no such array or a value is out of its bounds.</summary>
+    /// <summary>Returns false if the encoding is invalid or a value is out of range.</summary>
     public static bool TryRead(ReadOnlySpan<byte> encoded, out JobFilter filter)
     {
         filter = default;
@@ -81,7 +81,9 @@ public ref struct JobFilter
 
     internal readonly bool MayBe(JobState state) => States == 0 || (States & (1 << (int)state)) != 0;
 
-    /// <summary>Whether the job's fixed part fits. Its queue is the caller's to compare, who knows its page.</summary>
+    /// <summary>
+    /// Returns whether the job's fixed-size record matches. The caller must compare the queue, because it knows the queue's page.
+    /// </summary>
     internal readonly bool Fits(in JobRecord job) =>
         MayBe(job.State)
         && !(job.CreatedAt <= CreatedAfterMs)

@@ -1,15 +1,17 @@
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Bounds that no command may exceed whatever a node's settings allow: they keep times in 48 bits and fields in their place.
-/// The limits a user meets are lower and checked before a command exists.
+/// Hard limits that no command may exceed, regardless of a node's settings. They keep times within 48 bits and values within
+/// their fields. The limits that users encounter are lower and are checked before a command is created.
 /// </summary>
 public static class JobLimits
 {
-    /// <summary>100 years and a little, in ms. Longer durations are refused.</summary>
+    /// <summary>Slightly more than 100 years, in ms. Longer durations are rejected.</summary>
     public const long MaxDurationMs = 36_600L * 86_400_000;
 
-    /// <summary>The latest time, Unix ms: the end of the year 9999. Several of the longest durations on top of it still have 48 bits.</summary>
+    /// <summary>
+    /// The latest time, in Unix ms: the end of the year 9999. Adding several maximum durations still fits in 48 bits.
+    /// </summary>
     public const long MaxTimeMs = 253_402_300_799_999;
 
     public const int MaxPriority = 9;
@@ -17,7 +19,7 @@ public static class JobLimits
     public const int MaxWorkerBytes = 256;
     public const int MaxGroupBytes = 256;
 
-    /// <summary>Places of a group.</summary>
+    /// <summary>The maximum number of slots in a group.</summary>
     public const int MaxGroupConcurrency = 1_000;
     public const int MaxContentTypeBytes = 512;
     public const int MaxErrorBytes = 4096;
@@ -26,68 +28,76 @@ public static class JobLimits
     public const int MaxPayloadBytes = 14 * 1024 * 1024;
 
     /// <summary>
-    /// Of a payload or result in the answer to a command: a longer one is left out, and read by itself. Any number of commands may name a job, and
-    /// what is answered under an idempotency key is kept as often.
+    /// The maximum size of a payload or result in a command's response. A larger one is omitted and must be read separately,
+    /// because any number of commands can refer to one job, and each response with an idempotency key is stored.
     /// </summary>
     public const int ShownBytes = 4096;
 
-    /// <summary>What a list shows of a payload that it was not asked for whole.</summary>
+    /// <summary>The length of the payload preview in a listing that does not include full payloads.</summary>
     public const int PayloadStartBytes = 304;
 
-    /// <summary>Jobs that one waits for, and those of all jobs of a command together.</summary>
+    /// <summary>The maximum number of dependencies of one job, and of all jobs in a command together.</summary>
     public const int MaxDependencies = 10_000;
 
-    /// <summary>Of the results that a job finds of those that it waited for.</summary>
+    /// <summary>The maximum total size of the dependency results that are returned with a job.</summary>
     public const int MaxDependencyResultBytes = 8 << 20;
 
     /// <summary>How long a shard keeps the outcome of a job for a dependent that is being enqueued in another shard.</summary>
     public const long DependencyHoldMs = 300_000;
 
-    /// <summary>Named limits of a job.</summary>
+    /// <summary>The maximum number of named limits per job.</summary>
     public const int MaxLimits = 8;
 
-    /// <summary>Named limits that are set in a shard.</summary>
+    /// <summary>The maximum number of named limits that can be configured in a shard.</summary>
     public const int MaxLimitSettings = 10_000;
 
     public const int MaxQueuesPerLease = 1_000;
     public const int MaxJobsPerLease = 10_000;
 
-    /// <summary>Jobs of a batch, tokens of a call.</summary>
+    /// <summary>The maximum number of jobs in a batch, or of tokens in a call.</summary>
     public const int MaxRowsPerCommand = 100_000;
 
-    /// <summary>Bytes of jobs that the lease requests of one entry get together; one job is granted however large.</summary>
+    /// <summary>
+    /// The total size of the jobs that the lease requests of one entry are granted. The first job is granted regardless of its
+    /// size.
+    /// </summary>
     public const long LeasedBytesPerEntry = 16L << 20;
     public const int MaxSettingsBytes = 262_144;
     public const int MaxUniquePointers = 64;
 
-    /// <summary>Attempts of a job that are remembered.</summary>
+    /// <summary>The number of attempts that are retained per job.</summary>
     public const int RememberedAttempts = 10;
 
-    /// <summary>Recurring schedules of a shard.</summary>
+    /// <summary>The maximum number of recurring schedules in a shard.</summary>
     public const int MaxSchedules = 1_000_000;
 
-    /// <summary>Where as many idempotency keys are remembered as may be, the oldest makes way once it is older than this.</summary>
+    /// <summary>When the idempotency table is full, the oldest key is evicted if it is at least this old.</summary>
     public const long LeastIdempotencyMs = 300_000;
 
-    /// <summary>Times of a recurring schedule that stand in the state ahead; at half of them the leader brings more.</summary>
+    /// <summary>The number of upcoming run times stored per schedule. The leader adds more when half of them remain.</summary>
     public const int KnownScheduleTimes = 16;
 
-    /// <summary>A time of a recurring schedule that is fired later than this is missed.</summary>
+    /// <summary>A scheduled run that is later than this counts as missed.</summary>
     public const long MissedScheduleMs = 60_000;
 
-    /// <summary>An encoded recurring schedule, which has its job twice.</summary>
+    /// <summary>The maximum size of an encoded schedule, which contains its job twice.</summary>
     public const int MaxScheduleBytes = 14 * 1024 * 1024;
     public const int MaxCronBytes = 1_024;
 
-    /// <summary>Purges, redrives and bulk changes that run at once in a shard. Every change of a job is checked against each.</summary>
+    /// <summary>
+    /// The maximum number of concurrent purges, redrives and bulk changes in a shard. Every job change is checked against each.
+    /// </summary>
     public const int MaxRunningOperations = 64;
 
-    /// <summary>Messages to other shards that a leader sends before it waits for their confirmations.</summary>
+    /// <summary>The maximum number of unconfirmed messages that a leader sends to other shards.</summary>
     public const int MaxMessagesInFlight = 512;
 
-    /// <summary>Messages of each other shard that are recognized at any later time: a batch of dead letters and one of others.</summary>
+    /// <summary>
+    /// The number of messages per sending shard whose duplicates are always detected: a batch of dead letters and a batch of
+    /// others.
+    /// </summary>
     public const int ReceiptsPerShard = 2 * MaxMessagesInFlight;
 
-    /// <summary>Timers that one entry fires at most.</summary>
+    /// <summary>The maximum number of timers that one entry fires.</summary>
     public const int TimersPerEntry = 1_000;
 }

@@ -4,12 +4,13 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// One job as its caller gave it, a MessagePack array (see <see cref="Write"/> for the order). All spans point into the
-/// caller's buffer. What is null or empty was not given: the queue's default counts, then the built-in one.
+/// A job as its producer specified it, encoded as a MessagePack array (see <see cref="Write"/> for the order). All spans point
+/// into the caller's buffer. A null or empty field is unspecified and uses the queue's default, or else the built-in default.
 /// </summary>
 public ref struct JobSpec
 {
-    private const int FieldCount = 14; // and one more where a group is given, or two where it depends on other jobs, or three where it has limits, or four where it is dead
+    // Plus one with a group, two with dependencies, three with limits, or four for a dead job.
+    private const int FieldCount = 14;
 
     public PayloadKind PayloadKind;
     public ReadOnlySpan<byte> Payload;
@@ -21,7 +22,7 @@ public ref struct JobSpec
     public long? DelayMs;
     public long? RunAtMs;
 
-    /// <summary>Empty: no unique key was given.</summary>
+    /// <summary>The unique key, or empty if there is none.</summary>
     public ReadOnlySpan<byte> UniqueKey;
     public UniqueUntil UniqueUntil;
     public long UniqueWindowMs;
@@ -32,20 +33,20 @@ public ref struct JobSpec
     public long? KeepMs;
     public long? KeepDeadMs;
 
-    /// <summary>Longest run of one attempt.</summary>
+    /// <summary>The maximum duration of one attempt.</summary>
     public long? TimeoutMs;
     public ReadOnlySpan<byte> Group;
 
-    /// <summary>See <see cref="DependencyList"/>; empty for none.</summary>
+    /// <summary>The encoded <see cref="DependencyList"/>, or empty if there are no dependencies.</summary>
     public ReadOnlySpan<byte> DependsOn;
 
-    /// <summary>See <see cref="LimitNames"/>; empty for none.</summary>
+    /// <summary>The encoded <see cref="LimitNames"/>, or empty if there are no limits.</summary>
     public ReadOnlySpan<byte> Limits;
 
-    /// <summary>It has died elsewhere, and is kept like those that die here. It waits for no other job.</summary>
+    /// <summary>Whether the job is imported as dead and retained like any other dead job. It cannot have dependencies.</summary>
     public bool IsDead;
 
-    /// <summary>What a dead one died of, at most <see cref="JobLimits.MaxErrorBytes"/>; empty when that is not known.</summary>
+    /// <summary>The error of a dead job, at most <see cref="JobLimits.MaxErrorBytes"/> bytes. Empty if it is unknown.</summary>
     public ReadOnlySpan<byte> Error;
 
     /// <summary>Not encoded: set by <see cref="JobDefaults"/> before it fills in the queue's defaults.</summary>
@@ -76,7 +77,9 @@ public ref struct JobSpec
         if (fields > FieldCount + 3) writer.WriteStringOrNil(Error);
     }
 
-    /// <summary>False when it is no such array or a value is out of its bounds; also when both a delay and a time are given.</summary>
+    /// <summary>
+    /// Returns false if the encoding is invalid, a value is out of range, or both a delay and a due time are given.
+    /// </summary>
     public static bool TryRead(scoped ref MessagePackReader reader, out JobSpec spec)
     {
         JobSpec read = default;

@@ -4,8 +4,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Values as commands, views and pages hold them. What may be absent is nil, which is read as null or an empty span. Each method that reads is false
-/// for a value out of its bounds, too.
+/// Reads and writes the values in commands, views and pages. An absent value is encoded as nil and read as null or an empty span.
+/// The read methods also return false for a value that is out of range.
 /// </summary>
 internal static class MessagePackJobExtensions
 {
@@ -33,7 +33,9 @@ internal static class MessagePackJobExtensions
         else writer.WriteRaw(encoded);
     }
 
-    /// <summary>Two values: the kind, and the bytes unless that is null or <see cref="PayloadKind.None"/>.</summary>
+    /// <summary>
+    /// Writes two values: the kind, and the bytes, which are nil if the kind is null or <see cref="PayloadKind.None"/>.
+    /// </summary>
     public static void WritePayloadOrNil(this in MessagePackWriter writer, PayloadKind? kind, ReadOnlySpan<byte> payload)
     {
         writer.WriteInt64OrNil((long?)kind);
@@ -41,7 +43,7 @@ internal static class MessagePackJobExtensions
         else writer.WriteBinary(payload);
     }
 
-    /// <summary><c>[ backoff, baseMs, maxMs, jitterPpm ]</c></summary>
+    /// <summary>Writes <c>[ backoff, baseMs, maxMs, jitterPpm ]</c>, or nil.</summary>
     public static void WriteRetryOrNil(this in MessagePackWriter writer, RetryPolicy? policy)
     {
         if (policy is not { } retry)
@@ -57,11 +59,11 @@ internal static class MessagePackJobExtensions
         writer.WriteInt64(retry.JitterPpm);
     }
 
-    /// <summary>The header of an array of exactly so many values.</summary>
+    /// <summary>Reads the header of an array that has exactly the given length.</summary>
     public static bool TryReadArray(this scoped ref MessagePackReader reader, int fields) =>
         reader.TryReadArrayHeader(out int count) && count == fields;
 
-    /// <summary>False for a number without a name.</summary>
+    /// <summary>Returns false for a value that the enum does not define.</summary>
     public static bool TryReadEnum<T>(this scoped ref MessagePackReader reader, out T value)
         where T : struct, Enum
     {
@@ -86,7 +88,7 @@ internal static class MessagePackJobExtensions
     public static bool TryReadDurationOrNil(this scoped ref MessagePackReader reader, out long? milliseconds) =>
         reader.TryReadInt64OrNil(out milliseconds) && milliseconds is null or (>= 0 and <= JobLimits.MaxDurationMs);
 
-    /// <summary>Unix ms.</summary>
+    /// <summary>Reads a time in Unix ms.</summary>
     public static bool TryReadTimeOrNil(this scoped ref MessagePackReader reader, out long? time) =>
         reader.TryReadInt64OrNil(out time) && time is null or <= JobLimits.MaxTimeMs;
 

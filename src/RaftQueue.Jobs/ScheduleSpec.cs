@@ -4,8 +4,9 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// A recurring schedule as its caller gave it: <c>[ cron|nil, timeZone|nil, everyMs|nil, missed, skipsOverlap, job, enqueue ]</c>. All spans point into
-/// the caller's buffer. Apply never reads the cron expression: its times stand in the log.
+/// A recurring schedule as its caller specified it: <c>[ cron|nil, timeZone|nil, everyMs|nil, missed, skipsOverlap, job, enqueue
+/// ]</c>. All spans point into the caller's buffer. The state machine never evaluates the cron expression; the run times are
+/// stored in the log.
 /// </summary>
 public ref struct ScheduleSpec
 {
@@ -13,21 +14,21 @@ public ref struct ScheduleSpec
 
     private const int FieldCount = 7;
 
-    /// <summary>Empty when <see cref="EveryMs"/> is given.</summary>
+    /// <summary>The cron expression, or empty if <see cref="EveryMs"/> is set.</summary>
     public ReadOnlySpan<byte> Cron;
 
-    /// <summary>An IANA name; empty for UTC.</summary>
+    /// <summary>An IANA time zone name, or empty for UTC.</summary>
     public ReadOnlySpan<byte> TimeZone;
     public long? EveryMs;
     public MissedChoice Missed;
 
-    /// <summary>Nothing is fired while the job that was fired last is unfinished.</summary>
+    /// <summary>Whether runs are skipped while the schedule's previous job is unfinished.</summary>
     public bool SkipsOverlap;
 
-    /// <summary>The job as JSON text, to be shown.</summary>
+    /// <summary>The job as JSON text, for display.</summary>
     public ReadOnlySpan<byte> Job;
 
-    /// <summary>The body of an <see cref="EnqueueCommand"/> of one job: what a fire does.</summary>
+    /// <summary>The body of the single-job <see cref="EnqueueCommand"/> that is applied when the schedule fires.</summary>
     public ReadOnlySpan<byte> Enqueue;
 
     public readonly void Write(in MessagePackWriter writer)
@@ -51,7 +52,7 @@ public ref struct ScheduleSpec
         return isValid;
     }
 
-    /// <summary>The two have the same times.</summary>
+    /// <summary>Returns whether both schedules have the same run times.</summary>
     public readonly bool IsDueAs(scoped in ScheduleSpec other) =>
         Cron.SequenceEqual(other.Cron) && TimeZone.SequenceEqual(other.TimeZone) && EveryMs == other.EveryMs;
 

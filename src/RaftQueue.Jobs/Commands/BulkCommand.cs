@@ -2,7 +2,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>A change of all jobs that a filter names: <c>[ envelope, action, filter ]</c>, and for a move the queue that they go to.</summary>
+/// <summary>
+/// Changes all jobs that match a filter: <c>[ envelope, action, filter ]</c>, followed by the destination queue for a move.
+/// </summary>
 public ref struct BulkCommand
 {
     private const int FieldCount = 3;
@@ -11,7 +13,7 @@ public ref struct BulkCommand
     public BulkAction Action;
     public JobFilter Filter;
 
-    /// <summary>Where jobs are moved to; empty for another action.</summary>
+    /// <summary>The destination queue of a move. Empty for other actions.</summary>
     public ReadOnlySpan<byte> To;
 
     public static void Write(in MessagePackWriter writer, in CommandEnvelope envelope, BulkAction action, in JobFilter filter, ReadOnlySpan<byte> to = default)

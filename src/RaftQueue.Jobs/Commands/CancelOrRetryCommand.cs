@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>A cancel or a retry of one job: <c>[ envelope, slot, sequence, ifVersion|nil ]</c></summary>
+/// <summary>Cancels or retries one job: <c>[ envelope, slot, sequence, ifVersion|nil ]</c>.</summary>
 public ref struct CancelOrRetryCommand
 {
     private const int FieldCount = 4;
@@ -11,7 +11,7 @@ public ref struct CancelOrRetryCommand
     public long Slot;
     public ulong Sequence;
 
-    /// <summary>Null: whatever the version is.</summary>
+    /// <summary>The required job version, or null for any version.</summary>
     public long? IfVersion;
 
     public static void Write(in MessagePackWriter writer, in CommandEnvelope envelope, in JobId id, long? ifVersion)

@@ -3,8 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Other values for some fields of one job: <c>[ envelope, slot, sequence, ifVersion|nil, fields, job ]</c>. Those that <see cref="Fields"/>
-/// names become what a new job like <see cref="Job"/> would have, defaults of the queue included.
+/// Updates some fields of one job: <c>[ envelope, slot, sequence, ifVersion|nil, fields, job ]</c>. Each field in
+/// <see cref="Fields"/> gets the value that a new job with the spec <see cref="Job"/> would have, including the queue's defaults.
 /// </summary>
 public ref struct ChangeCommand
 {
@@ -14,14 +14,14 @@ public ref struct ChangeCommand
     public long Slot;
     public ulong Sequence;
 
-    /// <summary>Null: whatever the version is.</summary>
+    /// <summary>The required job version, or null for any version.</summary>
     public long? IfVersion;
 
-    /// <summary>At least one.</summary>
+    /// <summary>The fields to change. At least one must be set.</summary>
     public ChangedFields Fields;
     public JobSpec Job;
 
-    /// <summary>Writes all but the job, which must follow.</summary>
+    /// <summary>Writes everything except the job, which the caller must write next.</summary>
     public static void WriteStart(in MessagePackWriter writer, in CommandEnvelope envelope, in JobId id, long? ifVersion, ChangedFields fields)
     {
         envelope.WriteStart(writer, FieldCount);

@@ -3,20 +3,20 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// What the body of every client command starts with: nil, or the idempotency key as two hashes of 16 bytes, of caller,
-/// path and key, and of the request's body.
+/// The first value in the body of every client command: nil, or the idempotency key as two 16-byte hashes, one of the caller,
+/// path and key, and one of the request body.
 /// </summary>
 public ref struct CommandEnvelope
 {
     public const int HashBytes = 16;
 
-    /// <summary>Empty: the request has no key.</summary>
+    /// <summary>The hash of the caller, path and key, or empty if the request has no key.</summary>
     public ReadOnlySpan<byte> ScopedKey;
     public ReadOnlySpan<byte> BodyHash;
 
     public readonly bool HasKey => !ScopedKey.IsEmpty;
 
-    /// <summary>Begins a body of so many values, of which this is the first.</summary>
+    /// <summary>Starts a body with the given number of fields, and writes this envelope as the first.</summary>
     internal readonly void WriteStart(in MessagePackWriter writer, int fields)
     {
         writer.WriteArrayHeader(fields);
@@ -31,7 +31,7 @@ public ref struct CommandEnvelope
         writer.WriteBinary(BodyHash);
     }
 
-    /// <summary>Begins to read a body of so many values; <paramref name="reader"/> stands at the second.</summary>
+    /// <summary>Starts reading a body with the given number of fields, leaving <paramref name="reader"/> at the second.</summary>
     internal static bool TryReadStart(ReadOnlySpan<byte> body, int fields, out MessagePackReader reader, out CommandEnvelope envelope)
     {
         reader = new MessagePackReader(body);
@@ -39,7 +39,7 @@ public ref struct CommandEnvelope
         return reader.TryReadArray(fields) && TryRead(ref reader, out envelope);
     }
 
-    /// <summary>Reads nothing but the front of a body.</summary>
+    /// <summary>Reads only the envelope of a body.</summary>
     internal static bool TryRead(ReadOnlySpan<byte> body, out CommandEnvelope envelope)
     {
         var reader = new MessagePackReader(body);

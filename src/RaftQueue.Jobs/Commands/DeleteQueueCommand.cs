@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary><c>[ envelope, queue, force ]</c>: with force also while jobs of the queue are unfinished.</summary>
+/// <summary>Deletes a queue: <c>[ envelope, queue, force ]</c>. With <c>force</c>, the queue may have unfinished jobs.</summary>
 public ref struct DeleteQueueCommand
 {
     private const int FieldCount = 3;

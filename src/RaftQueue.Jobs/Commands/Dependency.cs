@@ -2,17 +2,17 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>One of a <see cref="DependencyList"/>.</summary>
+/// <summary>An item of a <see cref="DependencyList"/>.</summary>
 public readonly record struct Dependency
 {
-    /// <summary>The place of an earlier job in the same command, where <see cref="Slot"/> is 0.</summary>
+    /// <summary>If <see cref="Slot"/> is 0, the index of an earlier job in the same command.</summary>
     public int EarlierJob { get; init; }
 
     public ulong Sequence { get; init; }
 
     public long Slot { get; init; }
 
-    /// <summary>-1: the shard that has the list.</summary>
+    /// <summary>The dependency's shard, or -1 for the shard that holds the list.</summary>
     public int Shard { get; init; }
 
     /// <summary>In an <see cref="AwaitCommand"/>, the number under which the sender subscribes; otherwise 0.</summary>

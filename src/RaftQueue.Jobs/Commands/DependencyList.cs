@@ -4,27 +4,29 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// The jobs that must succeed before one starts, as an array: <c>[ runsAfterFailure, dependency, … ]</c>. A dependency is <c>[ index ]</c>, an earlier job
-/// of the same command; <c>[ sequence, slot, shard ]</c>; <c>[ sequence, slot ]</c> for a job of the shard that applies the command;
-/// or, in an <see cref="AwaitCommand"/>, <c>[ sequence, slot, shard, number ]</c>.
+/// The jobs that must succeed before a job starts: <c>[ runsAfterFailure, dependency, … ]</c>. A dependency is <c>[ index ]</c>
+/// for an earlier job in the same command, <c>[ sequence, slot, shard ]</c>, <c>[ sequence, slot ]</c> for a job in the shard
+/// that applies the command, or <c>[ sequence, slot, shard, number ]</c> in an <see cref="AwaitCommand"/>.
 /// </summary>
 public ref struct DependencyList
 {
     private MessagePackReader _reader;
     private int _left;
 
-    /// <param name="encoded">What <see cref="TryRead"/> took; empty for none.</param>
+    /// <summary>Enumerates a list that <see cref="TryRead"/> has validated. An empty span means no dependencies.</summary>
     public DependencyList(ReadOnlySpan<byte> encoded)
     {
         if (encoded.IsEmpty) return;
         _reader = new MessagePackReader(encoded);
         bool isWhole = _reader.TryReadArrayHeader(out int count) & _reader.TryReadBool(out bool runsAfterFailure);
-        Invariant.That(isWhole, "the list was read once already");
+        Invariant.That(isWhole, "the dependency list was already validated");
         RunsAfterFailure = runsAfterFailure;
         Count = _left = count - 1;
     }
 
-    /// <summary>The job runs also when one of them dies or is cancelled (<c>onDependencyFailure: run</c>); else it dies then.</summary>
+    /// <summary>
+    /// Whether the job still runs if a dependency dies or is cancelled (<c>onDependencyFailure: run</c>). Otherwise it dies too.
+    /// </summary>
     public bool RunsAfterFailure { get; }
 
     public int Count { get; }
@@ -34,19 +36,19 @@ public ref struct DependencyList
     public bool MoveNext()
     {
         if (_left-- <= 0) return false;
-        Invariant.That(TryReadOne(ref _reader, out Dependency one), "the list was read once already");
+        Invariant.That(TryReadOne(ref _reader, out Dependency one), "the dependency list was already validated");
         Current = one;
         return true;
     }
 
-    /// <summary>The beginning of a list; <paramref name="count"/> dependencies follow.</summary>
+    /// <summary>Writes the start of a list. The caller must then write <paramref name="count"/> dependencies.</summary>
     public static void WriteStart(in MessagePackWriter writer, int count, bool runsAfterFailure)
     {
         writer.WriteArrayHeader(count + 1);
         writer.WriteBool(runsAfterFailure);
     }
 
-    /// <summary>Reads a list, or nil, as it stands. False when it is none or too long.</summary>
+    /// <summary>Validates a list, or nil, and returns its raw encoding. Returns false if it is malformed or too long.</summary>
     public static bool TryRead(scoped ref MessagePackReader reader, out ReadOnlySpan<byte> encoded)
     {
         MessagePackReader inside = reader;

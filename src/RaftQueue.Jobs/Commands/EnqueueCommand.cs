@@ -3,8 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// <c>[ envelope, queue, single, [ job, … ] ]</c>: all jobs or none. <c>single</c> asks for a result with the whole job
-/// instead of one row a job. Written by <see cref="WriteStart"/> and then one <see cref="JobSpec.Write"/> a job.
+/// Enqueues jobs atomically: <c>[ envelope, queue, single, [ job, … ] ]</c>. With <c>single</c>, the result contains the full job
+/// instead of one row per job. To write it, call <see cref="WriteStart"/> and then <see cref="JobSpec.Write"/> for each job.
 /// </summary>
 public ref struct EnqueueCommand
 {
@@ -15,13 +15,15 @@ public ref struct EnqueueCommand
     public bool Single;
     public int Count;
 
-    /// <summary>Some job refuses the batch when its unique key is held.</summary>
+    /// <summary>Whether any job rejects the batch if its unique key is held.</summary>
     public bool HasReject;
 
-    /// <summary>Some job waits for others.</summary>
+    /// <summary>Whether any job has dependencies.</summary>
     public bool HasDependencies;
 
-    /// <summary>Stands at the first job; take copies and read <see cref="Count"/> jobs with <see cref="JobSpec.TryRead"/>.</summary>
+    /// <summary>
+    /// A reader positioned at the first job. Copy it, and read <see cref="Count"/> jobs with <see cref="JobSpec.TryRead"/>.
+    /// </summary>
     public MessagePackReader Jobs;
 
     public static void WriteStart(
@@ -37,7 +39,7 @@ public ref struct EnqueueCommand
         writer.WriteArrayHeader(jobCount);
     }
 
-    /// <summary>False unless every job can be read and is within <see cref="JobLimits"/>.</summary>
+    /// <summary>Returns false unless every job is well formed and within <see cref="JobLimits"/>.</summary>
     public static bool TryRead(ReadOnlySpan<byte> body, out EnqueueCommand command)
     {
         command = default;

@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>A new job that is enqueued in the step in which another one ends: <c>[ queue, job ]</c>, see <see cref="JobSpec"/>.</summary>
+/// <summary>A job that is enqueued atomically when another job ends: <c>[ queue, job ]</c>. See <see cref="JobSpec"/>.</summary>
 public ref struct FollowUp
 {
     private const int FieldCount = 2;
@@ -10,7 +10,7 @@ public ref struct FollowUp
     public ReadOnlySpan<byte> Queue;
     public JobSpec Job;
 
-    /// <summary>The first part; the job follows.</summary>
+    /// <summary>Writes everything except the job, which the caller must write next.</summary>
     public static void WriteStart(in MessagePackWriter writer, ReadOnlySpan<byte> queue)
     {
         writer.WriteArrayHeader(FieldCount);
@@ -20,7 +20,7 @@ public ref struct FollowUp
     private static bool TryRead(scoped ref MessagePackReader reader, scoped ref FollowUp followUp) =>
         reader.TryReadArray(FieldCount) && reader.TryReadQueueName(out followUp.Queue) && JobSpec.TryRead(ref reader, out followUp.Job) && !NamesEarlierJob(followUp.Job.DependsOn);
 
-    /// <summary>Only jobs of one enqueue can name each other so.</summary>
+    /// <summary>References by index are only valid between the jobs of one enqueue.</summary>
     private static bool NamesEarlierJob(ReadOnlySpan<byte> dependsOn)
     {
         for (var each = new DependencyList(dependsOn); each.MoveNext();)
@@ -31,7 +31,9 @@ public ref struct FollowUp
         return false;
     }
 
-    /// <summary>Reads an array of them, or nil, as it stands. False unless every job can be read.</summary>
+    /// <summary>
+    /// Validates an array of follow-ups, or nil, and returns its raw encoding. Returns false if any job is invalid.
+    /// </summary>
     public static bool TryReadAll(scoped ref MessagePackReader reader, out ReadOnlySpan<byte> followUps)
     {
         MessagePackReader inside = reader;
@@ -47,7 +49,7 @@ public ref struct FollowUp
         return true;
     }
 
-    /// <summary>Goes over an array that <see cref="TryReadAll"/> has read; empty for none.</summary>
+    /// <summary>Enumerates an array that <see cref="TryReadAll"/> has validated. An empty span means no follow-ups.</summary>
     public ref struct Reader
     {
         private MessagePackReader _reader;
@@ -56,7 +58,7 @@ public ref struct FollowUp
         public Reader(ReadOnlySpan<byte> followUps)
         {
             _reader = new MessagePackReader(followUps);
-            Primitives.Invariant.That(followUps.IsEmpty || _reader.TryReadArrayHeader(out _left), "the jobs were read once already");
+            Primitives.Invariant.That(followUps.IsEmpty || _reader.TryReadArrayHeader(out _left), "the follow-ups were already validated");
             Count = _left;
         }
 
@@ -67,7 +69,7 @@ public ref struct FollowUp
         public bool MoveNext()
         {
             if (_left-- <= 0) return false;
-            Primitives.Invariant.That(TryRead(ref _reader, ref Current), "the jobs were read once already");
+            Primitives.Invariant.That(TryRead(ref _reader, ref Current), "the follow-ups were already validated");
             return true;
         }
     }

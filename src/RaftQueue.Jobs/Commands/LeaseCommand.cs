@@ -3,8 +3,9 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// <c>[ envelope, [ queue, … ], maxJobs, leaseMs|nil, worker|nil, pullAheadMs, maxBytes ]</c>. Queues in strict order. The bytes
-/// are those of payloads, tags, headers and past attempts; one job is granted however large.
+/// Leases jobs: <c>[ envelope, [ queue, … ], maxJobs, leaseMs|nil, worker|nil, pullAheadMs, maxBytes ]</c>. Queues are tried in
+/// strict order. <c>maxBytes</c> counts payloads, tags, headers and past attempts, but the first job is granted regardless of its
+/// size.
 /// </summary>
 public ref struct LeaseCommand
 {
@@ -13,17 +14,20 @@ public ref struct LeaseCommand
     public CommandEnvelope Envelope;
     public int QueueCount;
 
-    /// <summary>Stands at the first name; take copies and read <see cref="QueueCount"/> strings.</summary>
+    /// <summary>A reader positioned at the first queue name. Copy it, and read <see cref="QueueCount"/> strings.</summary>
     public MessagePackReader Queues;
     public int MaxJobs;
 
-    /// <summary>Null: the queue's default.</summary>
+    /// <summary>The lease duration, or null for the queue's default.</summary>
     public long? LeaseMs;
     public ReadOnlySpan<byte> Worker;
     public long PullAheadMs;
     public long MaxBytes;
 
-    /// <summary>The first part; <paramref name="queueCount"/> names follow, written as strings, and then <see cref="WriteEnd"/>.</summary>
+    /// <summary>
+    /// Writes the start of the command. The caller must then write <paramref name="queueCount"/> strings and call
+    /// <see cref="WriteEnd"/>.
+    /// </summary>
     public static void WriteStart(in MessagePackWriter writer, in CommandEnvelope envelope, int queueCount)
     {
         envelope.WriteStart(writer, FieldCount);

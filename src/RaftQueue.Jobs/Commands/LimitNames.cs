@@ -3,17 +3,17 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>Names of the limits of a job, an array of texts.</summary>
+/// <summary>The names of a job's limits, encoded as an array of strings.</summary>
 public ref struct LimitNames
 {
     private MessagePackReader _reader;
     private int _left;
 
-    /// <param name="encoded">What <see cref="TryRead"/> took; empty for none.</param>
+    /// <summary>Enumerates an array that <see cref="TryRead"/> has validated. An empty span means no limits.</summary>
     public LimitNames(ReadOnlySpan<byte> encoded)
     {
         _reader = new MessagePackReader(encoded);
-        Invariant.That(encoded.IsEmpty || _reader.TryReadArrayHeader(out _left), "the names were read once already");
+        Invariant.That(encoded.IsEmpty || _reader.TryReadArrayHeader(out _left), "the limit names were already validated");
     }
 
     public ReadOnlySpan<byte> Current { get; private set; }
@@ -21,7 +21,7 @@ public ref struct LimitNames
     public bool MoveNext()
     {
         if (_left-- <= 0) return false;
-        Invariant.That(_reader.TryReadString(out ReadOnlySpan<byte> name), "the names were read once already");
+        Invariant.That(_reader.TryReadString(out ReadOnlySpan<byte> name), "the limit names were already validated");
         Current = name;
         return true;
     }
@@ -38,7 +38,9 @@ public ref struct LimitNames
         return false;
     }
 
-    /// <summary>The names of <paramref name="first"/>, then those that only <paramref name="second"/> has.</summary>
+    /// <summary>
+    /// Returns the names in <paramref name="first"/>, followed by those that are only in <paramref name="second"/>.
+    /// </summary>
     internal static byte[] Union(ReadOnlySpan<byte> first, byte[] second)
     {
         if (first.IsEmpty) return second;
@@ -57,7 +59,10 @@ public ref struct LimitNames
         return union.WrittenSpan.ToArray();
     }
 
-    /// <summary>Reads an array of names, or nil, as it stands. False when it is none, too long, or names one twice.</summary>
+    /// <summary>
+    /// Validates an array of names, or nil, and returns its raw encoding. Returns false if it is malformed, too long or has
+    /// duplicates.
+    /// </summary>
     public static bool TryRead(scoped ref MessagePackReader reader, out ReadOnlySpan<byte> encoded)
     {
         MessagePackReader inside = reader;

@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>Sets a named limit, or takes it back: <c>[ envelope, name, limit|nil ]</c>, see <see cref="Jobs.Limit"/>.</summary>
+/// <summary>Sets or deletes a named limit: <c>[ envelope, name, limit|nil ]</c>. See <see cref="Jobs.Limit"/>.</summary>
 public ref struct PutLimitCommand
 {
     private const int FieldCount = 3;
@@ -10,7 +10,7 @@ public ref struct PutLimitCommand
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Name;
 
-    /// <summary>Null: from now on there is none of this name.</summary>
+    /// <summary>The new limit, or null to delete it.</summary>
     public Limit? Limit;
 
     public static void Write(in MessagePackWriter writer, in CommandEnvelope envelope, ReadOnlySpan<byte> name, Limit? limit)

@@ -3,9 +3,9 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// <c>[ envelope, queue, replaceAll, settings ]</c>: PUT replaces all settings, PATCH merges (RFC 7396; nil takes a field back to
-/// its default). Settings are a map by the names of the HTTP interface, the jitter of <c>retry</c> as <c>jitterPpm</c>:
-/// see <see cref="QueueSettings"/>.
+/// Updates a queue's settings: <c>[ envelope, queue, replaceAll, settings ]</c>. PUT replaces all settings, and PATCH merges them
+/// (RFC 7396; nil resets a field to its default). The settings are a map that uses the names of the HTTP API, except that the
+/// jitter of <c>retry</c> is <c>jitterPpm</c>. See <see cref="QueueSettings"/>.
 /// </summary>
 public ref struct PutQueueCommand
 {
@@ -15,10 +15,10 @@ public ref struct PutQueueCommand
     public ReadOnlySpan<byte> Queue;
     public bool ReplaceAll;
 
-    /// <summary>An encoded map.</summary>
+    /// <summary>The settings, as an encoded map.</summary>
     public ReadOnlySpan<byte> Settings;
 
-    /// <param name="settings">An encoded map.</param>
+    /// <summary>Writes the command. <paramref name="settings"/> must be an encoded map.</summary>
     public static void Write(
         in MessagePackWriter writer,
         in CommandEnvelope envelope,

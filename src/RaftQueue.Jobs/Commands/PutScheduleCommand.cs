@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary><c>[ envelope, name, schedule ]</c>: see <see cref="ScheduleSpec"/>.</summary>
+/// <summary>Creates or replaces a schedule: <c>[ envelope, name, schedule ]</c>. See <see cref="ScheduleSpec"/>.</summary>
 public ref struct PutScheduleCommand
 {
     private const int FieldCount = 3;

@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>A purge, redrive, pause or resume of one queue: <c>[ envelope, queue ]</c></summary>
+/// <summary>Purges, redrives, pauses or resumes one queue: <c>[ envelope, queue ]</c>.</summary>
 public ref struct QueueCommand
 {
     private const int FieldCount = 2;

@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>What is done to a recurring schedule by name, its deletion, pause, resumption or run: <c>[ envelope, name ]</c></summary>
+/// <summary>Deletes, pauses, resumes or runs a recurring schedule: <c>[ envelope, name ]</c>.</summary>
 public ref struct ScheduleCommand
 {
     private const int FieldCount = 2;

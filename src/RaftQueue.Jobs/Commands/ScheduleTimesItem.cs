@@ -3,8 +3,9 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// The next times of one recurring schedule, computed by the leader: <c>[ name, number, after, [ time, … ] ]</c>. A command has an array of them and no
-/// envelope. It counts only for the schedule of this number whose times are known up to <see cref="AfterMs"/>, so that a second copy does nothing.
+/// The next run times of one schedule, computed by the leader: <c>[ name, number, after, [ time, … ] ]</c>. The command is an
+/// array of these items, without an envelope. An item only applies if the schedule has this number and its times are known
+/// exactly through <see cref="AfterMs"/>, so a duplicate has no effect.
 /// </summary>
 public ref struct ScheduleTimesItem
 {
@@ -15,7 +16,10 @@ public ref struct ScheduleTimesItem
     public long AfterMs;
     public int Count;
 
-    /// <summary>Stands at the first of <see cref="Count"/> times, Unix ms, each later than the one before and than <see cref="AfterMs"/>.</summary>
+    /// <summary>
+    /// A reader positioned at the first of <see cref="Count"/> times, in Unix ms. They are strictly increasing and later than
+    /// <see cref="AfterMs"/>.
+    /// </summary>
     public MessagePackReader Times;
 
     public static void Write(in MessagePackWriter writer, ReadOnlySpan<byte> name, ulong number, long afterMs, ReadOnlySpan<long> times)

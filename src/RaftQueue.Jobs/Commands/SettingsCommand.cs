@@ -3,8 +3,9 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// <c>[ idempotencyWindowMs, maxIdempotencyKeys, maxQueues, keepMs, keepDeadMs, keepFinished, maxAttempts, leaseMs,
-/// stateHighWaterPages, maxOperations, operationJobsPerEntry, horizonMs, pagesPerDistrict, largeStatePages, shards ]</c>: see <see cref="ReplicatedSettings"/>.
+/// Sets the <see cref="ReplicatedSettings"/>: <c>[ idempotencyWindowMs, maxIdempotencyKeys, maxQueues, keepMs, keepDeadMs,
+/// keepFinished, maxAttempts, leaseMs, stateHighWaterPages, maxOperations, operationJobsPerEntry, horizonMs, pagesPerDistrict,
+/// largeStatePages, shards ]</c>.
 /// </summary>
 public static class SettingsCommand
 {
@@ -20,7 +21,7 @@ public static class SettingsCommand
         settings = new ReplicatedSettings();
         Span<long> values = stackalloc long[ReplicatedSettings.Count];
         var reader = new MessagePackReader(body);
-        // Entries of earlier versions do not say how many shards there are.
+        // Entries from earlier versions do not include the number of shards.
         if (!reader.TryReadArrayHeader(out int count) || count is not (ReplicatedSettings.Count or ReplicatedSettings.Count - 1)) return false;
         foreach (ref long value in values[..count])
         {
@@ -28,7 +29,7 @@ public static class SettingsCommand
         }
 
         settings = ReplicatedSettings.Of(values);
-        return values.SequenceEqual(settings.ToArray()) // each has room for its number
+        return values.SequenceEqual(settings.ToArray()) // Each value fits its field.
             && settings.DefaultMaxAttempts >= 1
             && settings.DefaultLeaseMs >= 1
             && settings.OperationJobsPerEntry is >= 1 and <= JobLimits.TimersPerEntry

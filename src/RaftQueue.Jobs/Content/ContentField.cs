@@ -1,24 +1,27 @@
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// A field of a job that the state machine keeps and shows, and never acts on. This table is all that parsers, limits, pages and replies know of it.
+/// A job field that the state machine stores and returns but never acts on. Parsers, limits, pages and responses are all driven
+/// by this table.
 /// </summary>
-/// <param name="Number">What stands for it in commands and pages, 0 to 14. Never used again.</param>
-/// <param name="Name">In requests and replies.</param>
-/// <param name="Kind">What its value is.</param>
-/// <param name="MaxBytes">Of the encoded value.</param>
+/// <param name="Number">The field's id in commands and pages, from 0 to 14. Ids are never reused.</param>
+/// <param name="Name">The field's name in requests and responses.</param>
+/// <param name="Kind">The type of its value.</param>
+/// <param name="MaxBytes">The maximum size of the encoded value.</param>
 public sealed record ContentField(byte Number, string Name, ContentKind Kind, int MaxBytes)
 {
     public static readonly ContentField Type = new(0, "type", ContentKind.Text, 512);
     public static readonly ContentField Tags = new(1, "tags", ContentKind.List, 65_536);
     public static readonly ContentField Headers = new(2, "headers", ContentKind.Map, 65_536);
 
-    /// <summary>What enqueued the job.</summary>
+    /// <summary>Identifies the producer of the job.</summary>
     public static readonly ContentField Source = new(3, "source", ContentKind.Text, 512);
 
     public static IReadOnlyList<ContentField> All { get; } = [Type, Tags, Headers, Source];
 
-    /// <summary>Null: the state machine acts on it, or there is no such field.</summary>
+    /// <summary>
+    /// Returns the content field with this name, or null for any other name, including fields that the state machine acts on.
+    /// </summary>
     public static ContentField? Named(string name)
     {
         foreach (ContentField field in All)

@@ -1,13 +1,13 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>What the value of a <see cref="ContentField"/> is.</summary>
+/// <summary>The type of a <see cref="ContentField"/>'s value.</summary>
 public enum ContentKind
 {
     Text,
 
-    /// <summary>An array of texts.</summary>
+    /// <summary>An array of strings.</summary>
     List,
 
-    /// <summary>An object of texts.</summary>
+    /// <summary>An object with string values.</summary>
     Map,
 }

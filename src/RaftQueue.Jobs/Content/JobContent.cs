@@ -4,13 +4,14 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// The <see cref="ContentField"/>s of a job as one value: a map from their numbers to their values, which is stored and shown as it came. Empty for none.
+/// The <see cref="ContentField"/> values of a job, encoded as one map from field numbers to values. It is stored and returned
+/// unchanged. An empty span means that there are no fields.
 /// </summary>
 public static class JobContent
 {
     private const byte EmptyMap = 0x80;
 
-    /// <summary>Begins a content at the end of a buffer. Returns where it stands, for <see cref="Add"/>.</summary>
+    /// <summary>Starts a content map at the end of a buffer, and returns its offset for <see cref="Add"/>.</summary>
     public static int Begin(PooledBuffer buffer)
     {
         buffer.Write([EmptyMap]);
@@ -26,11 +27,11 @@ public static class JobContent
         return writer;
     }
 
-    /// <summary>What was written since <see cref="Begin"/>.</summary>
+    /// <summary>Returns the content that was written since <see cref="Begin"/>.</summary>
     public static ReadOnlySpan<byte> End(PooledBuffer buffer, int start) =>
         buffer.Length == start + 1 ? default : buffer.WrittenSpan[start..];
 
-    /// <summary>A field's encoded value; empty where there is none.</summary>
+    /// <summary>Returns a field's encoded value, or an empty span if it is absent.</summary>
     public static ReadOnlySpan<byte> Find(ReadOnlySpan<byte> content, ContentField field)
     {
         for (var reader = new Reader(content); reader.MoveNext();)
@@ -41,14 +42,14 @@ public static class JobContent
         return default;
     }
 
-    /// <summary>A text field in UTF-8; empty where there is none.</summary>
+    /// <summary>Returns a string field in UTF-8, or an empty span if it is absent.</summary>
     public static ReadOnlySpan<byte> FindText(ReadOnlySpan<byte> content, ContentField field)
     {
         ReadOnlySpan<byte> value = Find(content, field);
         return value.IsEmpty || !new MessagePackReader(value).TryReadString(out ReadOnlySpan<byte> text) ? default : text;
     }
 
-    /// <summary>All fields of <paramref name="first"/>, and those of <paramref name="second"/> that it lacks.</summary>
+    /// <summary>Returns all fields of <paramref name="first"/>, plus those that are only in <paramref name="second"/>.</summary>
     internal static ReadOnlySpan<byte> Join(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, PooledBuffer into)
     {
         if (first.IsEmpty) return second;
@@ -64,7 +65,7 @@ public static class JobContent
         return End(into, start);
     }
 
-    /// <summary>The same with another value of a field, or without it where <paramref name="value"/> is empty.</summary>
+    /// <summary>Returns the content with one field replaced, or removed if <paramref name="value"/> is empty.</summary>
     internal static ReadOnlySpan<byte> With(ReadOnlySpan<byte> content, ContentField field, ReadOnlySpan<byte> value, PooledBuffer into)
     {
         into.Clear();
@@ -78,7 +79,7 @@ public static class JobContent
         return End(into, start);
     }
 
-    /// <summary>Writes a content, or of a view without lists and maps its texts alone.</summary>
+    /// <summary>Writes the content. Unless <paramref name="withLists"/> is true, only its string fields are included.</summary>
     internal static void Write(in MessagePackWriter writer, ReadOnlySpan<byte> content, bool withLists)
     {
         if (withLists || content.IsEmpty)
@@ -98,7 +99,9 @@ public static class JobContent
         }
     }
 
-    /// <summary>False for a field that is unknown, there twice, of the wrong kind or too long. Nil is read as an empty content.</summary>
+    /// <summary>
+    /// Returns false if a field is unknown, duplicated, of the wrong type or too long. Nil is read as empty content.
+    /// </summary>
     internal static bool TryReadContentOrNil(this scoped ref MessagePackReader reader, out ReadOnlySpan<byte> content)
     {
         content = default;
@@ -116,7 +119,7 @@ public static class JobContent
         return true;
     }
 
-    /// <summary>The encoded value that stands next; false when the field cannot have it.</summary>
+    /// <summary>Reads the next encoded value. Returns false if it is not valid for the field.</summary>
     internal static bool TryReadContentValue(this scoped ref MessagePackReader reader, ContentField field, out ReadOnlySpan<byte> value)
     {
         MessagePackReader inside = reader;
@@ -132,7 +135,7 @@ public static class JobContent
         return true;
     }
 
-    /// <summary>Goes over the fields of a content that was checked.</summary>
+    /// <summary>Enumerates the fields of content that was already validated.</summary>
     public ref struct Reader
     {
         private MessagePackReader _reader;
@@ -141,19 +144,19 @@ public static class JobContent
         public Reader(ReadOnlySpan<byte> content)
         {
             _reader = new MessagePackReader(content);
-            Invariant.That(content.IsEmpty || _reader.TryReadMapHeader(out _left), "a content can be read");
+            Invariant.That(content.IsEmpty || _reader.TryReadMapHeader(out _left), "validated content can be read");
         }
 
         public ContentField Field { get; private set; } = ContentField.Type;
 
-        /// <summary>Encoded.</summary>
+        /// <summary>The encoded value of the current field.</summary>
         public ReadOnlySpan<byte> Value { get; private set; }
 
         public bool MoveNext()
         {
             if (_left-- <= 0) return false;
             bool isRead = _reader.TryReadInt32(out int number) & _reader.TryReadRaw(out ReadOnlySpan<byte> value);
-            Invariant.That(isRead, "a content can be read");
+            Invariant.That(isRead, "validated content can be read");
             Field = ContentField.All[number];
             Value = value;
             return true;

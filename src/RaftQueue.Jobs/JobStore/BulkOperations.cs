@@ -6,16 +6,17 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Purges, redrives and bulk changes. A command accepts an operation; that entry and the following ones, whatever they hold, each
-/// do a bounded part of the work. An operation first selects the jobs that matched when it was accepted
-/// (<see cref="OperationScan"/>), then processes them in enqueue order. Running operations take turns.
+/// Runs purges, redrives and bulk changes. A command starts an operation, and that entry and each following entry do a bounded
+/// part of the work. An operation first selects the jobs that matched when it was accepted (<see cref="OperationScan"/>), then
+/// processes them in enqueue order. Running operations are served round-robin.
 /// </summary>
 internal sealed class BulkOperations(
     ShardState state, JobLifecycle lifecycle, CurrentJobs current, JobCommands commands, MovedJobs moved, ReadAhead readAhead)
     : JobStorePart(state)
 {
     /// <summary>
-    /// Points for processing one job. An entry has <see cref="ReplicatedSettings.OperationJobsPerEntry"/> times as many.
+    /// The cost of processing one job, in points. An entry's budget is <see cref="ReplicatedSettings.OperationJobsPerEntry"/>
+    /// times this.
     /// </summary>
     private const int JobPoints = 16;
 
@@ -50,7 +51,7 @@ internal sealed class BulkOperations(
         return Accept(Begin(CommandType.Bulk, command.Action, queue, command.Filter with { States = states }, command.To));
     }
 
-    /// <summary>The entry's part of what operations have to do, after all else that it does.</summary>
+    /// <summary>Performs this entry's share of the running operations. Called after all other work of the entry.</summary>
     public void GoOn()
     {
         int points = _state.Settings.OperationJobsPerEntry * JobPoints;
@@ -60,7 +61,7 @@ internal sealed class BulkOperations(
 
     private static int BitOf(JobState state) => 1 << (int)state;
 
-    /// <summary><paramref name="filter"/> names every state that matches: without states, no job does.</summary>
+    /// <summary><paramref name="filter"/> must list every matching state explicitly. With no states, no job matches.</summary>
     private OperationId Begin(
         CommandType type, BulkAction action, QueueState? queue, scoped in JobFilter filter, ReadOnlySpan<byte> target = default)
     {
@@ -101,7 +102,7 @@ internal sealed class BulkOperations(
         JobFilter filter = operation.ReadFilter();
         readAhead.BeginTurn();
 
-        // One free step for each arrival keeps the scan ahead of producers. The entries that brought the jobs bound this work.
+        // One free step for each new job keeps the scan ahead of producers. The entries that added those jobs bound this work.
         int arrivals = record.Arrivals;
         record.Arrivals = 0;
         for (; arrivals > 0 && record.Phase == OperationPhase.Scanning; arrivals--) _scan.Step(operation, filter, arrivals);
@@ -109,7 +110,8 @@ internal sealed class BulkOperations(
         int spent = 0;
         while (spent < share && record.Phase != OperationPhase.Done)
         {
-            // No client can observe the order in a deleted queue, so its jobs go as they are found and the selection stays small.
+            // No client can observe the order in a deleted queue, so its jobs are deleted as they are found, which keeps the
+            // selection small.
             bool mayProcess = record.Phase == OperationPhase.Processing || record.Type == CommandType.DeleteQueue;
             if (mayProcess && operation.Selection.TryNext(0, out JobSelection.Entry next))
                 spent += Process(operation, next, share - spent);
@@ -141,7 +143,7 @@ internal sealed class BulkOperations(
         _entry.Output.OperationSteps?.Add((operation.Record.Number, next.Sequence));
         QueueState queue = _queues.At(job.Queue);
 
-        // This is all that a purge or cancel does. Other operations must not take a job away from a purge or cancel.
+        // This is all the work of a purge or cancel. Other operations must not take a job that a purge or cancel has claimed.
         bool exists = current.TrySettleClaims(queue, next.Slot, ref job);
         if (operation.Record.ClaimsJobs && exists) return JobPoints;
         if (operation.Selection.TryFind(next.Sequence, out JobSelection.Entry left)) operation.Selection.Remove(left);
@@ -168,7 +170,8 @@ internal sealed class BulkOperations(
     private bool TryMove(RunningOperation operation, QueueState queue, long slot, ref JobRecord job)
     {
         if (!moved.TryMove(queue, slot, ref job, operation.Target)) return false;
-        if (!_state.IsOwn(operation.Target)) operation.Record.LastMessage = _state.Root.LastSequence; // sending is the last step
+        // Sending the message is the last step of a move.
+        if (!_state.IsOwn(operation.Target)) operation.Record.LastMessage = _state.Root.LastSequence;
         return true;
     }
 }

@@ -5,19 +5,20 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Jobs as they are by the stamp of the entry, though timers and purges may not have come to them yet: what is over is carried out when a command
-/// comes to a job.
+/// Provides jobs as of the entry's timestamp, even if timers and purges have not reached them yet. Overdue transitions are
+/// applied when a command accesses the job.
 /// </summary>
 internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLifecycle lifecycle, ReadAhead readAhead) : JobStorePart(state)
 {
     /// <summary>
-    /// More is due than this entry may still fire. Only then can a command meet a job whose time is over: it is settled there
-    /// and then (<see cref="Settle"/>), so that the stamp decides and not the timer.
+    /// Whether more timers are due than this entry may fire. Only then can a command encounter a job with an overdue transition.
+    /// The job is then settled immediately (<see cref="Settle"/>), so that the result depends on the timestamp and not on timer
+    /// progress.
     /// </summary>
     public bool IsBehind => _entry.TimersLeft == 0 && _timers.NextMs <= _entry.Now;
 
     /// <summary>
-    /// Carries out what is over for one job by the stamp and loads what it is then; the sequence is 0 when it is gone for readers.
+    /// Applies a job's overdue transitions and reloads it. Its sequence is 0 if it no longer exists for readers.
     /// </summary>
     private void Settle(QueueState queue, long slot, ref JobRecord job)
     {
@@ -38,7 +39,7 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
         }
     }
 
-    /// <summary>False when the job does not exist, is forgotten, or should be by now.</summary>
+    /// <summary>Loads and settles a job. Returns false if it does not exist or its retention has expired.</summary>
     public bool TryTouch(long slot, ulong sequence, out JobRecord job, out QueueState queue)
     {
         queue = null!;
@@ -84,7 +85,7 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
         return true;
     }
 
-    /// <summary>The first of a tree, whose time has come, is ready.</summary>
+    /// <summary>Makes the first job of a tree ready, because it is due.</summary>
     public void Promote(QueueState queue, DueTree tree)
     {
         Invariant.That(tree.Entries.TryFirst(out TreeEntry first), "a tree with a timer is not empty");
@@ -95,7 +96,7 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
         states.MakeReady(queue, first.Value, ref job);
     }
 
-    /// <summary>The slot of the job that holds the key at the entry's stamp; 0 for none.</summary>
+    /// <summary>Returns the slot of the job that holds the key at the entry's timestamp, or 0 if there is none.</summary>
     public long FindHolder(QueueState queue, ReadOnlySpan<byte> key)
     {
         long slot = _keys.Find(queue.Page.Value, key);
@@ -104,7 +105,7 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
         if (!job.Has(JobFlags.Ghost) && IsClaimed(queue, slot, job))
         {
             TrySettleClaims(queue, slot, ref job);
-            slot = _keys.Find(queue.Page.Value, key); // held for a window, it still is
+            slot = _keys.Find(queue.Page.Value, key); // A key with a window is still held.
             if (slot != 0) job = _jobs.Load(slot);
         }
 

@@ -10,14 +10,14 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Jobs that die in a queue with a dead letter queue: each goes on there as a new job. Within a shard that is one step, else it goes through the
-/// <see cref="Outbox"/>.
+/// Moves jobs that die in a queue with a dead-letter queue, by creating a new job there. Within a shard this is atomic; otherwise
+/// the job is sent through the <see cref="Outbox"/>.
 /// </summary>
 internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqueues enqueues, ViewWriter views) : JobStorePart(state)
 {
     /// <summary>
-    /// The job has just died and is saved. It stays dead in its queue if the dead letter queue is full, if it has dependencies or
-    /// dependents, or if it has already died in that queue, which would be a cycle.
+    /// Called after a job has died and was saved. It stays dead in its own queue if the dead-letter queue is full, if it has
+    /// dependencies or dependents, or if it has already died in that queue, which would be a cycle.
     /// </summary>
     public void GoOn(QueueState queue, long slot, ref JobRecord job)
     {
@@ -37,7 +37,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         var writer = new MessagePackWriter(written);
         default(CommandEnvelope).WriteStart(writer, DeadLetterCommand.FieldCount);
         WriteContent(writer, name, slot, job);
-        Invariant.That(DeadLetterCommand.TryRead(written.WrittenSpan, out DeadLetterCommand letter), "a job that was taken can be read");
+        Invariant.That(DeadLetterCommand.TryRead(written.WrittenSpan, out DeadLetterCommand letter), "a dead letter that was just encoded can be read");
         if (TryDeliver(letter, out JobReference there)) lifecycle.Stay(queue, slot, ref job, JobState.Cancelled, job.Time, there);
     }
 
@@ -62,7 +62,10 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         return hashes;
     }
 
-    /// <summary>The result says as which job it goes on, or nil. Both are remembered under the key, so that no late copy is taken that was refused before.</summary>
+    /// <summary>
+    /// The result is a reference to the new job, or nil if it was rejected. Both are stored under the message's key, so that a
+    /// late duplicate of a rejected message is not accepted.
+    /// </summary>
     public ResultCode ApplyDeadLetter(ReadOnlySpan<byte> body)
     {
         if (!DeadLetterCommand.TryRead(body, out DeadLetterCommand letter)) return ResultCode.InvalidCommand;
@@ -100,7 +103,10 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         return true;
     }
 
-    /// <summary>How the attempts went. Another shard's time may be ahead, and the next attempt is to be later than these.</summary>
+    /// <summary>
+    /// Copies the attempt history. The times are clamped, because the other shard's clock may be ahead and the next attempt must
+    /// start after these.
+    /// </summary>
     private BlobRef KeepAttempts(scoped in DeadLetterCommand letter, int district)
     {
         if (letter.AttemptCount == 0) return BlobRef.None;
@@ -108,7 +114,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         MessagePackReader attempts = letter.Attempts;
         for (int i = 0; i < letter.AttemptCount; i++)
         {
-            Invariant.That(AttemptView.TryRead(ref attempts, out AttemptView attempt), "the attempts were read once already");
+            Invariant.That(AttemptView.TryRead(ref attempts, out AttemptView attempt), "the attempts were already validated");
             _jobs.Run.Begin((uint)attempt.Attempt, attempt.Worker, Math.Min(attempt.StartedAtMs, _entry.Now), leaseKey: 0);
             _jobs.Run.End(attempt.Outcome, attempt.Error, Math.Min(attempt.EndedAtMs!.Value, _entry.Now));
         }
@@ -117,11 +123,12 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         return _jobs.Run.Save(BlobRef.None, district);
     }
 
-    /// <summary>The job went on in another shard, or was refused there: then it stays here.</summary>
+    /// <summary>Records that another shard accepted the job, or rejected it, in which case the job stays dead here.</summary>
     public void HasArrived(QueueState queue, long slot, ref JobRecord job, scoped in JobReference there)
     {
         lifecycle.Stay(queue, slot, ref job, there.IsNone ? JobState.Dead : JobState.Cancelled, _entry.Now + (_jobs.Rare(job).KeepDeadMs ?? _state.Settings.DefaultKeepDeadMs), there);
-        if (!there.IsNone) _state.Dependencies.JobLost(job.Sequence, _entry.Now); // for dependents that came after its death
+        // Notifies dependents that were added after the job died.
+        if (!there.IsNone) _state.Dependencies.JobLost(job.Sequence, _entry.Now);
         lifecycle.TrimAfterFinishIn(queue);
     }
 }

@@ -7,22 +7,22 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>New jobs: defaults, unique keys, replacing the holder of a key.</summary>
+/// <summary>Creates jobs, which includes applying defaults, enforcing unique keys and replacing the holder of a key.</summary>
 internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecycle lifecycle, CurrentJobs current, Dependents dependents, ViewWriter views)
     : JobStorePart(state), IDisposable
 {
     private readonly PooledBuffer _content = new();
     private readonly DerivedKey _derivedKey = new();
-    private readonly List<JobId> _earlier = []; // the jobs that a command with dependencies has created or found so far
-    private readonly HashSet<int> _referenced = []; // the positions of its jobs that later ones depend on
+    private readonly List<JobId> _earlier = []; // The jobs that a command with dependencies has created or found so far.
+    private readonly HashSet<int> _referenced = []; // The indexes of the command's jobs that later jobs depend on.
     private ulong[] _batchHashes = new ulong[128];
 
-    /// <summary>The slot of the job that was made or found last.</summary>
+    /// <summary>The slot of the job that was last created or found.</summary>
     public long LastSlot { get; private set; }
 
     /// <param name="body">An <see cref="EnqueueCommand"/>.</param>
-    /// <param name="schedule">The schedule that fires, if it is that.</param>
-    /// <param name="scheduledForMs">Its time.</param>
+    /// <param name="schedule">The name of the schedule that is firing, if any.</param>
+    /// <param name="scheduledForMs">The scheduled time of that run.</param>
     public ResultCode Apply(ReadOnlySpan<byte> body, byte[]? schedule = null, long scheduledForMs = 0)
     {
         if (!EnqueueCommand.TryRead(body, out EnqueueCommand command)) return ResultCode.InvalidCommand;
@@ -41,7 +41,7 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         MessagePackReader jobs = command.Jobs;
         for (int i = 0; i < command.Count; i++)
         {
-            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were read once already");
+            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
             Enqueue(queue, ref spec, schedule, scheduledForMs, out bool isNew, out bool? replaced);
             if (_entry.IsShown) Write(writer, command.Single, isNew, replaced);
             if (command.HasDependencies) _earlier.Add(new JobId(_jobs.Load(LastSlot).Sequence, _state.Shard, LastSlot));
@@ -52,7 +52,9 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         return ResultCode.Ok;
     }
 
-    /// <summary>Enqueues a job that nothing refuses. Returns its slot, or that of the job that holds its key.</summary>
+    /// <summary>
+    /// Enqueues a job without any admission checks. Returns its slot, or the slot of the job that holds its key.
+    /// </summary>
     public long Add(QueueState queue, scoped ref JobSpec spec)
     {
         Enqueue(queue, ref spec, schedule: null, scheduledForMs: 0, out _, out _);
@@ -71,7 +73,7 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         _entry.Note((ulong)LastSlot);
     }
 
-    /// <summary>What became of the last job.</summary>
+    /// <summary>Writes the result for the last job.</summary>
     private void Write(in MessagePackWriter writer, bool single, bool isNew, bool? replaced)
     {
         JobRecord job = _jobs.Load(LastSlot);
@@ -94,7 +96,9 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         if (single) views.WriteJob(writer, LastSlot, job, JobParts.Run, JobLimits.ShownBytes);
     }
 
-    /// <summary>The job's own key, else what the queue's <c>uniqueBy</c> makes of its payload, else empty.</summary>
+    /// <summary>
+    /// Returns the job's own key, or the key that the queue's <c>uniqueBy</c> derives from its payload, or an empty span.
+    /// </summary>
     private ReadOnlySpan<byte> KeyOf(QueueState? queue, scoped in JobSpec spec)
     {
         if (!spec.UniqueKey.IsEmpty) return spec.UniqueKey;
@@ -102,7 +106,7 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         return _derivedKey.Of(queue.Settings.UniqueBy, spec.PayloadKind, spec.Payload);
     }
 
-    /// <summary>Finds the jobs that refuse the batch and writes them as its result.</summary>
+    /// <summary>Finds the jobs whose unique key conflicts reject the batch, and writes them as its result.</summary>
     private bool IsRefused(QueueState? queue, scoped in EnqueueCommand command)
     {
         if (command.Count > _batchHashes.Length) _batchHashes = new ulong[command.Count];
@@ -119,7 +123,7 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
             MessagePackReader jobs = command.Jobs;
             for (int i = 0; i < command.Count; i++)
             {
-                Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were read once already");
+                Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
                 ReadOnlySpan<byte> key = KeyOf(queue, spec);
                 _batchHashes[i] = key.IsEmpty ? 0 : _keys.HashOf(page, key);
                 if (spec.OnConflict != ConflictChoice.Reject || spec.UniqueKey.IsEmpty) continue;
@@ -133,14 +137,14 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         return true;
     }
 
-    /// <summary>Finds the jobs that are to wait for one that there is not, and writes them as the result.</summary>
+    /// <summary>Finds the jobs that depend on a nonexistent job, and writes them as the result.</summary>
     private bool IsAnyMissing(scoped in EnqueueCommand command)
     {
         var rows = new List<(int Index, Dependency Missing)>();
         MessagePackReader jobs = command.Jobs;
         for (int i = 0; i < command.Count; i++)
         {
-            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were read once already");
+            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
             if (spec.DependsOn.IsEmpty) continue;
             if (spec.OnConflict != ConflictChoice.Replace && IsHeld(_queues.Find(command.Queue), spec)) continue;
             if (dependents.IsAnyMissing(spec.DependsOn, i, out Dependency missing)) rows.Add((i, missing));
@@ -167,7 +171,7 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         MessagePackReader jobs = command.Jobs;
         for (int i = 0; i < command.Count; i++)
         {
-            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were read once already");
+            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
             for (var each = new DependencyList(spec.DependsOn); each.MoveNext();)
             {
                 if (each.Current.Slot == 0) _referenced.Add(each.Current.EarlierJob);
@@ -175,7 +179,9 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         }
     }
 
-    /// <summary>The job is no new one: what it depends on does not matter.</summary>
+    /// <summary>
+    /// Returns whether the job's unique key is held. No job is created then, so its dependencies do not matter.
+    /// </summary>
     private bool IsHeld(QueueState? queue, scoped in JobSpec spec)
     {
         ReadOnlySpan<byte> key = KeyOf(queue, spec);
@@ -189,7 +195,7 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         MessagePackReader jobs = command.Jobs;
         for (int i = 0; i < index; i++)
         {
-            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were read once already");
+            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
             if (earlier[i] == _batchHashes[index] && KeyOf(queue, spec).SequenceEqual(key)) return true;
         }
 
@@ -273,14 +279,15 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         _entry.Output.Created?.Add(id);
         if (end is not { } state) return slot;
         if (!spec.Error.IsEmpty) job.Run = Remember(spec.Error, district);
-        if (_referenced.Contains(_earlier.Count)) dependents.Hold(id, durationMs: 0); // keeps it out of the dead letter queue
+        // Keeps the job out of the dead-letter queue.
+        if (_referenced.Contains(_earlier.Count)) dependents.Hold(id, durationMs: 0);
         lifecycle.Finish(queue, slot, ref job, state, spec.IsDead ? JobReason.None : JobReason.Dependency, runLoaded: false);
         return slot;
     }
 
     private bool HasUnmetDependencies(in JobRecord job) => _state.Dependencies.Unmet.Worst(job.Sequence, out _) != UnmetDependency.None;
 
-    /// <summary>What a job died of elsewhere, as an attempt before its first one here.</summary>
+    /// <summary>Records the error of an imported dead job as an attempt that precedes its first one here.</summary>
     private BlobRef Remember(ReadOnlySpan<byte> error, int district)
     {
         _jobs.Run.Load(BlobRef.None);
@@ -315,9 +322,9 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
     }
 
     /// <summary>
-    /// Gives the holder the newcomer's payload, content, priority and schedule. False while it is leased, and when only its
-    /// window is left of it. The new payload must not run before the newcomer's dependencies either: the holder gets them in
-    /// addition to its own, and is not replaced if it cannot take them.
+    /// Replaces the holder's payload, content, priority and due time with those of the new job. Returns false if the holder is
+    /// leased, or has finished and only its window remains. The new payload must not run before the new job's dependencies, so
+    /// the holder gets them in addition to its own, and is not replaced if it cannot accept them.
     /// </summary>
     private bool TryReplace(QueueState queue, long slot, scoped in JobSpec spec, byte[]? schedule, long scheduledForMs)
     {
@@ -362,8 +369,9 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
     }
 
     /// <summary>
-    /// For how many jobs an enqueue waits for room, if there is none. 0: it makes no new ones, or its queue does not let it wait or never has so
-    /// much room; then the command itself is to say what comes of it. Changes nothing, so that a key whose time is just over may count as held.
+    /// Returns the number of jobs for which an enqueue must wait if the queue is full. Returns 0 if it creates no jobs, or if the
+    /// queue does not allow waiting or can never hold that many; the command itself then determines the result. This is
+    /// read-only, so a key that has just expired may count as held.
     /// </summary>
     public int WaitsForRoomOf(scoped in EnqueueCommand command)
     {
@@ -372,7 +380,7 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         return created <= queue.Settings.MaxJobs ? created : 0;
     }
 
-    /// <summary>Whether the queue has room for the new ones among these jobs.</summary>
+    /// <summary>Checks whether the queue has capacity for the new jobs in a command.</summary>
     private ResultCode RoomFor(QueueState queue, scoped in EnqueueCommand command)
     {
         if (queue.Settings.MaxJobs is not { } most || queue.Unfinished + command.Count <= most) return ResultCode.Ok;
@@ -381,14 +389,14 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         return created > most ? ResultCode.BatchTooLarge : ResultCode.QueueFull;
     }
 
-    /// <summary>A job whose unique key is held when the command comes is no new one.</summary>
+    /// <summary>Counts the new jobs. A job whose unique key is already held is not new.</summary>
     private int CountNew(QueueState queue, scoped in EnqueueCommand command, bool isRead)
     {
         int created = 0;
         MessagePackReader jobs = command.Jobs;
         for (int i = 0; i < command.Count; i++)
         {
-            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were read once already");
+            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
             ReadOnlySpan<byte> key = KeyOf(queue, spec);
             if (key.IsEmpty || (isRead ? _keys.Find(queue.Page.Value, key) : current.FindHolder(queue, key)) == 0) created++;
         }

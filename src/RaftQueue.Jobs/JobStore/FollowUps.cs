@@ -7,17 +7,17 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Jobs that are enqueued in the step in which another one ends. Those for queues of other shards go through the <see cref="Outbox"/>.
+/// Enqueues follow-up jobs atomically when another job ends. Those for other shards are sent through the <see cref="Outbox"/>.
 /// </summary>
 internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs current, Dependents dependents) : JobStorePart(state)
 {
     /// <summary>
-    /// What would refuse one of them as an enqueue, and which. A full queue does not, nor a full shard: work that has begun is to be finished. Of those for
-    /// other shards nothing is known here.
+    /// Checks whether any follow-up would be rejected as an enqueue. A full queue or shard is no reason to reject one, because
+    /// work that has started must be able to finish. Follow-ups for other shards cannot be checked here.
     /// </summary>
     /// <param name="followUps">See <see cref="FollowUp.TryReadAll"/>.</param>
-    /// <param name="succeeding">The slot of a job whose unique key is free by then, or 0.</param>
-    /// <param name="refused">Which one, if any.</param>
+    /// <param name="succeeding">The slot of a job whose unique key will be free by then, or 0.</param>
+    /// <param name="refused">The index of the rejected follow-up, if any.</param>
     public ResultCode Check(ReadOnlySpan<byte> followUps, long succeeding, out int refused)
     {
         refused = 0;
@@ -45,8 +45,8 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     }
 
     /// <summary>
-    /// Called before the job that they follow ends. Their dependencies in this shard, such as that job itself, have dependents from
-    /// now on, and keep their outcomes until the follow-ups are linked to them.
+    /// Called before the preceding job ends. The follow-ups' dependencies in this shard, such as that job itself, are marked as
+    /// having dependents, and keep their outcomes until the follow-ups are linked to them.
     /// </summary>
     public void HoldDependencies(ReadOnlySpan<byte> followUps)
     {
@@ -61,7 +61,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         }
     }
 
-    /// <summary>Enqueues them and writes the id of each; nil for one of another shard.</summary>
+    /// <summary>Enqueues the follow-ups and writes the id of each, or nil for one in another shard.</summary>
     public void Enqueue(ReadOnlySpan<byte> followUps, in MessagePackWriter writer)
     {
         if (followUps.IsEmpty) return;
@@ -82,7 +82,9 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         if (!areAllOwn) Send(followUps);
     }
 
-    /// <summary>Those that follow a job of another shard. No limit refuses them: that job has ended.</summary>
+    /// <summary>
+    /// Enqueues the follow-ups of a job in another shard. No limit rejects them, because that job has already ended.
+    /// </summary>
     public ResultCode Apply(ReadOnlySpan<byte> body)
     {
         if (!FollowUpsCommand.TryRead(body, out FollowUpsCommand command)) return ResultCode.InvalidCommand;
@@ -97,7 +99,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         return enqueues.Add(queue, ref followUp.Job);
     }
 
-    /// <summary>One message for each of the other shards. A delay counts from now, however long the message takes.</summary>
+    /// <summary>Sends one message to each other shard. Delays count from now, regardless of how long delivery takes.</summary>
     private void Send(ReadOnlySpan<byte> followUps)
     {
         var shards = new SortedSet<ushort>();

@@ -4,7 +4,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>Commands on one job: cancel, retry, and other values for one that is not leased.</summary>
+/// <summary>The commands on a single job: cancel, retry, and update of a job that is not leased.</summary>
 internal sealed class JobCommands(ShardState state, StateChanges states, JobLifecycle lifecycle, CurrentJobs current, ViewWriter views) : JobStorePart(state)
 {
     public ResultCode ApplyCancelOrRetry(CommandType type, ReadOnlySpan<byte> body)
@@ -18,7 +18,7 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
             if (job.EndedByDependency) ConfirmCancellation(command.Slot, ref job);
             else lifecycle.TryCancel(queue, command.Slot, ref job);
         }
-        else if (job.State != JobState.Blocked) // the retry of its dependency may have come first
+        else if (job.State != JobState.Blocked) // Retrying its dependency may already have revived it.
         {
             if (!job.State.IsFinished()) return ResultCode.WrongState;
             ResultCode code = TryRetry(queue, command.Slot, command.Sequence);
@@ -40,9 +40,10 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
     }
 
     /// <summary>
-    /// A finished job begins anew, without attempts. Not when somebody else has the unique key that it takes back: one until it is finished,
-    /// or one until its first lease when it never had any; and not when the job has moved, or is about to, or its work would be done twice.
-    /// The job is blocked while a dependency is unmet, and is refused if a dependency is lost.
+    /// Restarts a finished job with its attempt count reset. The retry is rejected if another job holds the unique key that this
+    /// job must reacquire (a key held until the job finishes, or until its first lease if it never had one). It is also rejected
+    /// if the job has moved or is moving, which would run its work twice, or if a dependency is lost. The job is blocked while a
+    /// dependency is unmet.
     /// </summary>
     public ResultCode TryRetry(QueueState queue, long slot, ulong sequence)
     {
@@ -55,7 +56,7 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
         {
             byte[] key = rare.UniqueKey.ToArray();
             if (current.FindHolder(queue, key) != 0) return ResultCode.UniqueConflict;
-            // What became of an earlier holder may have pushed this one out.
+            // Settling a previous holder of the key may have evicted this job.
             if (!_jobs.TryLoad(slot, sequence, out job)) return ResultCode.JobNotFound;
             _keys.Forget(queue.Page.Value, key, slot);
             job.Clear(JobFlags.HadKey);
@@ -124,7 +125,7 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
         _jobs.SetRare(ref job, rare, district);
     }
 
-    /// <summary>The job waits for this time as a new one would, and no longer for a back-off. Saves it.</summary>
+    /// <summary>Makes the job wait for the given time like a new job, replacing any backoff. Saves the job.</summary>
     private void ChangeSchedule(QueueState queue, long slot, ref JobRecord job, int priority, long runAt)
     {
         states.Leave(queue, slot, ref job);
@@ -132,12 +133,12 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
         states.DisarmExpiry(slot, ref job);
         job.Priority = (byte)priority;
         job.RunAt = runAt;
-        if (job.LastEnd == LeaseEnd.Expiry) job.Time = runAt; // a late release hands it back for then
+        if (job.LastEnd == LeaseEnd.Expiry) job.Time = runAt; // A late release then returns the job for that time.
         if (!job.Has(JobFlags.Started)) states.ArmExpiry(slot, ref job, _jobs.Rare(job).ExpireAfterMs);
         states.Wait(queue, slot, ref job, retry: false);
     }
 
-    /// <summary>A ready job goes behind those of its new priority; any other keeps its place. Saves it.</summary>
+    /// <summary>A ready job moves to the end of its new priority, and any other job keeps its position. Saves the job.</summary>
     private void ChangePriority(QueueState queue, long slot, ref JobRecord job, int priority)
     {
         if (job.State == JobState.Ready && job.Priority != priority)

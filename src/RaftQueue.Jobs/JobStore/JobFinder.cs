@@ -6,33 +6,36 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Finds jobs by what they are. Those of a unique key, of a group, and of queues and states that few jobs are in, are found where they stand together.
-/// For all else the records of all jobs are looked at, in the order of their slots, which a job keeps whatever happens to it: an index for that
-/// would cost every job. A caller goes through them in parts, and entries are applied in between.
+/// Finds the jobs that match a filter. Jobs with a given unique key or group, and jobs in sparsely populated queues and states,
+/// are found through the existing trees and lists. Any other filter scans all job records in slot order, because an index would
+/// add a cost to every job. A job never changes its slot, so the caller can scan in steps while entries are applied in between.
 /// </summary>
 internal sealed class JobFinder(ShardState state, StateChanges states, ViewWriter views) : JobStorePart(state)
 {
     private const int SlotsPerLook = 16_384;
 
-    /// <summary>Jobs that are looked at where they stand together, which is done in one go.</summary>
+    /// <summary>The maximum number of jobs that an indexed search examines. It runs in a single step.</summary>
     private const int MostTogether = 8_192;
 
-    /// <summary>A look ends after so many pages that had to be read from the disk.</summary>
+    /// <summary>A step ends after this many pages had to be read from disk.</summary>
     private const int PagesPerLook = 64;
 
-    /// <summary>Looks that may end so, each with the pages of those before in memory, until the records of all jobs are looked at instead.</summary>
+    /// <summary>
+    /// How often an indexed search may be cut short and retried with the previous pages cached, before falling back to a full
+    /// scan.
+    /// </summary>
     private const int MostLooksTogether = 2 * MostTogether / PagesPerLook;
 
     private readonly List<long> _ofKey = [];
-    private bool _isKeyKnown; // all that have it are in _ofKey
+    private bool _isKeyKnown; // Whether _ofKey contains every job with the key.
 
-    /// <summary>Looks at the next part of the jobs that may be meant, and writes a <see cref="ListedJob"/> for each that is.</summary>
-    /// <param name="filter">Which jobs are meant.</param>
-    /// <param name="after">Only newer ones than this.</param>
-    /// <param name="before">Only older ones than this.</param>
-    /// <param name="from">0, then what the last call returned.</param>
-    /// <param name="into">Where to.</param>
-    /// <returns>Where to go on; 0 at the end.</returns>
+    /// <summary>Examines the next part of the candidate jobs, and writes a <see cref="ListedJob"/> for each match.</summary>
+    /// <param name="filter">The filter.</param>
+    /// <param name="after">The exclusive lower bound.</param>
+    /// <param name="before">The exclusive upper bound.</param>
+    /// <param name="from">0 for the first call, then the result of the previous call.</param>
+    /// <param name="into">The output buffer.</param>
+    /// <returns>The continuation for the next call, or 0 at the end.</returns>
     public long Find(scoped in JobFilter filter, in ListedJob after, in ListedJob before, long from, PooledBuffer into)
     {
         _pages.BeginStep();
@@ -52,7 +55,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         return LookAtSlots(ref search, queue, from: 0);
     }
 
-    /// <summary>Writes a job that was found as a <see cref="Views.JobView"/>, if it is still there and still fits.</summary>
+    /// <summary>Writes a previously found job as a <see cref="Views.JobView"/>, if it still exists and still matches.</summary>
     public bool TryWriteListed(scoped in JobFilter filter, in JobId id, JobParts parts, in MessagePackWriter writer)
     {
         _pages.BeginStep();
@@ -77,7 +80,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
 
     private bool IsOver(scoped in Search search) => search.Looked > MostTogether || IsSlow(search);
 
-    /// <summary>Returns the job, which is written down if it is meant.</summary>
+    /// <summary>Loads and returns a job, and writes it to the output if it matches.</summary>
     private JobRecord LookAt(scoped ref Search search, QueueState? queue, long slot)
     {
         search.Looked++;
@@ -89,10 +92,13 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         return job;
     }
 
-    /// <summary>In all but the queue, which a job never changes.</summary>
+    /// <summary>Checks every criterion except the queue, which never changes for a job.</summary>
     private bool Fits(scoped in JobFilter filter, in JobRecord job) => filter.Fits(job) && (!filter.LooksInside || _jobs.FitsInside(filter, job));
 
-    /// <summary>Whether <see cref="LookTogether"/> comes to all jobs that may be meant, as far as can be told before. True too when this is slow.</summary>
+    /// <summary>
+    /// Estimates whether <see cref="LookTogether"/> can visit all candidates within its limit. Also returns true if estimating is
+    /// slow.
+    /// </summary>
     private bool StandTogether(scoped in Search search, QueueState? queue)
     {
         JobFilter filter = search.Filter;
@@ -110,7 +116,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         return count <= MostTogether;
     }
 
-    /// <summary>Stops early when it <see cref="IsOver"/>: what was written is worth nothing then.</summary>
+    /// <summary>Stops early if <see cref="IsOver"/> becomes true, in which case the output must be discarded.</summary>
     private void LookTogether(scoped ref Search search, QueueState? queue)
     {
         if (_isKeyKnown)
@@ -131,7 +137,10 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         }
     }
 
-    /// <summary>Jobs that have a place in their group, or wait for one. Those not due yet, those that wait for other jobs and those finished stand among all others of their state.</summary>
+    /// <summary>
+    /// Examines the jobs that hold or wait for a slot in their group. Jobs that are not due, wait for dependencies or are
+    /// finished are only stored with the other jobs in the same state.
+    /// </summary>
     private void LookAtGroup(scoped ref Search search, QueueState queue)
     {
         long group = states.Groups.GroupNumber(search.Filter.Group);
@@ -139,7 +148,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         for (TreeEntry at = default; !IsOver(search) && queue.Groups.TryNextOf(group, ref at, waits: true);) LookAt(ref search, queue, at.Value);
     }
 
-    /// <summary>Whether <see cref="LookAtGroup"/> comes to all jobs of a group in this stage.</summary>
+    /// <summary>Returns whether <see cref="LookAtGroup"/> visits all of a group's jobs in this stage.</summary>
     private static bool IsInGroups(OperationStage stage) =>
         stage is not (OperationStage.Dependent or OperationStage.Scheduled or OperationStage.Dead or OperationStage.Finished);
 
@@ -172,7 +181,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         _ => filter.MayBe(JobState.Ready),
     };
 
-    /// <summary>All ready jobs are counted with those that were handed back.</summary>
+    /// <summary>All ready jobs are counted under the stage for released jobs.</summary>
     private static long CountOf(QueueState queue, OperationStage stage) => stage switch
     {
         OperationStage.Scheduled => queue.Count(JobState.Scheduled) - queue.Retrying,
@@ -185,7 +194,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         _ => 0,
     };
 
-    /// <summary>What is looked for, and where what is found goes.</summary>
+    /// <summary>The criteria and output of a search.</summary>
     private ref struct Search
     {
         public JobFilter Filter;
@@ -193,10 +202,10 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         public ListedJob Before;
         public PooledBuffer Into;
 
-        /// <summary>Of the store, at the beginning.</summary>
+        /// <summary>The store's cold read count when the search started.</summary>
         public long ColdReads;
 
-        /// <summary>Jobs so far.</summary>
+        /// <summary>The number of jobs examined so far.</summary>
         public int Looked;
     }
 }

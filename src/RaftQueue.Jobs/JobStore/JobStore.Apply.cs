@@ -7,25 +7,25 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>Entries and commands: stamps, request numbers, idempotency keys, results, the state hash.</summary>
+/// <summary>Applies entries and commands: timestamps, request numbers, idempotency keys, results and the state hash.</summary>
 public sealed partial class JobStore
 {
-    // The command under way.
+    // The state of the current command.
     private bool _keyed;
     private LogIndex? _replayOf;
     private bool _isLocal;
-    private bool _wasGranted; // an earlier copy of this keyed lease request received jobs
-    private bool _isWithheld; // the result is not rendered
+    private bool _wasGranted; // An earlier copy of this keyed lease request received jobs.
+    private bool _isWithheld; // The result is not rendered.
 
     /// <summary>
-    /// Applies one whole entry, header included, whose index is the next one. Commands that cannot be read, and unknown ones,
-    /// have the result <see cref="ResultCode.InvalidCommand"/>; commands of consensus change nothing.
+    /// Applies a complete entry, including its header, which must have the next index. Malformed and unknown commands have the
+    /// result <see cref="ResultCode.InvalidCommand"/>. Consensus commands do not change the job state.
     /// </summary>
     public void Apply(in EntryHeader header, ReadOnlySpan<byte> entryBytes, ApplyOutput output)
     {
         ArgumentNullException.ThrowIfNull(output);
-        Invariant.That(header.Index == AppliedIndex.Next, "entries are applied one after the other");
-        Invariant.That(header.ApplyLevel == EntryHeader.CurrentApplyLevel, "this program can apply the entry's level");
+        Invariant.That(header.Index == AppliedIndex.Next, "entries are applied in log order");
+        Invariant.That(header.ApplyLevel == EntryHeader.CurrentApplyLevel, "this version supports the entry's apply level");
         _pages.BeginStep();
         _entry.Begin(header.Index, Math.Clamp(header.TimestampMs, LastTimestampMs, JobLimits.MaxTimeMs), output);
         _state.Recent.Advance(_entry.Now);
@@ -41,7 +41,7 @@ public sealed partial class JobStore
         {
             if (frame.Type < CommandFrame.FirstJobType) continue;
             ApplyCommand(frame);
-            _lifecycle.TrimAfterFinish(); // one may have died as soon as it was enqueued
+            _lifecycle.TrimAfterFinish(); // A job may have died as soon as it was enqueued.
             FireDue();
         }
 
@@ -49,7 +49,7 @@ public sealed partial class JobStore
         EndEntry(header, entryBytes);
     }
 
-    /// <summary>Nothing is left of the queue, and no operation is to look for its jobs any more.</summary>
+    /// <summary>Returns whether nothing remains of the queue and no operation still needs to scan it.</summary>
     private bool IsUsedUp(QueueState queue) => queue.IsUsedUp && !_operations.AnyFor(queue.Page);
 
     private void SeedHashes(ReadOnlySpan<byte> entryBytes)
@@ -79,7 +79,8 @@ public sealed partial class JobStore
     {
         var type = (CommandType)frame.Type;
         bool own = type is CommandType.Settings or CommandType.Tick or CommandType.Checkpoint or CommandType.ScheduleTimes or CommandType.Delivered;
-        // A lease request may wait for longer than the window of request numbers reaches. Its origin gives a second grant back.
+        // A lease request may wait longer than the window of request numbers covers, so its origin revokes a duplicate grant
+        // instead.
         bool numbered = !own && type != CommandType.Lease && !frame.Origin.IsNone && frame.RequestNumber != 0;
         bool local = !frame.Origin.IsNone && frame.RequestNumber != 0 && frame.Origin == _entry.Output.Local;
         _queues.TrimSettings();
@@ -105,14 +106,14 @@ public sealed partial class JobStore
         _entry.Output.Codes.Add(code);
         if (type == CommandType.Lease)
             _entry.Output.Grants.Add(new GrantOutcome(frame.Origin, frame.RequestNumber, _leases.Granted.Count, code));
-        // Told as an open outcome: it is to be repeated, and finds its grants then.
+        // A withheld result is reported as an unknown outcome, so the request is retried and receives its grants then.
         if (local) Render(type, frame.RequestNumber, _isWithheld ? ResultCode.DuplicateRequest : code);
     }
 
     /// <summary>
-    /// A node sends a lease request again after a leader change. Once the leases of the first copy have ended, their idempotency
-    /// key is forgotten, and another copy would lease jobs that no worker receives. The node cannot revoke keyed leases, because
-    /// a client may fetch them with the key, so the request number prevents them for as long as the window covers it.
+    /// A node resends a lease request after a leader change. Once the leases of the first copy have ended, their idempotency key
+    /// expires, and another copy would lease jobs that no worker receives. The node cannot revoke keyed leases, because a client
+    /// may fetch them with the key, so the request number prevents them for as long as the window covers it.
     /// </summary>
     private ResultCode ExecuteLease(in CommandFrame frame)
     {
@@ -138,7 +139,9 @@ public sealed partial class JobStore
         _ => ExecuteRequest(type, body),
     };
 
-    /// <summary>A client's command, unless its idempotency key decides; then its result is remembered under that.</summary>
+    /// <summary>
+    /// Executes a client command unless its idempotency key determines the result. A successful result is stored under the key.
+    /// </summary>
     private ResultCode ExecuteRequest(CommandType type, ReadOnlySpan<byte> body)
     {
         if (!CommandEnvelope.TryRead(body, out CommandEnvelope envelope)) return ResultCode.InvalidCommand;
@@ -202,8 +205,9 @@ public sealed partial class JobStore
     }
 
     /// <summary>
-    /// True when the key decides: a replay of what it first did, a conflict, or no room for it. Else the command goes on, and
-    /// its result is rendered on every node, because it becomes state. What finishes work, and what comes from another shard, is not held up by what others have remembered.
+    /// Returns true if the idempotency key determines the result: a replay, a conflict, or a full key table. Otherwise the
+    /// command runs, and every node renders its result because the result becomes part of the state. A full table never blocks
+    /// commands that finish work or that come from another shard.
     /// </summary>
     private bool IsDecidedByKey(CommandType type, in CommandEnvelope envelope, out ResultCode code)
     {
@@ -237,22 +241,28 @@ public sealed partial class JobStore
 
     private bool HasRoomForKey => _idempotency.Count < Settings.MaxIdempotencyKeys || CanForgetFirstKey;
 
-    /// <summary>The oldest is old enough to make way for another one.</summary>
+    /// <summary>Whether the oldest key is old enough to be evicted.</summary>
     private bool CanForgetFirstKey => _idempotency.FirstEndMs <= _entry.Now + Settings.IdempotencyWindowMs - JobLimits.LeastIdempotencyMs;
 
-    /// <summary>Of a lease request the leases that live were found already.</summary>
+    /// <summary>
+    /// Replays a stored result. For a lease request, the caller has already collected the leases that are still active.
+    /// </summary>
     private void Replay(in IdempotencyRecord record)
     {
         _replayOf = new LogIndex(record.Index);
-        // Nothing bounds how many repeats are in one entry. Only the node that renders them for its users looks at that.
+        // An entry can contain any number of replays, so their size is capped. This only affects the node that renders them for
+        // its clients.
         _isWithheld = !_isLocal || _entry.Output.RenderedBytes > ApplyOutput.MaxReplayedBytes;
         if (!_isWithheld && record.Type != CommandType.Lease) _entry.Reply.Write(_idempotency.ReadResult(record));
     }
 
-    /// <summary>Keeps an accepted command's result; of a lease only the grants, because a repeat shows them as they are then.</summary>
+    /// <summary>
+    /// Stores the result of an accepted command. For a lease, only the grants are stored, because a replay returns the jobs'
+    /// current state.
+    /// </summary>
     private void Remember(in CommandEnvelope envelope, CommandType type)
     {
-        // What finishes jobs leaves half of the room to others: a repeat of it has no second effect, with a key as without.
+        // Commands that finish jobs use at most half of the table, because they are idempotent even without a key.
         if (type.IsRepeatable() && _idempotency.Count >= Settings.MaxIdempotencyKeys / 2) return;
         if (_idempotency.Count >= Settings.MaxIdempotencyKeys && CanForgetFirstKey) _idempotency.ForgetFirst();
         bool isLease = type == CommandType.Lease;

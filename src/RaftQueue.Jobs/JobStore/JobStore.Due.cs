@@ -4,10 +4,13 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>What time does.</summary>
+/// <summary>Fires timers.</summary>
 public sealed partial class JobStore
 {
-    /// <summary>Fires what is due by the stamp, in order of (time, kind, sequence), until the entry's share is used up.</summary>
+    /// <summary>
+    /// Fires the timers that are due at the entry's timestamp, ordered by (time, kind, sequence), until the entry's budget is
+    /// spent.
+    /// </summary>
     private void FireDue()
     {
         while (_entry.TimersLeft > 0 && _timers.TryDue(_entry.Now, out TimerKind kind, out TreeEntry timer))
@@ -19,7 +22,7 @@ public sealed partial class JobStore
         }
     }
 
-    /// <summary>Each case takes its timer back, as it would have if something else had happened first.</summary>
+    /// <summary>Each case removes its own timer, through the same code as if another event had come first.</summary>
     private void Fire(TimerKind kind, in TreeEntry timer)
     {
         switch (kind)
@@ -79,12 +82,12 @@ public sealed partial class JobStore
                 _lifecycle.Forget(queue, slot, ref job);
                 break;
             default:
-                Invariant.Broken("every timer has a kind");
+                Invariant.Broken("every timer has a known kind");
                 break;
         }
     }
 
-    /// <summary>Forgets one finished job too many; the timer stays until there is none.</summary>
+    /// <summary>Evicts one excess finished job. The timer remains until there is no excess.</summary>
     private void Trim(QueueState queue, in TreeEntry timer)
     {
         if (queue.KeptFinished > _lifecycle.KeepFinished(queue)) _lifecycle.ForgetOldest(queue);

@@ -6,24 +6,26 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// The first entry of a cluster whose state comes from a backup. The cluster that it was taken of went on, and so may others that began with it:
-/// whatever number any of them has given out since must not be given out again.
+/// Handles the first entry of a cluster that was restored from a backup. The original cluster kept running, and others may have
+/// been restored from the same backup, so no id or number that any of them has issued since may be issued again.
 /// </summary>
 public sealed partial class JobStore
 {
     /// <summary>More entries than a cluster writes in a century.</summary>
     private const long IndexesOfACluster = 1L << 40;
 
-    /// <summary>More versions than a job can have.</summary>
+    /// <summary>More versions than a job can ever have.</summary>
     private const long VersionsOfAJob = 1L << 32;
 
-    /// <summary>More jobs, and more leases, than a shard gives out in a millisecond.</summary>
+    /// <summary>More jobs, and more leases, than a shard can create in a millisecond.</summary>
     private const ulong NumbersPerMs = 1_000;
 
-    /// <summary>By so much the clocks of the two clusters may differ.</summary>
+    /// <summary>The maximum assumed clock skew between the two clusters.</summary>
     private const long ClocksDifferMs = 60_000;
 
-    /// <summary>Cluster time, Unix ms, before which a backup has paused the exchange of messages with other shards.</summary>
+    /// <summary>
+    /// The cluster time, in Unix ms, until which a backup has paused the exchange of messages with other shards.
+    /// </summary>
     public long DeliveryPausedUntilMs => Root.Delivery.UntilMs;
 
     /// <summary>
@@ -34,8 +36,8 @@ public sealed partial class JobStore
         new(MemoryMarshal.Read<RootPage>(rootPage).Delivery.LastExchangeIndex);
 
     /// <summary>
-    /// Once for a state that comes from a backup, before a log begins behind it. Log indexes, which are the ids of events as well, and versions of jobs
-    /// begin where no cluster that goes on from an earlier state can come to.
+    /// Called once on a restored state, before a new log starts after it. Advances the log index, which also forms event ids, and
+    /// the job versions beyond anything that a cluster continuing from an earlier state can reach.
     /// </summary>
     public void SkipNumbersOfBackup()
     {
@@ -55,18 +57,21 @@ public sealed partial class JobStore
         Root.LastFence += given;
         _operations.SkipNumbers(given);
         Root.Delivery.UntilMs = 0;
-        // A backup may hold a message both as received and as still pending. The receiver must recognize the repeat at any later
-        // time.
+        // A backup may hold a message both as received and as still pending, so the receiver must still detect the duplicate
+        // after any delay.
         _idempotency.SkipTime(_entry.Now - LastTimestampMs);
         Root.IdempotencyClockOffsetMs = _idempotency.ClockOffsetMs;
         EndLeases();
-        // Before it nobody's checkpoint knows the new members.
+        // No node has a checkpoint with the new membership until this one is taken.
         _entry.Output.CheckpointStarted = true;
         // The subscriptions that the holds wait for may be pending in the backup, and could not be delivered until now.
         _state.Dependencies.RenewHolds(_entry.Now + JobLimits.DependencyHoldMs);
     }
 
-    /// <summary>Who held them worked for another cluster. From now on they have run out, and timers settle that as ever, some an entry.</summary>
+    /// <summary>
+    /// Expires all leases, because their holders worked for another cluster. The timers then process them as usual, a batch per
+    /// entry.
+    /// </summary>
     private void EndLeases()
     {
         var leases = new List<TreeEntry>();

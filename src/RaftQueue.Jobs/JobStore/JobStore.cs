@@ -7,13 +7,13 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// The job state of one shard: a pure function of the log, kept in pages. Single-threaded: only the apply loop calls it.
-/// Whatever has a time (leases, schedules, expiry, windows, retention) is over when that time is not after the stamp of the
-/// entry that asks; timers only carry it out, at most <see cref="JobLimits.TimersPerEntry"/> an entry.
+/// The job state of one shard, stored in pages. It is a pure function of the log. It is single-threaded: only the apply loop
+/// calls it. Every deadline (lease, schedule, expiry, window, retention) counts as passed if it is at or before the current
+/// entry's timestamp. Timers only apply the consequences, at most <see cref="JobLimits.TimersPerEntry"/> per entry.
 /// </summary>
 public sealed partial class JobStore : IDisposable
 {
-    private const int MaxCountedAhead = 4_096; // some 20 pages
+    private const int MaxCountedAhead = 4_096; // About 20 pages.
 
     private readonly ShardState _state;
     private readonly EntryStep _entry;
@@ -91,31 +91,37 @@ public sealed partial class JobStore : IDisposable
 
     public Term AppliedTerm => new(Root.AppliedTerm);
 
-    /// <summary>Grows while work goes on, also within one entry: when it stands still a call hangs. Any thread.</summary>
+    /// <summary>
+    /// A counter that increases while the store works, even within one entry. If it stops during a call, that call is stalled.
+    /// Thread-safe.
+    /// </summary>
     public long Headway => _jobs.Touched;
 
-    /// <summary>The stamp of the last entry, Unix ms; never falls.</summary>
+    /// <summary>The timestamp of the last entry, in Unix ms. It never decreases.</summary>
     public long LastTimestampMs => Root.LastTimestampMs;
 
-    /// <summary>Hash of all entries so far and what became of their commands; equal on all nodes at one index.</summary>
+    /// <summary>A hash of all applied entries and their command results. It is equal on all nodes at the same index.</summary>
     public ulong StateHash => Root.StateHash;
 
     /// <summary>
-    /// When the earliest timer of any kind is due, Unix ms; <see cref="long.MaxValue"/> when there is none. While a purge, redrive or bulk change runs
-    /// something is always due.
+    /// The time of the earliest timer, in Unix ms, or <see cref="long.MaxValue"/> if there is none. While a purge, redrive or
+    /// bulk change is running, work is always due.
     /// </summary>
     public long NextDueMs => _operations.AnyRuns ? Math.Min(LastTimestampMs, _timers.NextMs) : _timers.NextMs;
 
-    /// <summary>More is due at <see cref="LastTimestampMs"/> than one entry may fire, or a purge, redrive or bulk change runs: propose a tick at once.</summary>
+    /// <summary>
+    /// Whether a tick should be proposed immediately, because timers are still due at <see cref="LastTimestampMs"/> or a purge,
+    /// redrive or bulk change is running.
+    /// </summary>
     public bool HasDueWork => NextDueMs <= LastTimestampMs;
 
-    /// <summary>Records of jobs, those included that only hold a unique key.</summary>
+    /// <summary>The number of job records, including those that only remain to hold a unique key.</summary>
     public long JobCount => _jobs.Count;
 
-    /// <summary>Idempotency keys that are remembered.</summary>
+    /// <summary>The number of stored idempotency keys.</summary>
     public long IdempotencyKeyCount => _idempotency.Count;
 
-    /// <summary>An empty state in a page store that was just created.</summary>
+    /// <summary>Creates an empty state in a new page store.</summary>
     public static JobStore Create(PageStore pages, ShardId shard)
     {
         ArgumentNullException.ThrowIfNull(pages);
@@ -124,7 +130,7 @@ public sealed partial class JobStore : IDisposable
         return store;
     }
 
-    /// <summary>The state in pages that came from a checkpoint.</summary>
+    /// <summary>Opens the state in pages that were loaded from a checkpoint.</summary>
     public static JobStore Open(PageStore pages)
     {
         ArgumentNullException.ThrowIfNull(pages);
@@ -140,24 +146,25 @@ public sealed partial class JobStore : IDisposable
     }
 
     /// <summary>
-    /// Whether a root page, of which nothing else is known, says that it is of job state of this shard right after an entry.
+    /// Returns whether an unverified root page claims to be this shard's job state right after the given entry.
     /// </summary>
     public static bool IsStateAt(ReadOnlySpan<byte> rootPage, ShardId shard, LogIndex index, ulong stateHash) =>
         RootPage.IsStateAt(rootPage, shard, index, stateHash);
 
-    /// <summary>The state hash right after an entry; kept for the last 100,000, lost at a restart.</summary>
+    /// <summary>
+    /// Gets the state hash right after an entry. Hashes are kept in memory for the last 100,000 entries and are lost on restart.
+    /// </summary>
     public bool TryStateHashAt(LogIndex index, out ulong hash) => _hashes.TryGet(index, AppliedIndex, out hash);
 
     /// <summary>
-    /// Writes a <see cref="Views.JobCounts"/> for each whole step of the last hour that this node has applied since its start, oldest first.
+    /// Writes a <see cref="Views.JobCounts"/> for each complete interval of the last hour that this node has applied since it
+    /// started, oldest first. The last interval ends no later than <paramref name="untilMs"/>, in Unix ms.
     /// </summary>
-    /// <param name="untilMs">The last step ends here at the latest, Unix ms.</param>
-    /// <param name="into">Where to.</param>
     public void WriteRecentJobs(long untilMs, PooledBuffer into) => _state.Recent.Write((untilMs / Views.JobCounts.StepMs) - 1, into);
 
     /// <summary>
-    /// Copies what happened to jobs behind a position, oldest first, as far as there is room, and returns how much. What is older than
-    /// <paramref name="knownSince"/> is not known any more.
+    /// Copies as many job events after a position as fit, oldest first, and returns their number. Events before
+    /// <paramref name="knownSince"/> are no longer available.
     /// </summary>
     public int CopyEvents(Span<Views.JobEvent> into, Views.EventPosition after, out Views.EventPosition knownSince)
     {
@@ -165,10 +172,12 @@ public sealed partial class JobStore : IDisposable
         return _state.Events.CopyTo(into, after);
     }
 
-    /// <summary>Writes the job as a <see cref="Views.JobView"/>. False and nothing written when there is no such job.</summary>
-    /// <param name="id">Any id, also a made-up one.</param>
-    /// <param name="withPayload">With payload, tags and headers.</param>
-    /// <param name="writer">Where to.</param>
+    /// <summary>
+    /// Writes a job as a <see cref="Views.JobView"/>. Returns false, and writes nothing, if there is no such job.
+    /// </summary>
+    /// <param name="id">Any id, including one that was never issued.</param>
+    /// <param name="withPayload">Whether to include the payload, tags and headers.</param>
+    /// <param name="writer">The output.</param>
     public bool TryWriteJob(in JobId id, bool withPayload, in MessagePackWriter writer)
     {
         _pages.BeginStep();
@@ -189,17 +198,24 @@ public sealed partial class JobStore : IDisposable
         return true;
     }
 
-    /// <summary>Whether the job is succeeded, dead or cancelled; false as well when <paramref name="exists"/> is false.</summary>
+    /// <summary>
+    /// Returns whether the job has succeeded, died or been cancelled. Also returns false if <paramref name="exists"/> is false.
+    /// </summary>
     public bool IsFinished(in JobId id, out bool exists)
     {
         exists = _state.TryFind(id, out JobRecord job);
         return exists && job.State.IsFinished();
     }
 
-    /// <summary>Whether a lease request on this queue with this pull-ahead would get a job now, after others took some.</summary>
-    /// <param name="queueName">UTF-8; an unknown queue has no job.</param>
-    /// <param name="pullAheadMs">Counted from the time of the last entry.</param>
-    /// <param name="taken">How many others are about to take. The cost grows with it: beyond a few thousand the answer is no.</param>
+    /// <summary>
+    /// Returns whether a lease request on this queue would get a job now, after other requests have taken theirs.
+    /// </summary>
+    /// <param name="queueName">The name in UTF-8. An unknown queue has no jobs.</param>
+    /// <param name="pullAheadMs">The request's pull-ahead, measured from the timestamp of the last entry.</param>
+    /// <param name="taken">
+    /// The number of jobs that other requests are about to take. The cost grows with it, so beyond a few thousand the result is
+    /// false.
+    /// </param>
     public bool CanLease(ReadOnlySpan<byte> queueName, long pullAheadMs, long taken = 0)
     {
         QueueState? queue = _queues.Find(queueName);
@@ -222,15 +238,17 @@ public sealed partial class JobStore : IDisposable
     /// <inheritdoc cref="JobGroups.GroupNumber"/>
     public long GroupNumber(ReadOnlySpan<byte> group) => _states.Groups.GroupNumber(group);
 
-    /// <summary>Whether a request under this idempotency key would be told now what its first one did, or that it conflicts.</summary>
+    /// <summary>Returns whether a request with this idempotency key would now be replayed or rejected as a conflict.</summary>
     public bool Remembers(scoped in CommandEnvelope envelope) =>
         envelope.HasKey && _idempotency.TryFind(envelope, out _, out IdempotencyRecord record) && (record.Leases > 0 || record.ExpiresAt > LastTimestampMs);
 
-    /// <summary>How many jobs that are ready may be leased now; 0 for an unknown queue.</summary>
+    /// <summary>Returns the number of ready jobs that can be leased now, or 0 for an unknown queue.</summary>
     public long LeasableCount(ReadOnlySpan<byte> queueName) =>
         _queues.Find(queueName) is { } queue ? Math.Min(_states.Limited.Deliverable(queue), _limits.LeasesLeft(queue)) : 0;
 
-    /// <summary>Writes the queue as a <see cref="Views.QueueView"/>. False and nothing written when there is no such queue.</summary>
+    /// <summary>
+    /// Writes a queue as a <see cref="Views.QueueView"/>. Returns false, and writes nothing, if there is no such queue.
+    /// </summary>
     public bool TryWriteQueue(ReadOnlySpan<byte> name, in MessagePackWriter writer)
     {
         _pages.BeginStep();
@@ -239,7 +257,10 @@ public sealed partial class JobStore : IDisposable
         return true;
     }
 
-    /// <summary>Writes a purge, redrive or bulk change as an <see cref="Views.OperationView"/>. False and nothing written when there is none.</summary>
+    /// <summary>
+    /// Writes a purge, redrive or bulk change as a <see cref="Views.OperationView"/>. Returns false, and writes nothing, if there
+    /// is none.
+    /// </summary>
     public bool TryWriteOperation(in OperationId id, in MessagePackWriter writer)
     {
         _pages.BeginStep();
@@ -253,8 +274,9 @@ public sealed partial class JobStore : IDisposable
     }
 
     /// <summary>
-    /// Writes up to <paramref name="limit"/> queues behind <paramref name="afterName"/> (empty: from the first) in ordinal order,
-    /// one <see cref="Views.QueueView"/> after the other, and returns how many. The first to reach <paramref name="maxBytes"/> is the last.
+    /// Writes up to <paramref name="limit"/> queues after <paramref name="afterName"/> (empty to start at the first) in ordinal
+    /// order, as consecutive <see cref="Views.QueueView"/> values, and returns their number. Stops after the queue that reaches
+    /// <paramref name="maxBytes"/>.
     /// </summary>
     public int WriteQueues(ReadOnlySpan<byte> afterName, int limit, int maxBytes, PooledBuffer into)
     {
@@ -266,16 +288,19 @@ public sealed partial class JobStore : IDisposable
         return at - first;
     }
 
-    /// <summary>Whether enqueues wait for room in the queue while it is full (<c>onFull: wait</c>). Any thread.</summary>
+    /// <summary>Returns whether enqueues wait for capacity while the queue is full (<c>onFull: wait</c>). Thread-safe.</summary>
     public bool LetsWait(ReadOnlySpan<byte> queueName) => _queues.LetsWait(queueName);
 
-    /// <summary>For how many new jobs the queue has room; for any number where enqueues do not wait for it (any more).</summary>
+    /// <summary>
+    /// Returns the number of new jobs that the queue can accept, which is unlimited if enqueues do not wait for capacity.
+    /// </summary>
     public long RoomIn(ReadOnlySpan<byte> queueName) =>
         _queues.Find(queueName) is { Settings: { LetsWait: true, MaxJobs: { } most } } queue ? most - queue.Unfinished : long.MaxValue;
 
     /// <summary>
-    /// For how many jobs an enqueue waits for room, if there is none. 0: it makes no new ones, or its queue does not let it wait or never has so
-    /// much room; then the command itself is to say what comes of it. Changes nothing, so that a key whose time is just over may count as held.
+    /// Returns the number of jobs for which an enqueue must wait if the queue is full. Returns 0 if it creates no jobs, or if the
+    /// queue does not allow waiting or can never hold that many; the command itself then determines the result. This is
+    /// read-only, so a key that has just expired may count as held.
     /// </summary>
     public int WaitsForRoomOf(ReadOnlySpan<byte> enqueue)
     {
@@ -291,7 +316,7 @@ public sealed partial class JobStore : IDisposable
     public bool TryWriteListed(scoped in JobFilter filter, in JobId id, JobParts parts, in MessagePackWriter writer) =>
         _finder.TryWriteListed(filter, id, parts, writer);
 
-    /// <summary>Jobs have something for other shards: the leader is to bring it there.</summary>
+    /// <summary>Whether there are messages for other shards, which the leader must deliver.</summary>
     public bool HasMessages => _outbox.HasMessages;
 
     /// <inheritdoc cref="Outbox.Messages"/>
@@ -324,8 +349,8 @@ public sealed partial class JobStore : IDisposable
     }
 
     /// <summary>
-    /// Lets go of what long payloads and results needed: after each entry and each read, because what every shard of a node kept of its last one
-    /// would add up.
+    /// Releases buffers that grew for large payloads and results. Called after each entry and read, because the buffers of all
+    /// shards on a node would otherwise add up.
     /// </summary>
     public void TrimBuffers()
     {
@@ -336,7 +361,7 @@ public sealed partial class JobStore : IDisposable
         _jobs.TrimBuffers();
     }
 
-    /// <summary>Gives buffers back. The pages are the caller's.</summary>
+    /// <summary>Releases the buffers. The caller owns the pages.</summary>
     public void Dispose()
     {
         _jobs.Dispose();

@@ -3,7 +3,7 @@ using RaftQueue.Pages;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>A part of a <see cref="JobStore"/>: a class for some of what it does. All parts work on the same state.</summary>
+/// <summary>The base class of the components of a <see cref="JobStore"/>, which all operate on the same state.</summary>
 internal abstract class JobStorePart(ShardState state)
 {
     protected readonly ShardState _state = state;

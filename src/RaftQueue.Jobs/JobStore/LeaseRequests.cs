@@ -8,22 +8,22 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>Lease requests.</summary>
+/// <summary>Applies lease requests.</summary>
 internal sealed class LeaseRequests(ShardState state, StateChanges states, QueueLimits limits, JobLifecycle lifecycle, CurrentJobs current, ReadAhead readAhead, ViewWriter views)
     : JobStorePart(state)
 {
-    /// <summary>Where grants come to more than this, room for all of them is made at once.</summary>
+    /// <summary>If the rendered grants exceed this size, buffer space for all of them is reserved in one step.</summary>
     private const int ReservingBytes = 256 * 1024;
 
-    /// <summary>Of a rendered job: its numbers and the name of its queue.</summary>
+    /// <summary>The allowance for a rendered job's numeric fields and queue name.</summary>
     private const int BytesBesideBlobs = 512;
 
-    private long _leasedBytes; // by the entry under way
+    private long _leasedBytes; // Leased by the current entry.
 
-    /// <summary>Of the command under way.</summary>
+    /// <summary>The leases that the current command was granted.</summary>
     public List<LeaseReference> Granted { get; } = [];
 
-    /// <summary>The slot of the idempotency key of the command under way, 0 for none.</summary>
+    /// <summary>The slot of the current command's idempotency key, or 0 if it has none.</summary>
     public long Key { get; set; }
 
     public void BeginEntry() => _leasedBytes = 0;
@@ -37,7 +37,7 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
         return Granted.Count == 0 ? ResultCode.Empty : ResultCode.Ok;
     }
 
-    /// <summary>What is ready, and only where nothing is, what is due soon.</summary>
+    /// <summary>Grants ready jobs. Jobs that are due soon are only pulled ahead if none is ready.</summary>
     private void GrantAll(scoped in LeaseCommand command)
     {
         var room = new LeaseRoom { Jobs = command.MaxJobs, Bytes = command.MaxBytes, Promotions = JobLimits.TimersPerEntry };
@@ -51,7 +51,7 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
         MessagePackReader names = command.Queues;
         for (int i = 0; i < command.QueueCount && room.Jobs > 0; i++)
         {
-            Invariant.That(names.TryReadString(out ReadOnlySpan<byte> name), "the names were read once already");
+            Invariant.That(names.TryReadString(out ReadOnlySpan<byte> name), "the queue names were already validated");
             if (_queues.Find(name) is not { } queue) continue;
             if (isAhead) GrantAhead(queue, command, ref room);
             else GrantReady(queue, command, ref room);
@@ -68,7 +68,10 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
         }
     }
 
-    /// <summary>The slot of the ready job that is delivered next, 0 when there is none: of those with limits the first that may start, or one without.</summary>
+    /// <summary>
+    /// Returns the slot of the next ready job, or 0 if there is none. It is either the first job with limits that may start, or
+    /// the first job without limits.
+    /// </summary>
     private long NextReady(QueueState queue, scoped ref LeaseRoom room)
     {
         if (states.Limited.NextReserved(queue) is not 0 and long reserved) return reserved;
@@ -82,7 +85,9 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     private static (int Priority, bool IsNew, long RunAt, ulong Sequence) PlaceOf(in JobRecord job) =>
         (-job.Priority, !job.Has(JobFlags.Returned), job.RunAt, job.Sequence);
 
-    /// <summary>The earliest scheduled within the horizon, whatever their priority; never a retry.</summary>
+    /// <summary>
+    /// Grants the earliest scheduled jobs within the pull-ahead window, regardless of priority. Retries are never pulled ahead.
+    /// </summary>
     private void GrantAhead(QueueState queue, scoped in LeaseCommand command, scoped ref LeaseRoom room)
     {
         long until = _entry.Now + command.PullAheadMs;
@@ -96,7 +101,9 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
         }
     }
 
-    /// <summary>Grants the job that is next, or ends it if its time is over. False when the request gets no more of this queue.</summary>
+    /// <summary>
+    /// Grants the next job, or ends it if it has expired. Returns false if the request can get no more jobs from this queue.
+    /// </summary>
     private bool TryGrant(QueueState queue, long slot, scoped in LeaseCommand command, scoped ref LeaseRoom room)
     {
         JobRecord job = _jobs.Load(slot);
@@ -108,10 +115,10 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
         return true;
     }
 
-    /// <summary>Not leased in time, and its timer did not get to it.</summary>
+    /// <summary>Returns whether the job expired without being leased, and its timer has not fired yet.</summary>
     private bool IsTooOld(in JobRecord job) => job.Has(JobFlags.Expires) && job.Time <= _entry.Now;
 
-    /// <summary>False when the request has carried out all that it may.</summary>
+    /// <summary>Ends an expired or claimed job. Returns false if the request has used up its budget for such work.</summary>
     private bool TryEnd(QueueState queue, long slot, ref JobRecord job, scoped ref LeaseRoom room)
     {
         if (room.Promotions == 0) return false;
@@ -122,7 +129,7 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
         return true;
     }
 
-    /// <summary>Makes ready what the entry's timers did not get to: up to a bound, in the order of becoming due.</summary>
+    /// <summary>Promotes due jobs that the entry's timers did not reach, in due order and within the request's budget.</summary>
     private void CatchUp(QueueState queue, scoped ref LeaseRoom room)
     {
         while (room.Promotions > 0)
@@ -137,15 +144,16 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     }
 
     /// <summary>
-    /// Takes the job's room. The first job always fits; what does not ends the request. An entry as a whole has a bound as well,
-    /// because its results are held in memory together: a request that gets nothing for that waits for the next one.
+    /// Charges a job to the request's budget. The first job always fits, and a job that does not fit ends the request. The entry
+    /// also has a budget, because its results are in memory together. A request that gets nothing for that reason waits for the
+    /// next entry.
     /// </summary>
     private bool Fits(in JobRecord job, scoped ref LeaseRoom room)
     {
         long bytes = job.Payload.Length + (long)job.Rare.Length + job.Run.Length + views.Dependencies.ResultBytes(job);
         if ((Granted.Count > 0 && bytes > room.Bytes) || (_leasedBytes > 0 && _leasedBytes + bytes > JobLimits.LeasedBytesPerEntry))
         {
-            // Smaller jobs of later queues do not overtake it.
+            // Smaller jobs in later queues must not overtake this job.
             room.Jobs = 0;
             return false;
         }
@@ -179,7 +187,7 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
         }
     }
 
-    /// <summary>Of the grants from <paramref name="first"/> on, as they are rendered.</summary>
+    /// <summary>Returns an upper bound on the rendered size of the grants from <paramref name="first"/> onward.</summary>
     private int MostBytesOfGrantsFrom(int first)
     {
         long bytes = 0;
@@ -192,7 +200,10 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
         return (int)Math.Min(bytes, _entry.Reply.MaxBytes - _entry.Reply.Length);
     }
 
-    /// <summary>Finds those that live of the grants that a key's first request got. They are shown as they are now.</summary>
+    /// <summary>
+    /// Collects the still active leases that the first request with this key was granted. They are rendered in their current
+    /// state.
+    /// </summary>
     public bool HasLivingGrants(in IdempotencyRecord record)
     {
         foreach (LeaseReference grant in MemoryMarshal.Cast<byte, LeaseReference>(_idempotency.ReadResult(record)))
@@ -204,7 +215,7 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
         return Granted.Count > 0;
     }
 
-    /// <summary>What a lease request may still take.</summary>
+    /// <summary>The remaining budget of a lease request.</summary>
     private struct LeaseRoom
     {
         public int Jobs;

@@ -6,12 +6,14 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>The verbs on lease tokens. A repeat of the verb that ended a lease is ok; any other one has lost the lease.</summary>
+/// <summary>
+/// Applies the operations on lease tokens. Repeating the operation that ended a lease succeeds; any other reports a lost lease.
+/// </summary>
 internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifecycle lifecycle, CurrentJobs current, FollowUps followUps) : JobStorePart(state)
 {
-    private bool _wasLate; // the token of the item under way: its lease had run out
+    private bool _wasLate; // Whether the lease of the current item had expired.
 
-    /// <summary>Carries out one item and writes its row.</summary>
+    /// <summary>Applies one item and writes its result row.</summary>
     private delegate void TokenVerb<TItem>(scoped in TItem item, in MessagePackWriter writer)
         where TItem : ITokenItem<TItem>, allows ref struct;
 
@@ -42,7 +44,7 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
         items = command.Items;
         for (int i = 0; i < command.Count; i++)
         {
-            Invariant.That(TItem.TryRead(ref items, out TItem item), "the items were read once already");
+            Invariant.That(TItem.TryRead(ref items, out TItem item), "the items were already validated");
             verb(item, writer);
             lifecycle.TrimAfterFinish();
         }
@@ -121,7 +123,7 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
             if (item.DelayMs > 0) job.RunAt = _entry.Now + item.DelayMs.Value;
             states.Leave(queue, slot, ref job);
             lifecycle.SaveRun(ref job, _state.DistrictOf(job.RunAt));
-            // A job that had its place only because it was pulled ahead must not hold up the jobs that are due.
+            // A job that only had its group slot because it was pulled ahead must not hold up the jobs that are due.
             if (item.DelayMs is null or 0 && job.BorrowsPlace) states.Groups.LeaveGroup(queue, slot, ref job);
             states.Wait(queue, slot, ref job, retry: false);
         }
@@ -170,8 +172,9 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
     }
 
     /// <summary>
-    /// True when the token's lease lives, or ran out and nothing came of that yet, and the verb <paramref name="end"/> may end it. Writes the row
-    /// either way; behind one that is true and has follow-up jobs the caller writes what becomes of these.
+    /// Returns true if the operation <paramref name="end"/> may end the lease, which must be active, or expired without further
+    /// consequences. Always writes the result row. If it returns true and there are follow-ups, the caller must append their
+    /// results.
     /// </summary>
     private bool TryEnd(
         LeaseReference lease,
@@ -197,7 +200,9 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
         return live;
     }
 
-    /// <summary>The verb would count, but for a job that is to follow. Then the lease stays as it is.</summary>
+    /// <summary>
+    /// Returns whether an otherwise valid operation is rejected because of a follow-up job. The lease is then left unchanged.
+    /// </summary>
     private bool IsRefused(LeaseReference lease, LeaseEnd end, ReadOnlySpan<byte> jobs, in MessagePackWriter writer)
     {
         if (!Counts(lease, end, out JobRecord job, out _, out _)) return false;
@@ -213,7 +218,7 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
         return true;
     }
 
-    /// <summary>The lease lives, or lives again.</summary>
+    /// <summary>Returns whether the lease is active, reinstating it if the call is late but still valid.</summary>
     private bool TryTakeUp(LeaseReference lease, LeaseEnd end, out JobRecord job, out QueueState queue)
     {
         bool counts = Counts(lease, end, out job, out queue, out _wasLate);
@@ -222,8 +227,9 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
     }
 
     /// <summary>
-    /// A late call counts until the job is leased again or is other work. Of a job that died meanwhile only an ack does, and a late extend needs a free
-    /// slot of the queue's <c>concurrency</c>, room in the job's limits and some time left for the attempt.
+    /// A call after the lease expired is valid until the job is leased again or its work has changed. If the job has died in the
+    /// meantime, only an ack is valid. A late extend also needs a free slot in the queue's <c>concurrency</c>, permits from the
+    /// job's limits, and time left for the attempt.
     /// </summary>
     private bool Counts(LeaseReference lease, LeaseEnd end, out JobRecord job, out QueueState queue, out bool isLate)
     {
@@ -236,7 +242,10 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
         return isLate;
     }
 
-    /// <summary>When false, <paramref name="job"/> is the job without that lease, or has no sequence when there is none.</summary>
+    /// <summary>
+    /// Returns whether the lease is active. If not, <paramref name="job"/> is still loaded, or has sequence 0 if it does not
+    /// exist.
+    /// </summary>
     private bool TryLive(LeaseReference lease, out JobRecord job, out QueueState queue)
     {
         if (current.TryTouch(lease.Slot, lease.Sequence, out job, out queue))

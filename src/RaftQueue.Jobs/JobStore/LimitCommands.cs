@@ -4,10 +4,10 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>What named limits allow, set and shown.</summary>
+/// <summary>Sets and reads named limits.</summary>
 internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
 {
-    /// <summary>The result says whether the limit is new, and what it is; nothing of one that was taken back.</summary>
+    /// <summary>The result contains whether the limit is new, and its view. It is empty for a deletion.</summary>
     public ResultCode Put(ReadOnlySpan<byte> body)
     {
         if (!PutLimitCommand.TryRead(body, out PutLimitCommand command)) return ResultCode.InvalidCommand;
@@ -33,7 +33,7 @@ internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
         return ResultCode.Ok;
     }
 
-    /// <summary>Writes a limit that was set as a <see cref="LimitView"/>. False when there is none of this name.</summary>
+    /// <summary>Writes a configured limit as a <see cref="LimitView"/>. Returns false if there is none with this name.</summary>
     public bool TryWrite(ReadOnlySpan<byte> name, in MessagePackWriter writer)
     {
         if (_state.Limits.Get(name) is not { } limit) return false;
@@ -41,7 +41,10 @@ internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
         return true;
     }
 
-    /// <summary>Writes up to so many limits behind a name, in ordinal order, and returns how many. The first to reach the bytes is the last.</summary>
+    /// <summary>
+    /// Writes up to <paramref name="limit"/> limits after a name, in ordinal order, and returns their number. Stops after the one
+    /// that reaches <paramref name="maxBytes"/>.
+    /// </summary>
     public int Write(ReadOnlySpan<byte> afterName, int limit, int maxBytes, PooledBuffer into)
     {
         int written = 0;

@@ -7,13 +7,14 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Jobs that are moved to another queue: each is cancelled, and goes on there as a new job, in one step or through the <see cref="Outbox"/>. No limit of the
-/// other queue refuses it, so that none is lost on its way.
+/// Moves jobs to another queue. Each job is cancelled and recreated there, either atomically or through the <see cref="Outbox"/>.
+/// The destination's limits never reject a moved job, so that none is lost in transit.
 /// </summary>
 internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueues enqueues, ViewWriter views) : JobStorePart(state)
 {
     /// <summary>
-    /// False for a job that depends on others, whose results it would miss, or that others wait for: they would miss it. Likewise for one that is there already.
+    /// Returns false if the job is already in the destination queue, or has dependencies or dependents, which a move would
+    /// disconnect.
     /// </summary>
     public bool TryMove(QueueState queue, long slot, ref JobRecord job, byte[] to)
     {
@@ -28,7 +29,7 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
         {
             var reader = new MessagePackReader(content.WrittenSpan);
             MovedJobCommand moved = default;
-            Invariant.That(MovedJobCommand.TryReadContent(ref reader, ref moved), "a job that was taken can be read");
+            Invariant.That(MovedJobCommand.TryReadContent(ref reader, ref moved), "a moved job that was just encoded can be read");
             there.Id = TakeIn(moved);
             HasArrived(slot, job.Sequence, there);
         }
@@ -37,11 +38,15 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
             _state.Send(_state.ShardOf(to), CommandType.MovedJob, content.WrittenSpan);
         }
 
-        views.ShowAwaited(slot, _jobs.Load(slot)); // once more, as it is now: it may not be kept
+        // Render the job again in its final state, because it may not be retained.
+        views.ShowAwaited(slot, _jobs.Load(slot));
         return true;
     }
 
-    /// <summary>The result says as which job it goes on. Refused while its predecessor has not arrived; the sender repeats both.</summary>
+    /// <summary>
+    /// The result is a reference to the new job. The command is rejected until its predecessor has arrived, and the sender
+    /// retries both.
+    /// </summary>
     public ResultCode Apply(ReadOnlySpan<byte> body)
     {
         if (!MovedJobCommand.TryRead(body, out MovedJobCommand moved)) return ResultCode.InvalidCommand;
@@ -52,7 +57,7 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
         return ResultCode.Ok;
     }
 
-    /// <summary>It is known as which job one goes on that was moved.</summary>
+    /// <summary>Records in a moved job which new job replaces it.</summary>
     public void HasArrived(long slot, ulong sequence, scoped in JobReference there)
     {
         if (!_jobs.TryLoad(slot, sequence, out JobRecord job) || job.Has(JobFlags.Ghost)) return;
@@ -80,7 +85,7 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
 
     /// <summary>
     /// A job that is not due yet keeps its due time, so that a move never makes it run early. The head of a group that is waiting
-    /// for another attempt is due at once: its copy would otherwise fall behind the rest of the group.
+    /// for a retry is due immediately, because its copy would otherwise be ordered after the rest of the group.
     /// </summary>
     private void Write(in MessagePackWriter writer, byte[] to, QueueState queue, long slot, in JobRecord job)
     {

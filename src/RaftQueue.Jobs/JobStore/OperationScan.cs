@@ -20,7 +20,7 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
     /// </summary>
     /// <param name="operation">An operation that is scanning.</param>
     /// <param name="filter">The operation's filter.</param>
-    /// <param name="pointsLeft">What is left of the turn; bounds the read-ahead.</param>
+    /// <param name="pointsLeft">The remaining budget of this turn, which bounds the read-ahead.</param>
     public int Step(RunningOperation operation, scoped in JobFilter filter, int pointsLeft)
     {
         ref OperationRecord record = ref operation.Record;

@@ -8,14 +8,14 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// What this shard has for others: jobs that died and go on in a dead letter queue there, jobs that follow one that ended here, and word of jobs that others
-/// wait for. The leader brings each
-/// message there, and then says here what came of it (<see cref="CommandType.Delivered"/>). The other shard takes it under an idempotency key, so that a
-/// repeat, by this leader or the next one, has no second effect. Until then a dead job does not expire and cannot be retried or acked.
+/// The messages from this shard to other shards: dead letters, follow-up jobs, and status reports for dependencies. The leader
+/// delivers each message and then records the result in this shard (<see cref="CommandType.Delivered"/>). The receiver
+/// deduplicates messages by idempotency key, so redelivery by this leader or the next has no effect. Until its dead letter is
+/// delivered, a dead job does not expire and cannot be retried or acked.
 /// </summary>
 internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters letters, MovedJobs moved) : JobStorePart(state)
 {
-    /// <summary>Nothing is sent before it is known how many shards there are.</summary>
+    /// <summary>Whether there are messages to send. Nothing is sent until the number of shards is known.</summary>
     public bool HasMessages => _timers.MessageCount > 0 && _state.Settings.Shards > 0;
 
     /// <summary>
@@ -42,7 +42,7 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
         return ResultCode.Ok;
     }
 
-    /// <summary>The job that was moved says as which one it goes on, if it is still remembered.</summary>
+    /// <summary>Records the new job in the moved one, if the moved job is still retained.</summary>
     private void NoteArrival(byte[] content, scoped in JobReference there)
     {
         var reader = new MessagePackReader(content);

@@ -5,8 +5,9 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Setting up queues, pausing and deleting them. A deleted queue and its jobs are gone for everybody at once, and its name is free. A purge gives
-/// their pages back, and what is leased, which that does not find, goes when its token is used or its lease ends.
+/// Configures, pauses and deletes queues. A deleted queue and its jobs disappear immediately for all clients, and its name can be
+/// reused. A purge then frees their pages. It skips leased jobs, which are removed when their token is used or their lease
+/// expires.
 /// </summary>
 internal sealed class QueueCommands(ShardState state, StateChanges states, QueueLimits limits, JobLifecycle lifecycle, BulkOperations bulk, ViewWriter views)
     : JobStorePart(state)
@@ -26,7 +27,7 @@ internal sealed class QueueCommands(ShardState state, StateChanges states, Queue
         queue ??= _queues.Create(command.Queue);
         PutSettings(queue, merged.WrittenSpan, parsed.Defaults.Limits);
         lifecycle.TrimLater(queue);
-        _entry.Wake(queue); // it may give more than before
+        _entry.Wake(queue); // The new settings may allow more leases.
         return views.ShowQueue(queue, created);
     }
 
@@ -59,9 +60,9 @@ internal sealed class QueueCommands(ShardState state, StateChanges states, Queue
         return ResultCode.Ok;
     }
 
-    /// <summary>Replaces the settings by an encoded map that can be parsed; empty for none.</summary>
+    /// <summary>Replaces a queue's settings.</summary>
     /// <param name="queue">The queue to change.</param>
-    /// <param name="map">The new settings.</param>
+    /// <param name="map">The new settings as a valid encoded map, or empty for none.</param>
     /// <param name="newLimits">Their <c>defaults.limits</c>.</param>
     private void PutSettings(QueueState queue, ReadOnlySpan<byte> map, ReadOnlySpan<byte> newLimits)
     {

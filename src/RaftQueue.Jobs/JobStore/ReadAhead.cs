@@ -9,21 +9,21 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// What is going to be touched, and is not in memory, is asked of the disk together: a hundred jobs then wait for it about as long as
-/// one. Reads pages and changes none, so that it is not part of what an entry does.
+/// Prefetches pages that will be accessed soon in one batch, so that a hundred jobs wait for the disk about as long as one. It
+/// never modifies pages, so it has no effect on the result of an entry.
 /// </summary>
 internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
 {
-    private const int MostTokens = 1_024; // of an entry
+    private const int MostTokens = 1_024; // Per entry.
 
     private readonly TreeEntry[] _soon = new TreeEntry[PageStore.MostPrefetched];
-    private readonly List<PageNumber> _together = []; // pages to be asked for next
-    private bool _asksPlaces;    // among them are some that say where records stand
-    private int _timersAhead;    // how many of the next timers were looked at
-    private DueTree? _promoting; // of this tree the next so many
+    private readonly List<PageNumber> _together = []; // The pages to prefetch next.
+    private bool _asksPlaces;    // Whether the batch includes pages that map slots to record pages.
+    private int _timersAhead;    // How many of the next timers were prefetched.
+    private DueTree? _promoting; // The tree whose next jobs were prefetched.
     private int _promotionsAhead;
-    private int _scanAhead;      // how many of the jobs that a scan reaches next were prefetched
-    private int _selectedAhead;  // the same for the jobs that an operation processes next
+    private int _scanAhead;      // How many of the jobs that a scan reaches next were prefetched.
+    private int _selectedAhead;  // How many of the jobs that an operation processes next were prefetched.
 
     public void BeginEntry()
     {
@@ -35,7 +35,7 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
 
     public void RestartScan() => _scanAhead = 0;
 
-    /// <summary>The jobs whose tokens an entry names.</summary>
+    /// <summary>Prefetches the jobs whose lease tokens appear in an entry.</summary>
     public void Tokens(ReadOnlySpan<byte> commands)
     {
         if (_pages.PrefetchDepth < 2) return;
@@ -71,7 +71,10 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         }
     }
 
-    /// <summary>The page of a job's record. Unless it <paramref name="waits"/>, the one that says which that is, where this is not in memory.</summary>
+    /// <summary>
+    /// Adds the page of a job's record. If the page that maps its slot is not in memory, adds that page instead, unless
+    /// <paramref name="waits"/> is true.
+    /// </summary>
     private void AddRecord(long slot, bool waits)
     {
         PageNumber page;
@@ -82,13 +85,13 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         else if (!_jobs.TryPageOf(slot, out page))
         {
             _asksPlaces = true;
-            if (_together.Contains(page)) return; // it tells of hundreds of jobs
+            if (_together.Contains(page)) return; // One such page maps hundreds of jobs.
         }
 
         _together.Add(page);
     }
 
-    /// <summary>The records of the first in <see cref="_soon"/>.</summary>
+    /// <summary>Prefetches the records of the first <paramref name="count"/> items in <see cref="_soon"/>.</summary>
     private void FetchRecords(int count)
     {
         for (int i = 0; i < count; i++) AddRecord(_soon[i].Value, waits: false);
@@ -97,7 +100,7 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         FetchTogether();
     }
 
-    /// <summary>True when it was to find out where some of the records stand: these can be asked for now.</summary>
+    /// <summary>Prefetches the batch. Returns true if it included slot mappings, whose records can now be prefetched.</summary>
     private bool FetchTogether()
     {
         if (_together.Count > 0) _pages.Prefetch(CollectionsMarshal.AsSpan(_together));
@@ -110,7 +113,9 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     private static bool HasTokens(in CommandFrame frame) => (CommandType)frame.Type
         is CommandType.Ack or CommandType.Nack or CommandType.Extend or CommandType.Release or CommandType.Reschedule or CommandType.Revoke;
 
-    /// <summary>Where rescheduled jobs go: into their queue's tree, anywhere. And all that they have, which goes to another page.</summary>
+    /// <summary>
+    /// Adds the pages that reschedules touch: each job's position in its queue's tree, and its blobs, which move to other pages.
+    /// </summary>
     private void AddDueTimes(ReadOnlySpan<byte> body, ref int left)
     {
         if (!TokenCommand.TryReadStart(body, out TokenCommand command)) return;
@@ -127,7 +132,10 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         }
     }
 
-    /// <summary>The first of a tree, up to a time, with all that granting them reads. Returns how many, at least 1.</summary>
+    /// <summary>
+    /// Prefetches the first jobs of a tree up to a given time, with everything that granting them reads. Returns their number, at
+    /// least 1.
+    /// </summary>
     public int Grants(DueTree tree, long until, int most)
     {
         int count = PrefetchJobs(tree, until, most);
@@ -175,7 +183,7 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// The records of up to <paramref name="maxJobs"/> jobs that a scan reaches next, and the blobs that it needs.
+    /// Prefetches the records of up to <paramref name="maxJobs"/> jobs that a scan reaches next, and the blobs that it needs.
     /// </summary>
     public void Scan(QueueState queue, in OperationRecord operation, in JobFilter filter, int maxJobs)
     {
@@ -191,7 +199,7 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         }
         else
         {
-            // Neighbours in a list mostly share a page: finding the next one seldom waits.
+            // Adjacent jobs in a list usually share a page, so following the links rarely blocks.
             for (long slot = operation.Cursor; slot != 0 && count < depth; slot = _jobs.Load(slot).Next) _soon[count++] = new TreeEntry(0, 0, slot);
         }
 
@@ -203,7 +211,8 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Up to <paramref name="maxJobs"/> jobs that an operation processes next, with all that changing them reads.
+    /// Prefetches up to <paramref name="maxJobs"/> jobs that an operation processes next, with everything that changing them
+    /// reads.
     /// </summary>
     public void Selected(RunningOperation operation, int maxJobs)
     {
@@ -233,7 +242,7 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     private static bool IsForJob(in TreeEntry timer) =>
         Timers.KindOf(timer) is TimerKind.LeaseEnd or TimerKind.Expiry or TimerKind.Retention;
 
-    /// <summary>What is read or freed with a job: the page of each blob, of a long one the first.</summary>
+    /// <summary>Adds the pages that are read or freed with a job: the first page of each blob.</summary>
     private void AddBlobs(in JobRecord job, bool payload)
     {
         Add(job.Run);

@@ -8,15 +8,21 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Recurring schedules. Their times come from the leader, through the log, some ahead. A timer fires the first: in one step it is dropped and its job
-/// enqueued, so that each time is fired once whatever happens to nodes and clocks.
+/// Recurring schedules. The leader computes their run times in advance and replicates them through the log. A timer fires the
+/// earliest time, atomically removing it and enqueuing its job, so that each time fires once regardless of node failures and
+/// clock changes.
 /// </summary>
 internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobStorePart(state)
 {
-    /// <summary>Of some schedules few times are known: the leader is to bring more (<see cref="CommandType.ScheduleTimes"/>).</summary>
+    /// <summary>
+    /// Whether any schedule is running out of known times, so that the leader must add more
+    /// (<see cref="CommandType.ScheduleTimes"/>).
+    /// </summary>
     public bool AwaitsTimes => _schedules.Awaiting.Count > 0;
 
-    /// <summary>Writes the schedule as a <see cref="ScheduleView"/>. False and nothing written when there is none of this name.</summary>
+    /// <summary>
+    /// Writes a schedule as a <see cref="ScheduleView"/>. Returns false, and writes nothing, if there is none with this name.
+    /// </summary>
     public bool TryWrite(ReadOnlySpan<byte> name, in MessagePackWriter writer)
     {
         _pages.BeginStep();
@@ -25,7 +31,10 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         return true;
     }
 
-    /// <summary>Writes schedules as <see cref="JobStore.WriteQueues"/> does queues, as one <see cref="ScheduleView"/> after the other.</summary>
+    /// <summary>
+    /// Writes a page of schedules as consecutive <see cref="ScheduleView"/> values. The parameters work as in
+    /// <see cref="JobStore.WriteQueues"/>.
+    /// </summary>
     public int Write(ReadOnlySpan<byte> afterName, int limit, int maxBytes, PooledBuffer into)
     {
         _pages.BeginStep();
@@ -41,7 +50,9 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         return written;
     }
 
-    /// <summary>Those of which few times are known. To be gone through before the next entry.</summary>
+    /// <summary>
+    /// Returns the schedules that are running out of known times. Must be enumerated before the next entry is applied.
+    /// </summary>
     public IEnumerable<ScheduleTiming> AwaitingTimes()
     {
         _pages.BeginStep();
@@ -56,7 +67,7 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         if (created && _schedules.Count >= JobLimits.MaxSchedules) return ResultCode.SchedulesFull;
         if (created) slot = _schedules.Create(command.Name);
         ScheduleRecord schedule = _schedules.Load(slot);
-        // Who sets up schedules at each start must not put off those that are as they were.
+        // Applications often put their schedules at every startup, which must not postpone the unchanged ones.
         if (created || !SpecOf(schedule).IsDueAs(command.Spec)) _schedules.Restart(slot, ref schedule, ++_state.Root.LastSequence, _entry.Now);
         _schedules.SetSpec(ref schedule, command.EncodedSpec);
         _schedules.Save(slot, ref schedule);
@@ -92,7 +103,7 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         }
     }
 
-    /// <summary>What the leader computed. It counts where the schedule is still as the leader saw it.</summary>
+    /// <summary>Applies the run times that the leader computed. An item is ignored if its schedule has changed since.</summary>
     public ResultCode ApplyTimes(ReadOnlySpan<byte> body)
     {
         var reader = new MessagePackReader(body);
@@ -105,7 +116,7 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
 
         for (int i = 0; i < count; i++)
         {
-            Invariant.That(ScheduleTimesItem.TryRead(ref items, out ScheduleTimesItem item), "the times were read once already");
+            Invariant.That(ScheduleTimesItem.TryRead(ref items, out ScheduleTimesItem item), "the times were already validated");
             if (_schedules.Find(item.Name) is not (not 0 and var slot)) continue;
             ScheduleRecord schedule = _schedules.Load(slot);
             if (schedule.Number != item.Number || schedule.KnownThroughMs != item.AfterMs) continue;
@@ -121,7 +132,7 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         return ResultCode.Ok;
     }
 
-    /// <summary>The first known time has come.</summary>
+    /// <summary>Fires the earliest known time, which is now due.</summary>
     public void Fire(long slot)
     {
         ScheduleRecord schedule = _schedules.Load(slot);
@@ -142,7 +153,7 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         _schedules.Save(slot, ref schedule);
     }
 
-    /// <summary>Enqueues the schedule's job, which changes the schedule.</summary>
+    /// <summary>Enqueues the schedule's job. This modifies the schedule record, so callers must reload it.</summary>
     private ResultCode EnqueueFor(long slot, scoped in ScheduleSpec spec, long time)
     {
         ResultCode code = enqueues.Apply(spec.Enqueue, _schedules.Load(slot).NameText(), time);

@@ -4,7 +4,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>Writes jobs and queues as <see cref="JobView"/> and <see cref="QueueView"/> read them.</summary>
+/// <summary>Encodes jobs and queues in the format that <see cref="JobView"/> and <see cref="QueueView"/> read.</summary>
 internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobStorePart(state)
 {
     private readonly ScratchBuffer _payload = new();
@@ -13,16 +13,15 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
 
     public void TrimBuffers() => _payload.Trim();
 
-    /// <param name="writer">Where it is written.</param>
-    /// <param name="slot">The job's.</param>
-    /// <param name="job">The job.</param>
-    /// <param name="parts">What is shown.</param>
-    /// <param name="mostBytes">A longer payload or result is left out.</param>
+    /// <summary>
+    /// Writes the selected <paramref name="parts"/> of a job. A payload or result longer than <paramref name="mostBytes"/> is
+    /// omitted.
+    /// </summary>
     public void WriteJob(in MessagePackWriter writer, long slot, in JobRecord job, JobParts parts, int mostBytes = int.MaxValue)
     {
         RareFields rare = _jobs.Rare(job);
         _jobs.Run.Load(job.Run);
-        if (rare.MovedTo.Id.Sequence == 0) rare.MovedTo = default; // on its way to another shard
+        if (rare.MovedTo.Id.Sequence == 0) rare.MovedTo = default; // the move to another shard is still in flight
         bool isMoved = !rare.Origin.IsNone || !rare.MovedTo.IsNone;
         bool hasGroup = !rare.Group.IsEmpty;
         ReadOnlySpan<byte> heldBackBy = job.State == JobState.Ready ? limited.HeldBackBy(job) : default;
@@ -62,7 +61,7 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         writer.WriteStringOrNil(heldBackBy);
     }
 
-    /// <summary>As <see cref="DependencyRow"/>s what the job waits or waited for, and then the first that wait for it.</summary>
+    /// <summary>Writes the job's dependencies as <see cref="DependencyRow"/>s, followed by its first dependents.</summary>
     private void WriteDependencies(in MessagePackWriter writer, in JobRecord job, bool areShown, ReadOnlySpan<byte> dependsOn, int mostBytes)
     {
         if (!areShown)
@@ -77,8 +76,9 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
     }
 
     /// <summary>
-    /// A job that was finished just now, for readers who wait for that: it may be gone when the entry is applied. Beyond some bytes an entry none is
-    /// shown here, and who waits finds the job if it is kept.
+    /// Captures a job that has just finished for clients that are waiting for it, because the job may be removed before the entry
+    /// is fully applied. Once an entry has captured too many bytes, further jobs are skipped, and their waiters read the job from
+    /// the store if it is still retained.
     /// </summary>
     public void ShowAwaited(long slot, in JobRecord job)
     {
@@ -168,7 +168,9 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         }
     }
 
-    /// <summary>When the earliest of the jobs that are delivered next, one of each priority, became due; null when no job is ready.</summary>
+    /// <summary>
+    /// Returns the earliest due time among the next jobs to be delivered (one per priority), or null if no job is ready.
+    /// </summary>
     private long? OldestReadyAt(QueueState queue)
     {
         long? oldest = limited.OldestRunAt(queue) is { } runAt ? Math.Min(runAt, _state.Now) : null;
@@ -183,10 +185,12 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         return oldest;
     }
 
-    /// <summary>A job that was changed.</summary>
+    /// <summary>Writes a changed job as the command's result.</summary>
     public void ShowJob(long slot) => WriteJob(new MessagePackWriter(_entry.Reply), slot, _jobs.Load(slot), JobParts.All, JobLimits.ShownBytes);
 
-    /// <summary>The result of a command that set up a queue: whether that is new, and the queue.</summary>
+    /// <summary>
+    /// Writes the result of a command that configured a queue: whether the queue was created, and the queue itself.
+    /// </summary>
     public ResultCode ShowQueue(QueueState queue, bool created)
     {
         _entry.Note(queue.Page.Value);

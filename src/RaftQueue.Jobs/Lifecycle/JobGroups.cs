@@ -4,21 +4,28 @@ using RaftQueue.Jobs.Structures;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Jobs of one group run one at a time, or as many as the queue's <c>groupConcurrency</c> says, in the order in which they became due. A job that has a
-/// place in its group is ready, leased, or waits for another attempt; one that is due and has none is blocked. A place that becomes free goes to the next
-/// in line, which stands behind all that are ready then: so groups take turns.
+/// Enforces job groups. The jobs of a group run one at a time, or up to the queue's <c>groupConcurrency</c>, in the order in
+/// which they became due. A job that holds a group slot is ready, leased or waiting for a retry; a due job without one is
+/// blocked. A freed group slot goes to the first job in the group's wait list, which is queued after all jobs that are already
+/// ready, so groups take turns.
 /// </summary>
 internal sealed class JobGroups(ShardState state, StateChanges states) : JobStorePart(state)
 {
-    /// <summary>At how many jobs of busy groups and full limits a request goes by that pulls jobs ahead.</summary>
+    /// <summary>
+    /// The maximum number of jobs, held back by busy groups or exhausted limits, that a request skips when it pulls jobs ahead.
+    /// </summary>
     private const int MostPassedAhead = 100;
 
-    /// <summary>By what the store knows a group, and in which order a purge goes through them.</summary>
+    /// <summary>
+    /// Returns the number that identifies a group in the store. A purge visits groups in the order of these numbers.
+    /// </summary>
     public long GroupNumber(ReadOnlySpan<byte> group) => _state.NumberOf(group);
 
     public long GroupOf(in JobRecord job) => GroupNumber(_jobs.Rare(job).Group);
 
-    /// <summary>A job that is due takes a place in its group. False when it is blocked, and saved.</summary>
+    /// <summary>
+    /// Acquires a group slot for a due job. Returns false if the job had to be blocked, in which case it has been saved.
+    /// </summary>
     public bool TryEnterGroup(QueueState queue, long slot, ref JobRecord job)
     {
         if (!job.Has(JobFlags.Grouped) || job.Has(JobFlags.HasPlace)) return true;
@@ -38,7 +45,7 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
         return false;
     }
 
-    /// <summary>No job waits in line before a newcomer, and a place is free.</summary>
+    /// <summary>Returns whether the group has a free slot and an empty wait list.</summary>
     public static bool IsOpen(QueueState queue, long group) =>
         queue.Groups.HasRoom(group, queue.Settings.GroupConcurrency) && queue.Groups.FirstWaiting(group) == 0;
 
@@ -48,7 +55,10 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
         job.Set(JobFlags.HasPlace);
     }
 
-    /// <summary>The job is finished, or is to wait for its turn anew; it stands in no list. Its place goes to the next in line.</summary>
+    /// <summary>
+    /// Passes the job's group slot to the next waiting job, because the job has finished or must wait for its turn again. The job
+    /// must not be in any list.
+    /// </summary>
     public void LeaveGroup(QueueState queue, long slot, ref JobRecord job)
     {
         if (!job.Has(JobFlags.HasPlace)) return;
@@ -58,7 +68,7 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
         TryLetIn(queue, group);
     }
 
-    /// <summary>The next in line gets a place. False when no job waits or no place is free.</summary>
+    /// <summary>Gives a group slot to the first waiting job. Returns false if no job is waiting or no slot is free.</summary>
     public bool TryLetIn(QueueState queue, long group)
     {
         long slot = queue.Groups.FirstWaiting(group);
@@ -68,7 +78,7 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
         return true;
     }
 
-    /// <summary>The queue has other settings than before: groups may have more places.</summary>
+    /// <summary>Schedules the admission of waiting jobs if a settings change has raised the group concurrency.</summary>
     public void LetInLater(QueueState queue, int placesBefore)
     {
         if (queue.Settings.GroupConcurrency <= placesBefore) return;
@@ -78,7 +88,7 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
         _timers.Insert(TimerKind.Groups, _entry.Now, 0, queue.Page.Value);
     }
 
-    /// <summary>One job is let in, or its group passed over; the timer stays until there is no further group.</summary>
+    /// <summary>Admits one job, or advances to the next group. The timer remains until all groups have been visited.</summary>
     public void LetInNext(QueueState queue, in TreeEntry timer)
     {
         _queues.MarkDirty(queue);
@@ -94,8 +104,9 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     }
 
     /// <summary>
-    /// The earliest job that is scheduled until then and not held back by its group or a limit. <paramref name="passed"/> has the group of each job
-    /// that was, and <paramref name="entry"/> is the last of them. Later jobs of those groups must not overtake them.
+    /// Finds the earliest job that is scheduled no later than <paramref name="until"/> and is not held back by its group or a
+    /// limit. <paramref name="passed"/> collects the group of each skipped job, and <paramref name="entry"/> is the last job
+    /// examined. Later jobs of those groups must not overtake the skipped ones.
     /// </summary>
     public bool TryFirstAhead(QueueState queue, long until, ref TreeEntry entry, ref List<long?>? passed)
     {

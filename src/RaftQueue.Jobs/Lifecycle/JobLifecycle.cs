@@ -4,33 +4,31 @@ using RaftQueue.Jobs.Views;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// The ways of a job from one state to the next, as the table in docs/architecture.md shows them. Each method here that ends in a state saves the job:
-/// the caller's copy is stale afterwards.
+/// Implements the job state transitions listed in docs/architecture.md. Every method that puts a job into a new state also saves
+/// it, so the caller's copy is stale afterwards.
 /// </summary>
 internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueLimits limits, JobLifecycle.JobEnded ended) : JobStorePart(state)
 {
     private readonly StateChanges _states = states;
     private readonly JobGroups _groups = states.Groups;
 
-    private QueueState? _finishedIn; // the queue that got a finished job last: it may keep too many now
+    private QueueState? _finishedIn; // the queue in which a job finished last, which may now exceed its retention limit
 
-    /// <summary>What else is to be done when a job has come to an end and is saved.</summary>
+    /// <summary>Called after a job has finished and been saved.</summary>
     public delegate void JobEnded(QueueState queue, long slot, ref JobRecord job);
 
     private static ReadOnlySpan<byte> LeaseExpiredText => "lease expired"u8;
 
     private static ReadOnlySpan<byte> TimeoutText => "timeout"u8;
 
-    /// <summary>Takes a scheduled or ready job for a worker and saves it.</summary>
-    /// <param name="queue">The job's.</param>
-    /// <param name="slot">The job's.</param>
-    /// <param name="job">The job.</param>
-    /// <param name="leaseMs">How long it is the worker's, unless an attempt may not take as long.</param>
-    /// <param name="worker">Its name.</param>
-    /// <param name="leaseKey">The slot of the idempotency key that the job is asked for under; 0 for none.</param>
+    /// <summary>Leases a scheduled or ready job to a worker and saves it.</summary>
+    /// <param name="leaseMs">The lease duration, which is capped at the job's timeout.</param>
+    /// <param name="worker">The worker's name.</param>
+    /// <param name="leaseKey">The slot of the lease request's idempotency key, or 0 if there is none.</param>
     public void Grant(QueueState queue, long slot, ref JobRecord job, long leaseMs, ReadOnlySpan<byte> worker, long leaseKey)
     {
-        _states.Limited.Take(job, starts: true); // before it leaves its line, and the next is looked at
+        // must happen before the job leaves its wait list, which evaluates the next job
+        _states.Limited.Take(job, starts: true);
         _states.Leave(queue, slot, ref job);
         _states.DisarmExpiry(slot, ref job);
         job.BorrowsPlace = job.Has(JobFlags.Grouped) && !job.Has(JobFlags.HasPlace);
@@ -56,7 +54,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     }
 
     /// <summary>
-    /// Writes down how the running attempt ended: as cancelled when that was asked for and it did not succeed. The job is still counted as leased.
+    /// Records the outcome of the running attempt. If cancellation was requested, any outcome but success is recorded as
+    /// cancelled. The job is still counted as leased afterwards.
     /// </summary>
     public void EndAttempt(QueueState queue, ref JobRecord job, LeaseEnd end, AttemptOutcome outcome, ReadOnlySpan<byte> error)
     {
@@ -68,19 +67,24 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         if (outcome != AttemptOutcome.Released) _entry.Output.Ran.Add((queue.Name, _entry.Now - _jobs.Run.StartedAt));
     }
 
-    /// <summary>Loads the run data. The idempotency key of the lease request goes with the last of its leases.</summary>
+    /// <summary>
+    /// Loads the job's run data and releases its reference to the lease request's idempotency key, which is removed when its last
+    /// lease ends.
+    /// </summary>
     public void EndLease(in JobRecord job)
     {
         _jobs.Run.Load(job.Run);
         if (_jobs.Run.LeaseKey != 0) _idempotency.LeaseEnded(_jobs.Run.LeaseKey);
     }
 
-    /// <summary>Keeps what <see cref="EndAttempt"/> loaded and changed, in the district that the job goes to.</summary>
+    /// <summary>
+    /// Saves the run data that <see cref="EndAttempt"/> loaded and modified, in the district to which the job is moving.
+    /// </summary>
     public void SaveRun(ref JobRecord job, int district = 0) => job.Run = _jobs.Run.Save(job.Run, district);
 
     /// <summary>
-    /// Ends the job. <paramref name="runLoaded"/>: its run data are in <see cref="JobTable.Run"/> with changes to keep, and its version
-    /// was raised.
+    /// Moves the job to a final state. If <paramref name="runLoaded"/> is true, <see cref="JobTable.Run"/> already holds the
+    /// job's modified run data and the job's version has already been incremented.
     /// </summary>
     public void Finish(QueueState queue, long slot, ref JobRecord job, JobState state, JobReason reason, bool runLoaded)
     {
@@ -103,7 +107,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
             ? rare.KeepDeadMs ?? _state.Settings.DefaultKeepDeadMs
             : rare.KeepMs ?? _state.Settings.DefaultKeepMs);
         _timers.Insert(TimerKind.Retention, job.Time, job.Sequence, slot);
-        // Those that it stood with are gone soon, and would leave it a page for itself.
+        // A dead job outlives the jobs that share its page, and would otherwise keep that page allocated on its own.
         if (state == JobState.Dead) _jobs.Move(slot, ref job, _state.DistrictOf(job.Time), _state.IsLarge);
         job.State = state;
         job.Reason = reason;
@@ -116,7 +120,9 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _finishedIn = queue;
     }
 
-    /// <summary>Ends a job that waits, and asks for the end of one that is leased. False when there is nothing left to do.</summary>
+    /// <summary>
+    /// Cancels a waiting job, or requests the cancellation of a leased one. Returns false if there is nothing to do.
+    /// </summary>
     public bool TryCancel(QueueState queue, long slot, ref JobRecord job)
     {
         if (job.State.IsFinished() || (job.State == JobState.Leased && job.Has(JobFlags.CancelRequested))) return false;
@@ -132,7 +138,9 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         return true;
     }
 
-    /// <summary>An attempt is over, and with it the job if its end was asked for meanwhile.</summary>
+    /// <summary>
+    /// Finishes the job as cancelled if that was requested during the attempt that has just ended. Returns whether it did.
+    /// </summary>
     public bool EndsCancelled(QueueState queue, long slot, ref JobRecord job)
     {
         if (!job.Has(JobFlags.CancelRequested)) return false;
@@ -140,7 +148,10 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         return true;
     }
 
-    /// <summary>A failed attempt is over: cancelled if that was asked for, dead without attempts left, else <c>false</c>: it goes on.</summary>
+    /// <summary>
+    /// Finishes the job after a failed attempt: as cancelled if that was requested, or as dead if <paramref name="dead"/> is set
+    /// or no attempts remain. Returns false if the job should be retried.
+    /// </summary>
     public bool EndsWithFailure(QueueState queue, long slot, ref JobRecord job, bool dead)
     {
         if (EndsCancelled(queue, slot, ref job)) return true;
@@ -150,7 +161,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         return true;
     }
 
-    /// <summary>After a failed attempt; without a delay of its own the job waits for its back-off.</summary>
+    /// <summary>Schedules the retry after a failed attempt. Without an explicit delay, the job's backoff applies.</summary>
     public void WaitForRetry(QueueState queue, long slot, ref JobRecord job, long? delayMs)
     {
         RetryPolicy retry = _jobs.Rare(job).Retry ?? RetryPolicy.Default;
@@ -159,7 +170,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _states.Wait(queue, slot, ref job, retry: true);
     }
 
-    /// <summary>When the attempt that began last has taken as long as it may.</summary>
+    /// <summary>Returns the time at which the most recent attempt reaches the job's timeout.</summary>
     public long LatestEnd(in JobRecord job)
     {
         if (_jobs.Rare(job).TimeoutMs is not { } timeoutMs) return long.MaxValue;
@@ -168,7 +179,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     }
 
     /// <summary>
-    /// A lease ran out: a failed attempt like any other, but that a late call with its token still counts unless the attempt took too long.
+    /// Handles an expired lease as a failed attempt. Unlike after other failures, a late call with the lease's token is still
+    /// accepted, unless the attempt exceeded the job's timeout.
     /// </summary>
     public void ExpireLease(QueueState queue, long slot, ref JobRecord job)
     {
@@ -188,8 +200,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     }
 
     /// <summary>
-    /// A call with the token of a lease that ran out came before anything else happened to the job: it is leased as it was, and the call goes on
-    /// as in time. What the queue counted stays counted, and a unique key that the job's death freed stays free.
+    /// Restores an expired lease whose token arrived before anything else happened to the job, so that the call proceeds as if it
+    /// had been on time. The queue's counters are not rolled back, and a unique key that the job's death released stays released.
     /// </summary>
     public void UndoExpiry(QueueState queue, long slot, ref JobRecord job)
     {
@@ -210,20 +222,20 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _jobs.Save(slot, job);
     }
 
-    /// <summary>The job is other work now, or begins anew: the token of a lease that ran out is of no use any more.</summary>
+    /// <summary>Invalidates the token of an expired lease, because the job has been changed or restarted.</summary>
     public static void ForgetExpiry(ref JobRecord job)
     {
         if (job.LastEnd == LeaseEnd.Expiry) job.LastEnd = LeaseEnd.None;
     }
 
-    /// <summary>Not leased in time.</summary>
+    /// <summary>Marks the job as dead because it was not leased in time.</summary>
     public void Kill(QueueState queue, long slot, ref JobRecord job) =>
         Finish(queue, slot, ref job, JobState.Dead, JobReason.Expired, runLoaded: false);
 
-    /// <summary>A finished job is gone for readers; the record stays while it holds a key.</summary>
+    /// <summary>Makes a finished job invisible to readers. Its record is kept for as long as it holds a unique key.</summary>
     public void Forget(QueueState queue, long slot, ref JobRecord job)
     {
-        if (job.State == JobState.Leased) EndLease(job); // of a deleted queue
+        if (job.State == JobState.Leased) EndLease(job); // the job's queue has been deleted
         if (!_state.Dependencies.IsEmpty) Unlink(slot, job);
         _states.Leave(queue, slot, ref job);
         _states.Gone(queue, slot, job);
@@ -237,7 +249,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         job.Set(JobFlags.Ghost);
         queue.Record.HeldKeys++;
         StateChanges.StopAwaiting(ref job);
-        if (!job.State.IsFinished()) job.State = JobState.Cancelled; // deleted: the rest of it must not be taken for a job that waits
+        // the job was deleted, and its remaining record must not look like a waiting job
+        if (!job.State.IsFinished()) job.State = JobState.Cancelled;
         _jobs.SetPayload(ref job, PayloadKind.None, default);
         _jobs.FreeBlob(job.Run);
         job.Run = default;
@@ -245,7 +258,10 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _jobs.Save(slot, job);
     }
 
-    /// <summary>A job that is gone has failed for good unless it succeeded, and no longer keeps the results of its dependencies.</summary>
+    /// <summary>
+    /// Detaches a removed job from the dependency graph. The job counts as permanently failed unless it succeeded, and no longer
+    /// retains the results of its dependencies.
+    /// </summary>
     private void Unlink(long slot, in JobRecord job)
     {
         _state.Dependencies.JobLost(job.Sequence, _entry.Now);
@@ -254,7 +270,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
             _state.Dependencies.RemoveDependent(stored[i], DependencyLink.OfJob(stored[i], job.Sequence, slot, stored.RunsAfterFailure));
     }
 
-    /// <summary>A job is gone, whatever its state; a leased one only with its queue.</summary>
+    /// <summary>Deletes a job in any state. A leased job is deleted only together with its queue.</summary>
     public void Delete(QueueState queue, long slot, ref JobRecord job)
     {
         if (!job.State.IsFinished()) _entry.Output.Finished.Add(new JobId(job.Sequence, _state.Shard, slot));
@@ -263,7 +279,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         Forget(queue, slot, ref job);
     }
 
-    /// <summary>The job goes on in another queue, and is cancelled here. A dead one is remembered for as long as it would have been.</summary>
+    /// <summary>Cancels a job that has moved to another queue. A dead job keeps its original retention time.</summary>
     public void Move(QueueState queue, long slot, ref JobRecord job, scoped in JobReference movedTo)
     {
         if (!job.State.IsFinished())
@@ -276,7 +292,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _finishedIn = queue;
     }
 
-    /// <summary>The job holds its key no longer. The caller saves it.</summary>
+    /// <summary>Releases the job's unique key. The caller must save the job.</summary>
     public void ReleaseKey(long slot, ref JobRecord job)
     {
         ReadOnlySpan<byte> key = _jobs.Rare(job).UniqueKey;
@@ -297,7 +313,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _jobs.Free(slot, job);
     }
 
-    /// <summary>The window of a job's key is over; takes its timer back.</summary>
+    /// <summary>Releases a unique key whose window has ended, and removes its timer.</summary>
     public void EndWindow(long slot)
     {
         JobRecord job = _jobs.Load(slot);
@@ -317,8 +333,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     }
 
     /// <summary>
-    /// Forgets the oldest finished job when the queue that got the last one keeps too many; were it more than one, a timer goes on.
-    /// Only after the caller has shown the finished job.
+    /// Evicts the oldest finished job if the queue in which a job finished last retains too many. A timer evicts any further
+    /// excess. Call this only after the finished job has been written to the result.
     /// </summary>
     public void TrimAfterFinish()
     {
@@ -351,8 +367,9 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     }
 
     /// <summary>
-    /// What a dead job is until it is forgotten: cancelled when it has moved. While it is on its way only the name of the queue is known, which stays
-    /// whatever becomes of the setting.
+    /// Sets the state in which a finished job is retained until <paramref name="forgetAt"/>: cancelled if it has moved, otherwise
+    /// dead. While a move is in flight, <paramref name="movedTo"/> holds only the target queue's name, which later settings
+    /// changes do not affect.
     /// </summary>
     public void Stay(QueueState queue, long slot, ref JobRecord job, JobState state, long forgetAt, scoped in JobReference movedTo)
     {

@@ -5,12 +5,15 @@ using RaftQueue.Jobs.Structures;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Jobs with named limits. A job starts when each of its limits has room; one that is held back stays ready, and others go by. In their order those with the
-/// same limits keep to each other. Of all lines that one limit holds back in a queue, one is open when there is room: it is asked first, and then opens the next.
+/// Schedules ready jobs that have named limits. A job starts when each of its limits has a free permit; a job that is held back
+/// stays ready while other jobs overtake it. Jobs with the same set of limits share a wait list and keep their relative order.
+/// When a limit has capacity again, one of the wait lists that it holds in a queue is opened. That list is tried first and then
+/// opens the next one.
 /// </summary>
 internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
 {
-    // An order: 4 bits for the priority, the highest first; 1 bit that jobs which were handed back lack; 51 bits of a turn, or of their sequence.
+    // Layout of a sort key: 4 bits of priority (highest first), 1 bit that is clear for returned jobs, and 51 bits of the job's
+    // turn or, for a returned job, its sequence.
     private const int TurnBits = 51;
 
     private const int MaxHeldBy = 10;
@@ -24,7 +27,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
 
     public PermitReservations Reservations { get; } = new(state);
 
-    /// <summary>The job is ready: it takes its place in its line.</summary>
+    /// <summary>Adds a ready job to its wait list.</summary>
     public void Enter(QueueState queue, long slot, ref JobRecord job)
     {
         if (!job.Has(JobFlags.Returned)) job.Previous = ++queue.Record.LastTurn;
@@ -40,7 +43,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         if (wasOpen) PassOn(queue, job);
     }
 
-    /// <summary>The job is not ready any more.</summary>
+    /// <summary>Removes a job that is no longer ready from its wait list.</summary>
     public void Leave(QueueState queue, long slot, ref JobRecord job)
     {
         TreeEntry entry = EntryOf(job, slot);
@@ -56,10 +59,12 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         if (wasOpen) PassOn(queue, job);
     }
 
-    /// <summary>The slot of the first ready job with limits that may start, 0 when there is none. Lines that it finds without room are held from then on.</summary>
-    /// <param name="queue">Where it stands.</param>
-    /// <param name="steps">So many lines may be looked at.</param>
-    /// <param name="wantedJobs">How many more jobs the lease request takes.</param>
+    /// <summary>
+    /// Returns the slot of the first ready job with limits that may start, or 0 if there is none. Wait lists that turn out to
+    /// have no capacity are put on hold.
+    /// </summary>
+    /// <param name="steps">How many more wait lists may be examined.</param>
+    /// <param name="wantedJobs">How many more jobs the lease request accepts.</param>
     public long Next(QueueState queue, ref int steps, int wantedJobs)
     {
         if (queue.Record.ReadyLimited == 0) return 0;
@@ -84,17 +89,19 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// The slot of the job for which permits are reserved, if it has all of them; otherwise 0. Its line may be held.
+    /// Returns the slot of the job for which permits are reserved if all its permits are available, otherwise 0. The job's wait
+    /// list may be on hold.
     /// </summary>
     public long NextReserved(QueueState queue) =>
         PermitReservations.OvertakenJob(queue) is not 0 and long slot && HasRoom(_jobs.Load(slot)) ? slot : 0;
 
-    /// <summary>How many ready jobs the limits may let start; too many rather than too few.</summary>
+    /// <summary>Estimates how many ready jobs the limits allow to start. The estimate may be too high, but not too low.</summary>
     public long Deliverable(QueueState queue) =>
         Math.Max(NextReserved(queue) == 0 ? 0 : 1, Math.Min(queue.Deliverable, QueueWide.ExpectedPermits(queue)));
 
     /// <summary>
-    /// Whether each limit of the job and its queue has a permit. Without <paramref name="starts"/>, rates are ignored.
+    /// Returns whether each limit of the job and its queue has a free permit. Rates are ignored unless <paramref name="starts"/>
+    /// is true.
     /// </summary>
     public bool HasRoom(in JobRecord job, bool starts = true)
     {
@@ -109,7 +116,9 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         return true;
     }
 
-    /// <summary>The first limit of a ready job or its queue that holds the job back; empty for none.</summary>
+    /// <summary>
+    /// Returns the first limit of a ready job or its queue that holds the job back, or an empty span if there is none.
+    /// </summary>
     public ReadOnlySpan<byte> HeldBackBy(in JobRecord job)
     {
         for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext();)
@@ -120,7 +129,10 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         return default;
     }
 
-    /// <summary>The full limits that ready jobs of the queue need: those of the queue, then those with the most jobs.</summary>
+    /// <summary>
+    /// Returns the exhausted limits that ready jobs of the queue need: first the queue's own limits, then those with the most
+    /// jobs.
+    /// </summary>
     public List<(byte[] Name, long Jobs)> HeldBy(QueueState queue)
     {
         long ready = queue.Count(JobState.Ready);
@@ -148,13 +160,13 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         return oldest;
     }
 
-    /// <summary>Whether jobs of the queue wait for permits that another shard is about to lend or refuse.</summary>
+    /// <summary>Returns whether jobs of the queue are waiting for another shard to grant or deny a request for permits.</summary>
     public bool AwaitsResponse(QueueState queue, long now) =>
         (queue.HasLimits && _uses.AwaitsResponse(queue.Limited.QueueHeldBy, now))
         || (queue.Record.ReadyLimited > 0
             && queue.Limited.HoldingLimits().Take(MaxLimitsExamined).Any(limit => _uses.AwaitsResponse(limit, now)));
 
-    /// <summary>A worker gets the job, or has it after all.</summary>
+    /// <summary>Acquires the job's permits when it is leased, or when its expired lease is restored.</summary>
     public void Take(in JobRecord job, bool starts)
     {
         byte[] limits = _state.AllLimitsOf(job);
@@ -170,7 +182,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         if (starts) Reservations.NoteStart(job, limits);
     }
 
-    /// <summary>No worker has the job any more.</summary>
+    /// <summary>Releases the job's permits when its lease ends.</summary>
     public void GiveBack(in JobRecord job)
     {
         if (job.IsLimited) CountLeased(_queues.At(job.Queue), job, -1);
@@ -178,7 +190,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
             _uses.AddRunning(names.Current, -1, _entry.Now);
     }
 
-    /// <summary>A limit may have room: the jobs that it holds back are looked at, those of one queue at a time.</summary>
+    /// <summary>Re-evaluates the jobs held back by a limit that may have capacity again, one queue at a time.</summary>
     public void LookAgain(in TreeEntry timer)
     {
         LimitUses.Offer offer = _uses.LookAt(timer, _entry.Now);
@@ -190,7 +202,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         _entry.Wake(queue);
     }
 
-    /// <summary>Another shard says something about a place of a limit that holds over all of them.</summary>
+    /// <summary>Applies another shard's message about permits of a cluster-wide limit.</summary>
     public ResultCode ApplyPlace(ReadOnlySpan<byte> body)
     {
         if (!LimitPlaceCommand.TryRead(body, out LimitPlaceCommand message)) return ResultCode.InvalidCommand;
@@ -198,7 +210,9 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         return ResultCode.Ok;
     }
 
-    /// <summary>The first of the job's own limits that has no permit for the jobs of its line; empty if each has one.</summary>
+    /// <summary>
+    /// Returns the first of the job's own limits that has no permit for its wait list, or an empty span if all have one.
+    /// </summary>
     private ReadOnlySpan<byte> FirstFullOfLine(in JobRecord job)
     {
         for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext();)
@@ -232,7 +246,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     {
         queue.Limited.AddHead(first, LimitNames.Count(_jobs.LimitsOf(job)) > 1);
         ReadOnlySpan<byte> full = FirstFullOfLine(job);
-        // A place of another shard is asked for when there is a worker for it.
+        // A permit from another shard is requested only once a worker is available, so the list stays open until then.
         if (full.IsEmpty || _uses.LivesElsewhere(full)) queue.Limited.Open(first);
         else Hold(queue, first, full);
     }
@@ -244,10 +258,12 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         _uses.Hold(full, queue.Page, _entry.Now);
     }
 
-    /// <summary>The first of a line is that no longer, or its line is looked at anew. True when it was open.</summary>
-    /// <param name="queue">Where it stands.</param>
-    /// <param name="first">The first of the line.</param>
-    /// <param name="job">Any with the same limits. The first itself may be about to change, and not saved yet.</param>
+    /// <summary>
+    /// Removes a wait list from the open or held set, because its head changes or it is being re-evaluated. Returns true if the
+    /// list was open.
+    /// </summary>
+    /// <param name="first">The head of the wait list.</param>
+    /// <param name="job">Any job with the same limits. The head itself may have unsaved changes.</param>
     private bool Close(QueueState queue, in TreeEntry first, in JobRecord job)
     {
         if (queue.Limited.Close(first)) return true;
@@ -259,11 +275,14 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
             return false;
         }
 
-        Primitives.Invariant.Broken("a line is open or held");
+        Primitives.Invariant.Broken("every wait list is either open or held");
         return false;
     }
 
-    /// <summary>An open line was asked: what its limits hold back beside it is next, now or when there is room.</summary>
+    /// <summary>
+    /// After an open wait list has been tried, opens the next list held by each of its limits, either now or when that limit has
+    /// capacity.
+    /// </summary>
     private void PassOn(QueueState queue, in JobRecord job)
     {
         for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext();)

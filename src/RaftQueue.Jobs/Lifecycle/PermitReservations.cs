@@ -18,14 +18,14 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     /// <summary>Nothing is reserved while one of the job's rates stays exhausted for longer than this.</summary>
     private const long MaxRateWaitMs = 5_000;
 
-    /// <summary>A lease request looks for a nominee among this many lines.</summary>
+    /// <summary>A lease request examines at most this many wait lists to find a nominee.</summary>
     private const int MaxLinesExamined = 32;
 
     private readonly LimitUses _uses = state.LimitUses;
 
     /// <summary>
-    /// The limits on which the lease request in flight has ended a reservation. Their timers reopen held lines only after the
-    /// request, which may need those lines itself.
+    /// The limits on which the current lease request has ended a reservation. Their timers reopen held wait lists only after the
+    /// request, which may need those lists itself.
     /// </summary>
     public List<byte[]> Released { get; } = [];
 
@@ -37,7 +37,9 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     public bool IsRenewalDue(QueueState queue, long now) =>
         MayHaveNominee(queue) && now >= queue.Limited.NominatedAt + RenewAfterMs && FindNominee(queue) != 0;
 
-    /// <summary>A worker asks for jobs of a queue that <see cref="MayHaveNominee"/>.</summary>
+    /// <summary>
+    /// Nominates a job when a worker requests jobs from a queue for which <see cref="MayHaveNominee"/> is true.
+    /// </summary>
     public void Nominate(QueueState queue)
     {
         long slot = FindNominee(queue);
@@ -60,7 +62,9 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     public static long OvertakenJob(QueueState queue) =>
         NomineeOf(queue) is not 0 and long slot && queue.Limited.IsOvertaken ? slot : 0;
 
-    /// <summary>A job has taken a permit of each of these limits.</summary>
+    /// <summary>
+    /// Records that a job has acquired a permit of each of these limits, and starts reserving if it overtook a nominee.
+    /// </summary>
     public void NoteStart(in JobRecord job, ReadOnlySpan<byte> limits)
     {
         for (var names = new LimitNames(limits); names.MoveNext();)
@@ -75,7 +79,7 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         }
     }
 
-    /// <summary>A ready job leaves that state.</summary>
+    /// <summary>Withdraws the nomination of a job that is leaving the ready state.</summary>
     public void Leave(QueueState queue, long slot, in JobRecord job)
     {
         if (NomineeOf(queue) == slot) Withdraw(queue, job);
@@ -106,8 +110,8 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// An unused permit of a rate is lost, so rates are reserved last: after all concurrencies, and after rates with longer
-    /// spans.
+    /// Claims all limits of the job. An unused rate permit is lost, so rates are reserved last: after all concurrency limits, and
+    /// after rates with longer intervals.
     /// </summary>
     private void Claim(long slot, JobRecord job, long untilMs)
     {
@@ -137,7 +141,7 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
 
     private long SpanMsOf(byte[] name) => _state.Limits.For(name)!.Rate?.PerMs ?? 0;
 
-    /// <summary>Another job that has a claim on the limit.</summary>
+    /// <summary>Returns the job that has a claim on the limit, unless it is <paramref name="job"/> itself.</summary>
     private JobRecord? RivalOn(byte[] name, in JobRecord job) =>
         _uses.ClaimOn(name, _entry.Now) is { Slot: not 0 } claim && claim.Sequence != job.Sequence
             ? _jobs.Load(claim.Slot) : null;
@@ -150,12 +154,12 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         return found != 0 && Precedes(_jobs.Load(found), _jobs.Load(plain)) ? found : plain;
     }
 
-    /// <summary>The job needs several permits, and each of its limits can free one.</summary>
+    /// <summary>Returns whether the job needs several permits and none of its limits has a concurrency of zero.</summary>
     private bool IsEligible(long slot) =>
         PermitsOf(_jobs.Load(slot)) is { Count: > 1 } needed
         && needed.TrueForAll(name => _state.Limits.For(name)!.Concurrency != 0);
 
-    /// <summary>The limits of the job and its queue that have a setting.</summary>
+    /// <summary>Returns the limits of the job and its queue for which a setting exists.</summary>
     private List<byte[]> PermitsOf(in JobRecord job)
     {
         var needed = new List<byte[]>();

@@ -2,13 +2,13 @@ using RaftQueue.Jobs.State;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>What keeps jobs of a queue from being leased though they are ready.</summary>
+/// <summary>Enforces the queue settings that keep ready jobs from being leased: pause, concurrency and rate.</summary>
 internal sealed class QueueLimits(ShardState state) : JobStorePart(state)
 {
-    /// <summary>How many jobs more of the queue may be leased now.</summary>
+    /// <summary>Returns how many more jobs of the queue may be leased now.</summary>
     public long LeasesLeft(QueueState queue) => queue.Record.Paused ? 0 : Math.Min(SlotsLeft(queue), PermitsLeft(queue));
 
-    /// <summary>How many jobs more may be leased at the same time.</summary>
+    /// <summary>Returns how many more jobs the queue's concurrency limit allows to be leased.</summary>
     public static long SlotsLeft(QueueState queue)
     {
         if (queue.Settings.Concurrency is not { } most) return long.MaxValue;
@@ -23,7 +23,9 @@ internal sealed class QueueLimits(ShardState state) : JobStorePart(state)
         return Math.Max(0, Math.Min(inSpan, rate.Available(Debt(queue, rate))));
     }
 
-    /// <summary>By the stamp of the entry under way, else of the last one.</summary>
+    /// <summary>
+    /// Returns the token bucket's debt at the timestamp of the current entry or, between entries, of the last one.
+    /// </summary>
     public long Debt(QueueState queue, RateLimit rate) =>
         rate.DebtAfter(queue.Record.Debt, Math.Max(_entry.Now, _state.Root.LastTimestampMs) - queue.Record.DebtAt);
 
@@ -33,7 +35,10 @@ internal sealed class QueueLimits(ShardState state) : JobStorePart(state)
         if (queue.Settings.Rate is { } rate) SetDebt(queue, Debt(queue, rate) + rate.PerMs);
     }
 
-    /// <summary>The queue has other settings than before. What started in the last span counts on; a new limit allows a burst.</summary>
+    /// <summary>
+    /// Resets the token bucket if the queue's rate has changed, which allows a new burst. Jobs started in the last interval still
+    /// count.
+    /// </summary>
     public void ChangeRate(QueueState queue, RateLimit? before)
     {
         if (queue.Settings.Rate != before) SetDebt(queue, 0);
@@ -46,7 +51,7 @@ internal sealed class QueueLimits(ShardState state) : JobStorePart(state)
         AwaitPermit(queue);
     }
 
-    /// <summary>Sets the timer for the next permit if none is left, else takes it back.</summary>
+    /// <summary>Sets the timer for the next permit if none is available, and removes the timer otherwise.</summary>
     public void AwaitPermit(QueueState queue)
     {
         ref long at = ref queue.Record.PermitAt;

@@ -4,16 +4,17 @@ using RaftQueue.Jobs.State;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// A queue's <c>defaults.limits</c>. Jobs do not store these names: every leased job of the queue holds one permit of each limit
-/// that the setting names now. A full limit holds the whole queue, from the lease request that finds it full until it offers a
-/// permit.
+/// Enforces a queue's <c>defaults.limits</c>. Jobs do not store these names: every leased job of the queue holds one permit of
+/// each limit that the setting currently names. An exhausted limit holds the whole queue, from the lease request that finds it
+/// exhausted until it offers a permit.
 /// </summary>
 internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
 {
     private readonly LimitUses _uses = state.LimitUses;
 
     /// <summary>
-    /// How many lease requests are worth proposing. A queue that is not held yet needs one to find its limit full.
+    /// Returns how many lease requests are worth proposing. A queue that is not held yet needs one request to discover that its
+    /// limit is exhausted.
     /// </summary>
     public long ExpectedPermits(QueueState queue)
     {
@@ -25,9 +26,9 @@ internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
         return Math.Max(1, free);
     }
 
-    /// <summary>Returns whether each limit has a free permit. Otherwise the queue is held.</summary>
-    /// <param name="queue">A queue with a job that could start otherwise.</param>
-    /// <param name="wantedJobs">How many more jobs the lease request takes.</param>
+    /// <summary>Returns whether each limit has a free permit, and puts the queue on hold otherwise.</summary>
+    /// <param name="queue">A queue with a job that could otherwise start.</param>
+    /// <param name="wantedJobs">How many more jobs the lease request accepts.</param>
     public bool CheckOrHold(QueueState queue, int wantedJobs)
     {
         for (var names = new LimitNames(queue.Settings.Defaults.Limits); names.MoveNext();)

@@ -3,12 +3,12 @@ using RaftQueue.Jobs.State;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Where a job stands in each state: in a list or a tree of its queue, with a timer, counted. Each method here that ends in a state saves the job:
-/// the caller's copy is stale afterwards.
+/// Maintains the lists, trees, timers and counters that track a job in each state. Every method that puts a job into a new state
+/// also saves it, so the caller's copy is stale afterwards.
 /// </summary>
 internal sealed class StateChanges : JobStorePart
 {
-    private JobState? _before; // what the job under way was; null: it is new
+    private JobState? _before; // the previous state of the job being changed; null for a new job
 
     public StateChanges(ShardState state)
         : base(state)
@@ -21,7 +21,7 @@ internal sealed class StateChanges : JobStorePart
 
     public LimitedJobs Limited { get; }
 
-    /// <summary>Takes the job out of what its present state put it in: list, tree, timer, counter.</summary>
+    /// <summary>Removes the job from the list or tree, timer and counter of its current state.</summary>
     public void Leave(QueueState queue, long slot, ref JobRecord job)
     {
         _operations.BeforeChange(slot, job);
@@ -71,7 +71,7 @@ internal sealed class StateChanges : JobStorePart
         _queues.MarkDirty(queue);
     }
 
-    /// <summary>The job is in its new state.</summary>
+    /// <summary>Counts the job in its new state and publishes the transition.</summary>
     public void Enter(QueueState queue, long slot, in JobRecord job)
     {
         queue.Count(job.State)++;
@@ -79,7 +79,7 @@ internal sealed class StateChanges : JobStorePart
         Tell(queue, slot, job, job.State);
     }
 
-    /// <summary>The job is gone for readers, whose state it has left.</summary>
+    /// <summary>Publishes the removal of a job that has already left its state.</summary>
     public void Gone(QueueState queue, long slot, in JobRecord job)
     {
         if (job.State.IsFinished()) _before = null;
@@ -94,8 +94,8 @@ internal sealed class StateChanges : JobStorePart
     }
 
     /// <summary>
-    /// Into a tree until <see cref="JobRecord.RunAt"/>, or behind the ready ones when that has come and no job of the queue that
-    /// became due earlier is still on its way. A job that waits for others goes on with that.
+    /// Schedules the job for <see cref="JobRecord.RunAt"/>. If the job is already due and no earlier job of the queue is still
+    /// waiting to be promoted, it becomes ready immediately. A job with unmet dependencies stays blocked.
     /// </summary>
     public void Wait(QueueState queue, long slot, ref JobRecord job, bool retry)
     {
@@ -106,7 +106,8 @@ internal sealed class StateChanges : JobStorePart
         }
 
         bool overtakes = queue.Scheduled.HasDue(_entry.Now) || queue.Retries.HasDue(_entry.Now);
-        // Retries that are due at once go through their tree as well, which brings those of one moment into the order of enqueue.
+        // Retries always pass through their tree, even if they are due immediately, so that retries with the same due time run in
+        // enqueue order.
         if (job.RunAt <= _entry.Now && !overtakes && !retry)
         {
             MakeReady(queue, slot, ref job);
@@ -134,12 +135,13 @@ internal sealed class StateChanges : JobStorePart
         _queues.MarkDirty(queue);
     }
 
-    /// <summary>The job waits for no other one any more.</summary>
+    /// <summary>Unblocks a job whose dependencies are all met.</summary>
     public void GoOn(QueueState queue, long slot, ref JobRecord job)
     {
         Leave(queue, slot, ref job);
         StopAwaiting(ref job);
-        job.RunAt = Math.Max(job.RunAt, _entry.Now); // due from now on, and not the longest of all
+        // the job is due from now, so it does not count as the longest-waiting one
+        job.RunAt = Math.Max(job.RunAt, _entry.Now);
         job.Version++;
         Wait(queue, slot, ref job, retry: false);
     }
@@ -149,7 +151,7 @@ internal sealed class StateChanges : JobStorePart
         if (job.AwaitsOthers) job.Reason = JobReason.None;
     }
 
-    /// <summary>Behind the ready jobs of its priority, unless its group is busy.</summary>
+    /// <summary>Appends the job to the ready jobs of its priority, or blocks it if its group is busy.</summary>
     public void MakeReady(QueueState queue, long slot, ref JobRecord job)
     {
         if (!Groups.TryEnterGroup(queue, slot, ref job)) return;
@@ -158,7 +160,10 @@ internal sealed class StateChanges : JobStorePart
         CountReady(queue, slot, ref job);
     }
 
-    /// <summary>A blocked job gets a place in its group. The job that made room has left its state, and has no new one yet.</summary>
+    /// <summary>
+    /// Gives a group slot to a blocked job. The job that freed the slot may have left its state without having entered a new one
+    /// yet.
+    /// </summary>
     public void LetIn(QueueState queue, long group, long slot, ref JobRecord job)
     {
         JobState? left = _before;
@@ -169,7 +174,7 @@ internal sealed class StateChanges : JobStorePart
         _before = left;
     }
 
-    /// <summary>A job comes back to where it stood when it was leased, before those that were not.</summary>
+    /// <summary>Returns a released job to its former position, ahead of ready jobs that were not leased.</summary>
     public void Return(QueueState queue, long slot, ref JobRecord job)
     {
         job.Set(JobFlags.Returned);
@@ -187,7 +192,7 @@ internal sealed class StateChanges : JobStorePart
         _entry.Wake(queue);
     }
 
-    /// <summary>The job will die unless it is leased in time.</summary>
+    /// <summary>Sets the timer that marks the job as dead unless it is leased in time.</summary>
     public void ArmExpiry(long slot, ref JobRecord job, long? expireAfterMs)
     {
         if (expireAfterMs is not { } after) return;
@@ -203,14 +208,14 @@ internal sealed class StateChanges : JobStorePart
         _timers.Remove(TimerKind.Expiry, job.Time, job.Sequence, slot);
     }
 
-    /// <summary>A job leaves a list: an operation that was to look at it next goes on with the one behind it.</summary>
+    /// <summary>Unlinks a job from a list. An operation whose cursor points at the job advances to the next one.</summary>
     private void LeaveList(ref JobList list, long slot, ref JobRecord job)
     {
         _operations.BeforeUnlink(slot, job.Next);
         _jobs.Unlink(ref list, ref job);
     }
 
-    /// <summary>So many more jobs of its schedule, if it has one, are unfinished.</summary>
+    /// <summary>Adjusts the number of unfinished jobs of the job's schedule, if it has one.</summary>
     public void CountForSchedule(in JobRecord job, int more)
     {
         if (more != 0 && job.Has(JobFlags.OfSchedule)) _schedules.CountUnfinished(_jobs.Rare(job).Schedule, job.Sequence, more);

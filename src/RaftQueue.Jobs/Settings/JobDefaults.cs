@@ -3,10 +3,9 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// What a queue gives to jobs that do not say it themselves, and the length of leases: a map with <c>contentType, priority,
-/// delayMs, maxAttempts, retry { backoff, baseMs, maxMs, jitterPpm }, expireAfterMs, keepMs, keepDeadMs, leaseMs,
-/// timeoutMs, group, limits</c> and the names of <see cref="ContentField"/>s.
-/// Null or empty: not set.
+/// A queue's default job options and lease duration. They are encoded as a map with <c>contentType, priority, delayMs,
+/// maxAttempts, retry { backoff, baseMs, maxMs, jitterPpm }, expireAfterMs, keepMs, keepDeadMs, leaseMs, timeoutMs, group,
+/// limits</c> and the names of <see cref="ContentField"/>s. A null or empty property is not set.
 /// </summary>
 public sealed class JobDefaults
 {
@@ -65,7 +64,10 @@ public sealed class JobDefaults
         return true;
     }
 
-    /// <summary>Says what the job itself does not. The job's content may then stand in the buffer.</summary>
+    /// <summary>
+    /// Fills in the options that the job does not specify. Afterwards the job's content may point into
+    /// <paramref name="content"/>.
+    /// </summary>
     internal void Complete(ref JobSpec job, PooledBuffer content)
     {
         job.ProducerSettings = (job.MaxAttempts is null ? ProducerSettings.None : ProducerSettings.MaxAttempts)

@@ -3,8 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// JSON merge patch (RFC 7396) on encoded maps: nil takes a field away, a map merges into a map, anything else replaces.
-/// Fields keep the target's order, new ones follow in the patch's.
+/// Applies a JSON merge patch (RFC 7396) to encoded maps: nil removes a field, a map is merged into a map, and any other value
+/// replaces the old one. Existing fields keep the target's order, and new fields follow in the order of the patch.
 /// </summary>
 internal static class MapMerge
 {
@@ -12,8 +12,9 @@ internal static class MapMerge
     private const int MaxFields = 4096;
 
     /// <summary>
-    /// Writes <paramref name="target"/> (an encoded map, or empty for none) changed by <paramref name="patch"/> (an encoded map).
-    /// False when one of them is not such a map, has a field twice or is nested deeper than eight maps; then what was written is of no use.
+    /// Writes the result of applying <paramref name="patch"/> (an encoded map) to <paramref name="target"/> (an encoded map, or
+    /// empty). Returns false if either is not a valid map, has a duplicate field or is nested more than eight maps deep; the
+    /// output must then be discarded.
     /// </summary>
     public static bool TryMerge(ReadOnlySpan<byte> target, ReadOnlySpan<byte> patch, in MessagePackWriter writer) =>
         TryMerge(target, patch, writer, depth: 0);

@@ -3,50 +3,58 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// A queue's settings, parsed from their encoded map: <c>defaults</c> (a map, see <see cref="JobDefaults"/>), <c>uniqueBy</c> (array of
-/// JSON pointers), <c>keepFinished</c>, <c>concurrency</c>, <c>rate</c> (see
-/// <see cref="RateLimit"/>), <c>groupConcurrency</c>, <c>maxJobs</c>, <c>onFull</c> (<c>reject</c>, <c>wait</c>), <c>deadLetterQueue</c>. What is null was not set: the built-in default counts.
+/// A queue's settings, parsed from their encoded map: <c>defaults</c> (a map, see <see cref="JobDefaults"/>), <c>uniqueBy</c> (an
+/// array of JSON pointers), <c>keepFinished</c>, <c>concurrency</c>, <c>rate</c> (see <see cref="RateLimit"/>),
+/// <c>groupConcurrency</c>, <c>maxJobs</c>, <c>onFull</c> (<c>reject</c> or <c>wait</c>) and <c>deadLetterQueue</c>. A null
+/// property is not set, so the built-in default applies.
 /// </summary>
 public sealed class QueueSettings
 {
-    /// <summary>Longest JSON pointer in bytes.</summary>
+    /// <summary>The maximum length of a JSON pointer, in bytes.</summary>
     public const int MaxPointerBytes = 1024;
 
-    private const int OwnBytes = 416;     // with the defaults, and the headers of four arrays
-    private const int PointerBytes = 40;  // the header of an array, its reference, and what rounds it up
+    private const int OwnBytes = 416;     // includes the defaults and four array headers
+    private const int PointerBytes = 40;  // array header, reference and padding
 
     private bool _waitsWhenFull;
 
-    /// <summary>Nothing set.</summary>
+    /// <summary>Settings in which nothing is set.</summary>
     public static QueueSettings None { get; } = new();
 
     public JobDefaults Defaults { get; private set; } = JobDefaults.None;
 
-    /// <summary>JSON pointers (RFC 6901) whose values make the key of a job that brings none; empty for no such key.</summary>
+    /// <summary>
+    /// The JSON pointers (RFC 6901) whose values form the unique key of a job that has no explicit key. Empty if no key is
+    /// derived.
+    /// </summary>
     public IReadOnlyList<byte[]> UniqueBy { get; private set; } = [];
 
-    /// <summary>Succeeded and cancelled jobs to keep at most.</summary>
+    /// <summary>The maximum number of succeeded and cancelled jobs to retain.</summary>
     public long? KeepFinished { get; private set; }
 
-    /// <summary>Jobs that may be leased at once.</summary>
+    /// <summary>The maximum number of jobs that may be leased concurrently.</summary>
     public long? Concurrency { get; private set; }
 
-    /// <summary>Places of each group: jobs of it that may be leased, or have begun and are not finished.</summary>
+    /// <summary>
+    /// The number of slots per group, which limits how many of its jobs may be ready, leased or waiting for a retry.
+    /// </summary>
     public int GroupConcurrency { get; private set; } = 1;
 
-    /// <summary>How fast jobs may be leased.</summary>
+    /// <summary>The maximum rate at which jobs are leased.</summary>
     public RateLimit? Rate { get; private set; }
 
-    /// <summary>Unfinished jobs above which no new ones are taken.</summary>
+    /// <summary>The maximum number of unfinished jobs. A queue that has this many accepts no new jobs.</summary>
     public long? MaxJobs { get; private set; }
 
-    /// <summary>Enqueues wait for room while the queue is full, instead of being refused.</summary>
+    /// <summary>Whether an enqueue waits for capacity while the queue is full, instead of being rejected.</summary>
     public bool LetsWait => MaxJobs is not null && _waitsWhenFull;
 
-    /// <summary>The name of the queue in which jobs go on that die in this one; null for none.</summary>
+    /// <summary>The name of the queue to which dead jobs are moved, or null if there is none.</summary>
     public byte[]? DeadLetterQueue { get; private set; }
 
-    /// <summary>About what this takes of memory: many short pointers are more than their text.</summary>
+    /// <summary>
+    /// The approximate memory used by this object, including the per-array overhead that dominates with many short pointers.
+    /// </summary>
     public int MemoryBytes
     {
         get
@@ -57,7 +65,7 @@ public sealed class QueueSettings
         }
     }
 
-    /// <summary>False for a field that is unknown, of the wrong type or out of its bounds.</summary>
+    /// <summary>Parses encoded settings. Returns false if a field is unknown, has the wrong type or is out of range.</summary>
     public static bool TryParse(ReadOnlySpan<byte> map, out QueueSettings settings)
     {
         settings = new QueueSettings();

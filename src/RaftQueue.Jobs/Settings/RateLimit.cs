@@ -3,19 +3,25 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// In no span of <see cref="PerMs"/> more than <see cref="Permits"/> jobs start, which <see cref="State.StartHistory"/> counts; and up to
-/// <see cref="Burst"/> at once, which a token bucket in whole numbers sees to. It fills a quarter faster than the permits come, so that a job that starts
-/// a little late costs none. What was taken of it and has not come back yet is the debt: a job costs <see cref="PerMs"/>, and every ms pays back
-/// <see cref="PaidPerMs"/>. A full bucket has no debt.
+/// A rate limit. At most <see cref="Permits"/> jobs start in any interval of <see cref="PerMs"/>, which
+/// <see cref="State.StartHistory"/> enforces, and at most <see cref="Burst"/> start together, which an integer token bucket
+/// enforces.
 /// </summary>
+/// <remarks>
+/// The bucket refills 25% faster than the nominal rate, so that a job that starts slightly late does not waste a permit. Its
+/// state is the debt, the amount consumed and not yet refilled: a job costs <see cref="PerMs"/>, and every millisecond repays
+/// <see cref="PaidPerMs"/>. A full bucket has no debt.
+/// </remarks>
 public sealed record RateLimit(long Permits, long PerMs, long Burst)
 {
-    /// <summary>Most permits, also at once. With the longest duration a debt stays within 63 bits.</summary>
+    /// <summary>
+    /// The upper bound for both permits and burst. It keeps the debt within 63 bits even for the longest interval.
+    /// </summary>
     public const long MaxPermits = 1_000_000;
 
     /// <summary>
-    /// Reads a map with <c>permits</c>, <c>perMs</c> and <c>burst</c>, which is a tenth of <c>permits</c> where it is absent or nil. False when it is not
-    /// that, or out of bounds.
+    /// Reads a map with <c>permits</c>, <c>perMs</c> and <c>burst</c>. If <c>burst</c> is absent or nil, it defaults to a tenth
+    /// of <c>permits</c>. Returns false if the map is malformed or a value is out of range.
     /// </summary>
     public static bool TryRead(ref MessagePackReader reader, out RateLimit? rate)
     {
@@ -56,13 +62,13 @@ public sealed record RateLimit(long Permits, long PerMs, long Burst)
 
     private long PaidPerMs => Permits + (Permits / 4);
 
-    /// <summary>What is left of a debt after some time.</summary>
+    /// <summary>Returns the debt that remains after <paramref name="elapsedMs"/>.</summary>
     public long DebtAfter(long debt, long elapsedMs) => elapsedMs > debt / PaidPerMs ? 0 : debt - (elapsedMs * PaidPerMs);
 
-    /// <summary>How many jobs may start at once.</summary>
+    /// <summary>Returns how many jobs may start immediately.</summary>
     public long Available(long debt) => ((Burst * PerMs) - debt) / PerMs;
 
-    /// <summary>In how many ms at least one may; 0 when one may now.</summary>
+    /// <summary>Returns the milliseconds until the next job may start, or 0 if one may start now.</summary>
     public long MsUntilNext(long debt)
     {
         long tooMuch = debt - ((Burst - 1) * PerMs);

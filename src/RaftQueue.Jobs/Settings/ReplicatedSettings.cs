@@ -1,12 +1,12 @@
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Limits and defaults that apply needs. Apply reads no node's configuration: the leader writes these to the log when it
-/// takes office and its own differ. Durations in ms.
+/// The limits and defaults that the state machine needs. Applying an entry never reads a node's configuration; instead, a new
+/// leader writes its settings to the log if they differ from the replicated ones. Durations are in milliseconds.
 /// </summary>
 public sealed record ReplicatedSettings
 {
-    /// <summary>How long an idempotency key is remembered.</summary>
+    /// <summary>How long an idempotency key is retained.</summary>
     public long IdempotencyWindowMs { get; init; } = 3_600_000;
 
     public long MaxIdempotencyKeys { get; init; } = 10_000_000;
@@ -18,44 +18,53 @@ public sealed record ReplicatedSettings
 
     public long DefaultKeepDeadMs { get; init; } = 14L * 86_400_000;
 
-    /// <summary>Succeeded and cancelled jobs that a queue keeps at most.</summary>
+    /// <summary>The maximum number of succeeded and cancelled jobs that a queue retains by default.</summary>
     public long DefaultKeepFinished { get; init; } = 1_000_000;
 
     public int DefaultMaxAttempts { get; init; } = 25;
 
     public long DefaultLeaseMs { get; init; } = 30_000;
 
-    /// <summary>Allocated pages above which enqueues are refused; 0 for no such bound.</summary>
+    /// <summary>The number of allocated pages above which enqueues are rejected, or 0 for no limit.</summary>
     public long StateHighWaterPages { get; init; }
 
-    /// <summary>Purges, redrives and bulk changes that run or are remembered.</summary>
+    /// <summary>The maximum number of running or retained operations (purges, redrives and bulk changes).</summary>
     public long MaxOperations { get; init; } = 10_000;
 
     /// <summary>
-    /// Jobs that an entry purges, redrives or changes in bulk. Each may cost some reads of cold pages, and whatever else the entry holds waits for them: a
-    /// quarter of the timers that an entry may fire keeps that to a few ms.
+    /// The number of jobs that one entry purges, redrives or changes in bulk. Each job may require reading cold pages, which
+    /// delays the rest of the entry. The default, a quarter of the timers that an entry may fire, keeps the delay to a few
+    /// milliseconds.
     /// </summary>
     public int OperationJobsPerEntry { get; init; } = 250;
 
     /// <summary>
-    /// Jobs that wait stand in pages with others that are due at about the same time. So far ahead there are such pages; jobs further on share
-    /// them with earlier ones.
+    /// How far ahead waiting jobs are clustered into pages by due time. Jobs that are due beyond this horizon share pages with
+    /// earlier ones.
     /// </summary>
     public long HorizonMs { get; init; } = 1L << 32;
 
-    /// <summary>So many pages the state has for each part of the horizon that gets pages of its own, so that those that are partly used are few.</summary>
+    /// <summary>
+    /// The number of state pages per district (a slice of the horizon with its own pages). This ratio keeps the share of partly
+    /// filled pages small.
+    /// </summary>
     public long PagesPerDistrict { get; init; } = 32;
 
-    /// <summary>From so many pages on, changes of single entries anywhere in the state are collected until one page has many of them.</summary>
+    /// <summary>
+    /// The state size, in pages, from which scattered single-entry updates are buffered until many of them can be written to one
+    /// page.
+    /// </summary>
     public long LargeStatePages { get; init; } = 65_536;
 
-    /// <summary>Shards of the cluster, which never change; 0 until the first leader has said it.</summary>
+    /// <summary>The number of shards in the cluster, which never changes. It is 0 until the first leader sets it.</summary>
     public int Shards { get; init; }
 
-    /// <summary>How many there are.</summary>
+    /// <summary>The number of settings.</summary>
     internal const int Count = 15;
 
-    /// <summary>All of them, in the order in which the log and the pages have them: a new one comes last.</summary>
+    /// <summary>
+    /// Returns all settings in the order in which the log and the pages store them. New settings must be appended.
+    /// </summary>
     internal long[] ToArray() =>
     [
         IdempotencyWindowMs,
@@ -75,7 +84,7 @@ public sealed record ReplicatedSettings
         Shards,
     ];
 
-    /// <summary>The opposite of <see cref="ToArray"/>.</summary>
+    /// <summary>The inverse of <see cref="ToArray"/>.</summary>
     internal static ReplicatedSettings Of(ReadOnlySpan<long> values) => new()
     {
         IdempotencyWindowMs = values[0],

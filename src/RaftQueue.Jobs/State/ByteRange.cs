@@ -1,4 +1,3 @@
 namespace RaftQueue.Jobs.State;
 
-/// <summary>A part of a buffer.</summary>
 internal readonly record struct ByteRange(int Start, int Length);

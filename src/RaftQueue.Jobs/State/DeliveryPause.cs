@@ -19,7 +19,9 @@ internal struct DeliveryPause
     /// <summary>Index of the last entry that applied an exchange; 0 if there was none.</summary>
     public long LastExchangeIndex;
 
-    /// <summary>While a pause lasts only its holder can extend or end it, so concurrent backups take turns.</summary>
+    /// <summary>
+    /// Applies a pause command. Only the holder of an active pause can extend or end it, so concurrent backups take turns.
+    /// </summary>
     public ResultCode Apply(ReadOnlySpan<byte> body, long nowMs)
     {
         if (!PauseDeliveryCommand.TryRead(body, out PauseDeliveryCommand command)) return ResultCode.InvalidCommand;

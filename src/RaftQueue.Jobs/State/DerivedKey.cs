@@ -9,9 +9,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// The unique key that a queue's <c>uniqueBy</c> makes of a payload: a JSON array of the values at the pointers (RFC 6901), without
-/// white space; what is not there counts as null. Longer than a key may be, it becomes the SHA-256 of that text. Numbers count
-/// as they are written; of equal names in an object the last counts.
+/// Derives a unique key from a payload according to a queue's <c>uniqueBy</c>. The key is a JSON array, without whitespace, of
+/// the values at the pointers (RFC 6901); a missing value is null. A key that would be too long is replaced by its SHA-256 hash.
+/// Numbers are compared as written, and the last of duplicate property names wins.
 /// </summary>
 internal sealed class DerivedKey : IDisposable
 {
@@ -21,7 +21,7 @@ internal sealed class DerivedKey : IDisposable
     private readonly PooledBuffer _key = new();
     private readonly ScratchBuffer _token = new();
 
-    /// <summary>The span is valid until the next call.</summary>
+    /// <summary>Returns the key for a payload. The span is valid until the next call.</summary>
     public ReadOnlySpan<byte> Of(IReadOnlyList<byte[]> pointers, PayloadKind kind, ReadOnlySpan<byte> payload)
     {
         _key.Clear();
@@ -40,7 +40,7 @@ internal sealed class DerivedKey : IDisposable
         return _key.Length <= JobLimits.MaxKeyBytes ? _key.WrittenSpan : Digest();
     }
 
-    /// <summary>Lets go of what long values needed.</summary>
+    /// <summary>Shrinks buffers that have grown for long values.</summary>
     public void Trim()
     {
         _key.Clear(KeptBytes);
@@ -64,7 +64,7 @@ internal sealed class DerivedKey : IDisposable
         return _key.WrittenSpan;
     }
 
-    /// <summary>Null for text that is no JSON: that is checked long before, but apply never fails.</summary>
+    /// <summary>Returns null for invalid JSON. Payloads are validated earlier, but applying an entry must never fail.</summary>
     private static JsonDocument? Parse(ReadOnlySpan<byte> payload)
     {
         try
@@ -78,7 +78,7 @@ internal sealed class DerivedKey : IDisposable
         }
     }
 
-    /// <summary>False when the value is not there, or has text that is no Unicode.</summary>
+    /// <summary>Appends the value at the pointer. Returns false if the value is missing or contains invalid Unicode.</summary>
     private bool TryAppendValue(ReadOnlySpan<byte> pointer, JsonElement value)
     {
         try
@@ -93,7 +93,9 @@ internal sealed class DerivedKey : IDisposable
         }
     }
 
-    /// <summary>Moves from a value to the one in it that the pointer names. Of equal names in an object the last counts.</summary>
+    /// <summary>
+    /// Resolves a JSON pointer relative to <paramref name="value"/>. The last of duplicate property names wins.
+    /// </summary>
     private static bool TryFollow(string pointer, ref JsonElement value)
     {
         foreach (string part in pointer.Split('/').Skip(1))
@@ -119,7 +121,7 @@ internal sealed class DerivedKey : IDisposable
         return true;
     }
 
-    /// <summary>Appends the value the reader stands on, token by token.</summary>
+    /// <summary>Appends the value at the reader's position, token by token.</summary>
     private bool AppendValue(scoped ref Utf8JsonReader reader)
     {
         int depth = 0;
@@ -159,7 +161,7 @@ internal sealed class DerivedKey : IDisposable
 
     private void AppendString(scoped ref Utf8JsonReader reader)
     {
-        Invariant.That(!reader.HasValueSequence, "payloads are read from one span");
+        Invariant.That(!reader.HasValueSequence, "payloads are read from a single span");
         Span<byte> text = _token.Take(reader.ValueSpan.Length);
         text = text[..reader.CopyString(text)];
         Append((byte)'"');

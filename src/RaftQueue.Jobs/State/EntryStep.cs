@@ -4,28 +4,30 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>The entry that is being applied: when and where it is in the log, and what comes of it.</summary>
+/// <summary>The context of the log entry being applied: its index, its timestamp and its outputs.</summary>
 internal sealed class EntryStep : IDisposable
 {
     private const int MostReplyBytes = 256 * 1024 * 1024;
 
     public LogIndex Index { get; private set; }
 
-    /// <summary>The entry's stamp, Unix ms: the time by which everything in it is decided.</summary>
+    /// <summary>The entry's timestamp in Unix milliseconds. All time-dependent decisions in the entry use this value.</summary>
     public long Now { get; private set; }
 
     public ApplyOutput Output { get; private set; } = null!;
 
-    /// <summary>So many timers more may fire.</summary>
+    /// <summary>The number of timers that may still fire in this entry.</summary>
     public int TimersLeft { get; set; }
 
-    /// <summary>A hash of what became of the commands, which goes into the hash of the state.</summary>
+    /// <summary>A hash of the commands' outcomes, which is mixed into the state hash.</summary>
     public ulong Outcome { get; private set; }
 
-    /// <summary>The result of the command under way, written only when it <see cref="IsShown"/>.</summary>
+    /// <summary>The result of the current command. It is written only if <see cref="IsShown"/> is true.</summary>
     public PooledBuffer Reply { get; } = new(64 * 1024, MostReplyBytes);
 
-    /// <summary>A client of this node, or an idempotency key, is to have the result of the command under way.</summary>
+    /// <summary>
+    /// Whether the current command's result is needed, either by a client of this node or for an idempotency key.
+    /// </summary>
     public bool IsShown { get; set; }
 
     public void Begin(LogIndex index, long nowMs, ApplyOutput output)
@@ -35,13 +37,13 @@ internal sealed class EntryStep : IDisposable
         Outcome = 0;
     }
 
-    /// <summary>When a job is due that is to wait for so long, or until then. The past is now.</summary>
+    /// <summary>Returns the due time for a delay or an absolute time. A time in the past is clamped to now.</summary>
     public long DueTime(long? delayMs, long? runAtMs) => runAtMs is { } runAt ? Math.Max(runAt, Now) : Now + (delayMs ?? 0);
 
-    /// <summary>Makes an outcome part of the state hash.</summary>
+    /// <summary>Mixes an outcome into the state hash.</summary>
     public void Note(ulong value) => Outcome = SplitMix64.Mix(Outcome ^ value);
 
-    /// <summary>Requests that wait for jobs of the queue are to look at it again.</summary>
+    /// <summary>Wakes the requests that are waiting for jobs of the queue.</summary>
     public void Wake(QueueState queue)
     {
         if (queue.WokenIn == (Output, Output.Generation)) return;

@@ -7,12 +7,14 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// Keys of requests and what became of the first of each. That of a lease request is forgotten with the last of its leases; the others stand in a tree by
-/// the time when they are forgotten, whose first has a timer.
+/// Stores idempotency keys with the result of the first request that used each. The key of a lease request is removed when its
+/// last lease ends. All other keys are kept in a tree ordered by expiry time, and only the first of them has a timer.
 /// </summary>
 internal sealed class IdempotencyKeys
 {
-    /// <summary>Those that end at one time go by their first 52 bits, which is what a tree's entry has room for.</summary>
+    /// <summary>
+    /// Keys with the same expiry time are ordered by their top 52 bits, which is all that fits in a tree entry.
+    /// </summary>
     private const int KeyBitsBesideOrder = 128 - 52;
 
     private readonly RecordSlab _slab;
@@ -25,7 +27,7 @@ internal sealed class IdempotencyKeys
 
     public IdempotencyKeys(RecordSlab slab, HashIndex index, BlobStore blobs, OrderedTree ends, Timers timers)
     {
-        Invariant.That(Unsafe.SizeOf<IdempotencyRecord>() == IdempotencyRecord.RecordSize, "a key's record has its size");
+        Invariant.That(Unsafe.SizeOf<IdempotencyRecord>() == IdempotencyRecord.RecordSize, "IdempotencyRecord has its declared size");
         _slab = slab;
         _index = index;
         _blobs = blobs;
@@ -41,10 +43,10 @@ internal sealed class IdempotencyKeys
     /// </summary>
     public long ClockOffsetMs { get; set; }
 
-    /// <summary>When the first is forgotten that goes by time, which is the oldest of them; <see cref="long.MaxValue"/> without any.</summary>
+    /// <summary>The expiry time of the oldest key that expires by time, or <c>long.MaxValue</c> if there is none.</summary>
     public long FirstEndMs => _ends.TryFirst(out TreeEntry first) ? first.Time + ClockOffsetMs : long.MaxValue;
 
-    /// <summary>False when the key is not remembered.</summary>
+    /// <summary>Looks up the envelope's key. Returns false if the key is unknown.</summary>
     public bool TryFind(in CommandEnvelope envelope, out long slot, out IdempotencyRecord record)
     {
         UInt128 key = BinaryPrimitives.ReadUInt128LittleEndian(envelope.ScopedKey);
@@ -65,7 +67,7 @@ internal sealed class IdempotencyKeys
     public static bool SameBody(in CommandEnvelope envelope, in IdempotencyRecord record) =>
         BinaryPrimitives.ReadUInt128LittleEndian(envelope.BodyHash) == record.Body;
 
-    /// <summary>The span is valid until the next call.</summary>
+    /// <summary>Returns the stored result. The span is valid until the next call.</summary>
     public ReadOnlySpan<byte> ReadResult(in IdempotencyRecord record)
     {
         Span<byte> result = _result.Take(_blobs.Length(record.Result));
@@ -75,7 +77,9 @@ internal sealed class IdempotencyKeys
 
     public void TrimBuffers() => _result.Trim();
 
-    /// <summary>The slot of the next key that is remembered. To be given back within the same entry when none was.</summary>
+    /// <summary>
+    /// Reserves the slot for the next key. If no key is stored, the slot must be released within the same entry.
+    /// </summary>
     public long Reserve() => _reserved = _slab.Allocate();
 
     public void GiveBackReserved()
@@ -84,13 +88,10 @@ internal sealed class IdempotencyKeys
         _reserved = 0;
     }
 
-    /// <summary>Remembers a key that is not known.</summary>
-    /// <param name="envelope">With the key.</param>
-    /// <param name="type">What was asked for.</param>
-    /// <param name="index">Where in the log.</param>
-    /// <param name="result">What came of it.</param>
-    /// <param name="expiresAt">When it is forgotten, Unix ms; 0 for that of a lease request.</param>
-    /// <param name="leases">How many it got.</param>
+    /// <summary>Stores a new key with the result of its command.</summary>
+    /// <param name="index">The log index at which the command was applied.</param>
+    /// <param name="expiresAt">The expiry time in Unix milliseconds, or 0 for the key of a lease request.</param>
+    /// <param name="leases">The number of leases that the request was granted.</param>
     public void Remember(in CommandEnvelope envelope, CommandType type, LogIndex index, ReadOnlySpan<byte> result, long expiresAt, int leases)
     {
         long slot = _reserved != 0 ? _reserved : _slab.Allocate();
@@ -110,11 +111,11 @@ internal sealed class IdempotencyKeys
         if (expiresAt != 0) ChangeEnds(slot, record, isNew: true);
     }
 
-    /// <summary>One of the leases that a key stands for is over.</summary>
+    /// <summary>Records the end of one of the key's leases, and removes the key after the last one.</summary>
     public void LeaseEnded(long slot)
     {
         IdempotencyRecord record = _slab.Read<IdempotencyRecord>(slot);
-        Invariant.That(record.Leases > 0, "a lease ends once");
+        Invariant.That(record.Leases > 0, "a lease ends only once");
         record.Leases--;
         if (record.Leases == 0) Free(slot, record);
         else _slab.Write(slot, record);
@@ -129,14 +130,14 @@ internal sealed class IdempotencyKeys
         if (hasTimer) InsertTimer(first);
     }
 
-    /// <summary>Forgets the one that goes first by time.</summary>
+    /// <summary>Evicts the key with the earliest expiry time.</summary>
     public void ForgetFirst()
     {
-        Invariant.That(_ends.TryFirst(out TreeEntry first), "there is a key that goes by time");
+        Invariant.That(_ends.TryFirst(out TreeEntry first), "a key with an expiry time exists");
         Forget(first.Value);
     }
 
-    /// <summary>Forgets a key that goes by time.</summary>
+    /// <summary>Removes a key that has an expiry time.</summary>
     public void Forget(long slot)
     {
         IdempotencyRecord record = _slab.Read<IdempotencyRecord>(slot);
@@ -146,7 +147,7 @@ internal sealed class IdempotencyKeys
 
     private void Free(long slot, in IdempotencyRecord record)
     {
-        Invariant.That(_index.Remove((ulong)record.Key, slot), "a remembered key stands in its index");
+        Invariant.That(_index.Remove((ulong)record.Key, slot), "a stored idempotency key is in the index");
         _blobs.Free(record.Result);
         _slab.Free(slot);
     }
@@ -155,7 +156,7 @@ internal sealed class IdempotencyKeys
     {
         _ends.TryFirst(out TreeEntry before);
         var entry = new TreeEntry(record.ExpiresAt, (long)(record.Key >> KeyBitsBesideOrder), slot);
-        Invariant.That(isNew ? _ends.Insert(entry) : _ends.Remove(entry), "a key stands once in the tree of those that go by time");
+        Invariant.That(isNew ? _ends.Insert(entry) : _ends.Remove(entry), "an expiring key is in the expiry tree exactly once");
         _ends.TryFirst(out TreeEntry now);
         if (now == before) return;
         if (before != default) RemoveTimer(before);

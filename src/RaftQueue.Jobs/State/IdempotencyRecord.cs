@@ -3,7 +3,7 @@ using RaftQueue.Jobs.Structures;
 
 namespace RaftQueue.Jobs.State;
 
-/// <summary>A remembered idempotency key, as it stands in its page (little endian).</summary>
+/// <summary>The page layout (little endian) of a stored idempotency key.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 2, Size = RecordSize)]
 internal struct IdempotencyRecord
 {
@@ -12,19 +12,21 @@ internal struct IdempotencyRecord
     /// <summary>See <see cref="Commands.CommandEnvelope.ScopedKey"/>.</summary>
     public UInt128 Key;
 
-    /// <summary>Of the request's body.</summary>
+    /// <summary>The hash of the request body.</summary>
     public UInt128 Body;
 
-    /// <summary>Of the first outcome.</summary>
+    /// <summary>The log index at which the request was first applied.</summary>
     public long Index;
 
-    /// <summary>The encoded body of the result, or the grants of a lease.</summary>
+    /// <summary>The encoded result or, for a lease request, its grants.</summary>
     public BlobRef Result;
 
-    /// <summary>When it is forgotten, Unix ms; 0 for that of a lease request, which goes with the last of its leases.</summary>
+    /// <summary>
+    /// The expiry time in Unix milliseconds. It is 0 for the key of a lease request, which is removed when its last lease ends.
+    /// </summary>
     public UInt48 ExpiresAt;
     public CommandType Type;
 
-    /// <summary>How many of its leases live.</summary>
+    /// <summary>The number of the request's leases that are still active.</summary>
     public ushort Leases;
 }

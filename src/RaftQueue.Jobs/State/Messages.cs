@@ -10,10 +10,11 @@ internal sealed class Messages(PageStore pages, int header, BlobStore blobs, Tim
 {
     private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, Marshal.SizeOf<Record>());
 
-    /// <param name="number">Of the shard's sequence of jobs: no job and no other message has it.</param>
-    /// <param name="to">The other shard. Unused for a dead letter, whose queue determines the shard.</param>
-    /// <param name="type">The command that it is to have.</param>
-    /// <param name="content">What stands behind the command's envelope.</param>
+    /// <summary>Adds a message for another shard.</summary>
+    /// <param name="number">A number from the shard's job sequence, unique among jobs and messages.</param>
+    /// <param name="to">The destination shard. Unused for a dead letter, whose queue determines the shard.</param>
+    /// <param name="type">The command that the destination applies.</param>
+    /// <param name="content">The part of the command that follows its envelope.</param>
     public void Add(ulong number, ShardId to, CommandType type, ReadOnlySpan<byte> content)
     {
         Invariant.That(type.IsShardMessage(), "CommandTypes.IsShardMessage lists every message type, so that backups pause it");
@@ -30,7 +31,9 @@ internal sealed class Messages(PageStore pages, int header, BlobStore blobs, Tim
         return (record.Number, new ShardId(record.To), record.Type, content);
     }
 
-    /// <summary>Takes out what was brought there. False when there is none of this number, whatever the slot is.</summary>
+    /// <summary>
+    /// Removes a delivered message. Returns false if the slot, which may be any value, does not hold a message with this number.
+    /// </summary>
     public bool TryTake(long slot, ulong number, out CommandType type, out byte[] content)
     {
         (type, content) = (default, []);
@@ -45,7 +48,7 @@ internal sealed class Messages(PageStore pages, int header, BlobStore blobs, Tim
         return true;
     }
 
-    /// <summary>As it stands in its page, little endian.</summary>
+    /// <summary>The page layout of a message (little endian).</summary>
     [StructLayout(LayoutKind.Sequential, Pack = 2)]
     private struct Record
     {

@@ -70,7 +70,7 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
         _slab.Free(oldest.Value);
     }
 
-    /// <summary>False for an envelope that <see cref="KeyOf"/> did not make.</summary>
+    /// <summary>Returns false for an envelope that <see cref="KeyOf"/> did not create.</summary>
     private static bool TryParse(in CommandEnvelope envelope, out TreeEntry key)
     {
         key = default;
@@ -82,7 +82,7 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
         return true;
     }
 
-    /// <summary>As it is stored in its page, little endian.</summary>
+    /// <summary>The page layout of a receipt (little endian).</summary>
     [StructLayout(LayoutKind.Sequential, Pack = 2)]
     private struct Record
     {

@@ -4,20 +4,20 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// The last events, for those who watch jobs. In memory only, from the first entry that is applied here: not state. Every node makes the same ones of
-/// the same entries, so that a watcher can go on at another node.
+/// A ring buffer of recent job events for watchers. It is not part of the replicated state and starts with the first entry that
+/// this process applies. Every node derives the same events from the same entries, so a watcher can resume on another node.
 /// </summary>
-/// <param name="since">What was applied before is not known.</param>
+/// <param name="since">The index up to which no events are available.</param>
 internal sealed class RecentEvents(LogIndex since)
 {
-    /// <summary>A few seconds of hard work: more than watchers need to connect again.</summary>
+    /// <summary>Covers a few seconds under heavy load, which is longer than a watcher needs to reconnect.</summary>
     public const int Kept = 32_768;
 
-    private JobEvent[] _ring = new JobEvent[256]; // a power of two, so that no division finds a place
-    private long _first; // counted since the start, as _end
+    private JobEvent[] _ring = new JobEvent[256]; // the length is a power of two, so that indexing needs no division
+    private long _first; // like _end, counts events since startup
     private long _end;
 
-    /// <summary>All events behind this are here.</summary>
+    /// <summary>All events after this position are available.</summary>
     public EventPosition KnownSince { get; private set; } = EventPosition.EndOf(since);
 
     public void Add(LogIndex index, in JobId job, byte[] queue, JobState? from, JobState? to, long atMs)
@@ -32,7 +32,7 @@ internal sealed class RecentEvents(LogIndex since)
         At(_end++) = new JobEvent(new EventPosition(index, number), job, queue, from, to, atMs);
     }
 
-    /// <summary>Copies the events behind a position, oldest first, as far as there is room, and returns how many.</summary>
+    /// <summary>Copies as many of the events after a position as fit, oldest first, and returns their number.</summary>
     public int CopyTo(Span<JobEvent> into, EventPosition after)
     {
         long low = _first;

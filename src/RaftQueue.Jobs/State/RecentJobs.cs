@@ -5,8 +5,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// How many jobs came and ended in each step of the last hour, by the time of the entries. In memory only, from the first entry that is applied here: for
-/// people to look at, not state.
+/// Counts the jobs that were enqueued and finished in each interval of the last hour, by entry timestamp. The counts are for
+/// display only: they are not part of the replicated state and start with the first entry that this process applies.
 /// </summary>
 internal sealed class RecentJobs
 {
@@ -16,10 +16,10 @@ internal sealed class RecentJobs
     private long _first;
     private long _step;
 
-    /// <summary>Of the step that goes on.</summary>
+    /// <summary>The counts of the current interval.</summary>
     public ref JobCounts Now => ref _ring[_step % Kept].Counts;
 
-    /// <summary>An entry has this time, which never falls.</summary>
+    /// <summary>Advances to the timestamp of an entry. Timestamps never decrease.</summary>
     public void Advance(long nowMs)
     {
         long step = nowMs / JobCounts.StepMs;
@@ -29,14 +29,14 @@ internal sealed class RecentJobs
         _ring[step % Kept] = (step, default);
     }
 
-    /// <summary>Writes the steps that are known, as <see cref="JobCounts"/>; the last one is <paramref name="last"/>.</summary>
+    /// <summary>Writes the known intervals, up to and including <paramref name="last"/>, as <see cref="JobCounts"/>.</summary>
     public void Write(long last, PooledBuffer into)
     {
         if (_first == 0) return;
         for (long step = Math.Max(_first, last - Kept + 1); step <= last; step++)
         {
             (long known, JobCounts counts) = _ring[step % Kept];
-            if (known != step) counts = default; // nothing happened
+            if (known != step) counts = default; // no entries in this interval
             into.Write(MemoryMarshal.AsBytes(new ReadOnlySpan<JobCounts>(in counts)));
         }
     }

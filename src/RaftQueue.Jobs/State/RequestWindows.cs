@@ -5,17 +5,18 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// Which request numbers were applied: for each of the last 64 origins the highest number and one bit for each of the 65,536 up
-/// to it. What lies below counts as applied. The origin that was silent for longest gives way to a 65th.
+/// Tracks which request numbers have been applied, in order to deduplicate retried commands. For each of the 64 most recent
+/// origins it stores the highest number and a bitmap of the 65,536 numbers up to it; lower numbers count as applied. A new origin
+/// evicts the one that has been idle longest.
 /// </summary>
 internal sealed class RequestWindows(PageStore pages, PageNumber table)
 {
     public const int MaxOrigins = 64;
 
-    /// <summary>Numbers that an origin's window covers.</summary>
+    /// <summary>The number of request numbers that an origin's window covers.</summary>
     public const int Window = 65_536;
 
-    // One line of the table: origin, highest number, index of its last entry, two pages of bits.
+    // A table row holds the origin, its highest number, the index of its last entry and the numbers of two bitmap pages.
     private const int LineBytes = 32;
     private const int HighestField = 8;
     private const int LastIndexField = 16;
@@ -110,7 +111,9 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
         return -1;
     }
 
-    /// <summary>A line for a new origin: an empty one, else that of the origin silent for longest.</summary>
+    /// <summary>
+    /// Assigns a row to a new origin: an empty row if there is one, otherwise that of the origin that has been idle longest.
+    /// </summary>
     private int Add(Incarnation origin, ulong number)
     {
         int line;

@@ -5,8 +5,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// What the shard counts, as it stands at the front of the first page (little endian). Worked on as a copy that is written at the end of each
-/// entry. Behind it the page has the settings and the headers of the shard's structures, which keep themselves.
+/// The shard's counters, as stored at the start of the root page (little endian). The state machine modifies a copy and writes it
+/// back at the end of each entry. The rest of the page holds the settings and the headers of the shard's data structures, which
+/// each structure maintains itself.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 2)]
 internal struct RootPage
@@ -46,7 +47,9 @@ internal struct RootPage
     /// <summary>Added to the versions of all jobs: see <see cref="JobStore.SkipNumbersOfBackup"/>.</summary>
     public long VersionsBefore;
 
-    /// <summary>Drawn from the first entry, which holds the members' random incarnations; 0 before it.</summary>
+    /// <summary>
+    /// Derived from the first entry, which contains the members' random incarnations. It is 0 before that entry.
+    /// </summary>
     public ulong HashSeed;
 
     /// <summary>The page of <see cref="RequestWindows"/>.</summary>
@@ -60,7 +63,7 @@ internal struct RootPage
 
     public static RootPage Create(PageStore pages, ShardId shard)
     {
-        Invariant.That(Marshal.SizeOf<RootPage>() <= SettingsField, "the root fields end before the settings");
+        Invariant.That(Marshal.SizeOf<RootPage>() <= SettingsField, "the root fields do not overlap the settings");
         var root = new RootPage { _magic = Magic, Shard = shard.Value, RequestsPage = pages.Allocate().Value };
         root.Save(pages);
         return root;
@@ -70,7 +73,7 @@ internal struct RootPage
     {
         using PageHandle handle = pages.Pin(PageNumber.Root, PageIntent.Read);
         var root = MemoryMarshal.Read<RootPage>(handle.Read);
-        Invariant.That(root._magic == Magic, "the root page is one of job state");
+        Invariant.That(root._magic == Magic, "the root page has the magic number of the job state");
         return root;
     }
 

@@ -4,41 +4,46 @@ using RaftQueue.Jobs.Structures;
 
 namespace RaftQueue.Jobs.State;
 
-/// <summary>A recurring schedule, as it stands in its page (little endian).</summary>
+/// <summary>The page layout (little endian) of a recurring schedule.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
 internal struct ScheduleRecord
 {
-    /// <summary>Drawn from the numbers of jobs when its times were set: tells these from earlier ones of the same name.</summary>
+    /// <summary>
+    /// Taken from the job sequence whenever the schedule's timing is set. It distinguishes the current fire times from earlier
+    /// ones under the same name.
+    /// </summary>
     public ulong Number;
 
     /// <summary>The encoded <see cref="ScheduleSpec"/>.</summary>
     public BlobRef Spec;
 
-    /// <summary>All of its times up to here are in <see cref="Times"/>, or over; Unix ms.</summary>
+    /// <summary>Every fire time up to this time (Unix ms) is either in <see cref="Times"/> or has passed.</summary>
     public long KnownThroughMs;
 
-    /// <summary>When its timer is due; 0 for none.</summary>
+    /// <summary>The due time of the schedule's timer, or 0 if there is none.</summary>
     public long TimerMs;
 
-    /// <summary>The job that was fired last; 0 before the first.</summary>
+    /// <summary>The sequence of the last job that the schedule created, or 0 before the first.</summary>
     public ulong LastSequence;
     public long LastSlot;
 
-    /// <summary>When its queue last refused a job, and why; 0 for never.</summary>
+    /// <summary>When the target queue last rejected a job, or 0 if it never has. <c>Error</c> holds the reason.</summary>
     public long ErrorAtMs;
     public ResultCode Error;
     public bool Paused;
 
-    /// <summary>How many times are known.</summary>
+    /// <summary>The number of known fire times.</summary>
     public byte Count;
     public byte NameLength;
     public NextTimes Times;
     public NameBytes Name;
 
-    /// <summary>Its first <see cref="Number"/>: earlier jobs are of another schedule that had the name.</summary>
+    /// <summary>
+    /// The schedule's first <see cref="Number"/>. Jobs with a lower sequence belong to an earlier schedule of the same name.
+    /// </summary>
     public ulong FirstNumber;
 
-    /// <summary>Jobs of it that are not finished.</summary>
+    /// <summary>The number of the schedule's jobs that have not finished.</summary>
     public long Unfinished;
 
     public readonly byte[] NameText() => ((ReadOnlySpan<byte>)Name)[..NameLength].ToArray();

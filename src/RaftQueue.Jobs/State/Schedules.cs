@@ -4,7 +4,10 @@ using RaftQueue.Pages;
 
 namespace RaftQueue.Jobs.State;
 
-/// <summary>All recurring schedules of the shard. Their names are in memory as well: there are at most <see cref="JobLimits.MaxSchedules"/>.</summary>
+/// <summary>
+/// The recurring schedules of the shard. Their names are also indexed in memory, because there are at most
+/// <see cref="JobLimits.MaxSchedules"/>.
+/// </summary>
 internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Timers timers)
 {
     private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, Unsafe.SizeOf<ScheduleRecord>());
@@ -13,7 +16,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
 
     public int Count => _sorted.Count;
 
-    /// <summary>The slots of those of which few times are known.</summary>
+    /// <summary>The slots of the schedules that are running low on precomputed fire times.</summary>
     public IReadOnlyCollection<long> Awaiting => _awaiting;
 
     public void Open()
@@ -26,10 +29,10 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         }
     }
 
-    /// <summary>0 when there is none of this name.</summary>
+    /// <summary>Returns the slot of the schedule with this name, or 0 if there is none.</summary>
     public long Find(ReadOnlySpan<byte> name) => _sorted.TryGetValue((name.ToArray(), 0), out (byte[], long Slot) found) ? found.Slot : 0;
 
-    /// <summary>The slots of those behind this name, in the ordinal order of their names.</summary>
+    /// <summary>Returns the slots of the schedules whose names sort after this one, in ordinal order.</summary>
     public IEnumerable<long> After(ReadOnlySpan<byte> name)
     {
         byte[] after = name.ToArray();
@@ -37,7 +40,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         return _sorted.GetViewBetween((after, 0), _sorted.Max).SkipWhile(schedule => schedule.Name.AsSpan().SequenceEqual(after)).Select(schedule => schedule.Slot);
     }
 
-    /// <summary>An empty record under a name that is not taken.</summary>
+    /// <summary>Creates an empty record under an unused name.</summary>
     public long Create(ReadOnlySpan<byte> name)
     {
         long slot = _slab.Allocate();
@@ -51,8 +54,8 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     public ScheduleRecord Load(long slot) => _slab.Read<ScheduleRecord>(slot);
 
     /// <summary>
-    /// Writes the record and sets its timer. That stands for the first time that is known, and only while another is known behind it: what a missed
-    /// time comes to depends on whether the next one is missed as well.
+    /// Writes the record and sets its timer for the first known fire time. The timer is set only if a second time is known,
+    /// because the handling of a missed time depends on whether the next one was missed too.
     /// </summary>
     public void Save(long slot, ref ScheduleRecord schedule)
     {
@@ -61,7 +64,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         NoteAwaiting(slot, schedule);
     }
 
-    /// <summary>So many more unfinished jobs are of the schedule of this name, if it was there when this one was made.</summary>
+    /// <summary>Adjusts the named schedule's count of unfinished jobs, unless the job is older than the schedule.</summary>
     public void CountUnfinished(ReadOnlySpan<byte> name, ulong job, int more)
     {
         if (Find(name) is not (not 0 and var slot)) return;
@@ -71,7 +74,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         _slab.Write(slot, schedule);
     }
 
-    /// <summary>Gives the times of a new or changed schedule a number of their own; none is known yet.</summary>
+    /// <summary>Assigns a new number to a created or changed schedule and clears its fire times.</summary>
     public void Restart(long slot, ref ScheduleRecord schedule, ulong number, long now)
     {
         SetTimer(slot, ref schedule, 0);

@@ -5,7 +5,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>What stands in the pages of a shard, structure by structure, and the entry that is changing it. All parts of a <see cref="JobStore"/> share it.</summary>
+/// <summary>
+/// The data structures stored in a shard's pages, and the context of the entry being applied. All parts of a
+/// <see cref="JobStore"/> share one instance.
+/// </summary>
 internal sealed class ShardState
 {
     private RootPage _root;
@@ -77,40 +80,52 @@ internal sealed class ShardState
 
     public EntryStep Entry { get; } = new();
 
-    /// <summary>New jobs are refused, so that those that are here can be finished.</summary>
+    /// <summary>
+    /// Whether the state exceeds its high-water mark. New jobs are then rejected, so that existing ones can still finish.
+    /// </summary>
     public bool IsFull => Settings.StateHighWaterPages > 0 && Pages.AllocatedPages > Settings.StateHighWaterPages;
 
     public bool IsLarge => Pages.AllocatedPages >= Settings.LargeStatePages;
 
-    /// <summary>Where jobs stand that are due then (see <see cref="DueTimeClustering"/>).</summary>
+    /// <summary>
+    /// Returns the district for jobs that are due at <paramref name="runAt"/> (see <see cref="DueTimeClustering"/>).
+    /// </summary>
     public int DistrictOf(long runAt) => DueTimeClustering.Of(runAt, Entry.Now, Pages.AllocatedPages, Settings);
 
-    /// <summary>Where a queue lives. Not known before the first leader has said how many shards there are.</summary>
+    /// <summary>Returns the shard that owns a queue. Requires that the first leader has set the number of shards.</summary>
     public ShardId ShardOf(ReadOnlySpan<byte> queue) => QueueName.ShardOf(queue, Settings.Shards);
 
-    /// <summary>The queue is certainly one of this shard.</summary>
+    /// <summary>Returns whether the queue is known to belong to this shard.</summary>
     public bool IsOwn(ReadOnlySpan<byte> queue) => Settings.Shards > 0 && ShardOf(queue) == Shard;
 
-    /// <summary>Another shard is to carry out a command, of which this is what stands behind its envelope (see <see cref="Outbox"/>).</summary>
+    /// <summary>
+    /// Queues a command for another shard (see <see cref="Outbox"/>). <paramref name="content"/> is the part of the command that
+    /// follows its envelope.
+    /// </summary>
     public void Send(ShardId to, CommandType type, ReadOnlySpan<byte> content) => Messages.Add(++Root.LastSequence, to, type, content);
 
-    /// <summary>Any id, also a made-up one. What is left of a job for its key, or of a deleted queue, is no job.</summary>
+    /// <summary>
+    /// Looks up a job by an untrusted id. Records that remain only for their unique key, and jobs of deleted queues, are not
+    /// found.
+    /// </summary>
     public bool TryFind(in JobId id, out JobRecord job)
     {
         job = default;
         return id.Shard == Shard && Jobs.TryLoad(id.Slot, id.Sequence, out job) && !job.Has(JobFlags.Ghost) && !Queues.At(job.Queue).IsDeleted;
     }
 
-    /// <summary>By what groups and named limits are known: 48 bits of a hash.</summary>
+    /// <summary>Returns the 48-bit hash that identifies a group or named limit.</summary>
     public long NumberOf(ReadOnlySpan<byte> name) => (long)(StableHash.Hash64(name, Root.HashSeed, 0) >> 16);
 
-    /// <summary>The stamp of the entry in flight or, for a read between entries, of the last one.</summary>
+    /// <summary>The timestamp of the current entry or, for a read between entries, of the last one.</summary>
     public long Now => Math.Max(Entry.Now, Root.LastTimestampMs);
 
-    /// <summary>The limits that a job needs: its own, then those of its queue (see <see cref="Commands.LimitNames"/>).</summary>
+    /// <summary>
+    /// Returns the limits that a job needs: its own, then those of its queue (see <see cref="Commands.LimitNames"/>).
+    /// </summary>
     public byte[] AllLimitsOf(in JobRecord job) =>
         Commands.LimitNames.Union(Jobs.LimitsOf(job), Queues.At(job.Queue).Settings.Defaults.Limits);
 
-    /// <summary>As users see it.</summary>
+    /// <summary>Returns the job's version as exposed by the API.</summary>
     public long VersionOf(in JobRecord job) => Root.VersionsBefore + job.Version;
 }

@@ -2,12 +2,15 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.State;
 
-/// <summary>The state hashes of the last 100,000 entries, in memory only: a witness, not state.</summary>
+/// <summary>
+/// The state hashes of the last 100,000 entries, for comparison between nodes. They are kept in memory and are not part of the
+/// replicated state.
+/// </summary>
 internal sealed class StateHashes
 {
     private const int Kept = 100_000;
     private const int OfABlock = 1_000;
-    private readonly ulong[]?[] _ring = new ulong[Kept / OfABlock][]; // a block is there from its first entry on
+    private readonly ulong[]?[] _ring = new ulong[Kept / OfABlock][]; // blocks are allocated on first use
     private long _first;
 
     public void Add(LogIndex index, ulong hash)

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace RaftQueue.Jobs.State;
 
-/// <summary>A time or a slot in six bytes, little endian.</summary>
+/// <summary>A 48-bit little-endian integer, used for times and slots.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 2, Size = 6)]
 internal readonly struct UInt48
 {

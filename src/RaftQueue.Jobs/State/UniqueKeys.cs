@@ -4,26 +4,28 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// Who holds which unique key, and who had it: an index from (queue, key) to slots. The key stands with the job. Of those who had a key it knows
-/// only a few and counts the others, so that one that is used again and again costs no more than any.
+/// An index from (queue, unique key) to the slot of the job that holds the key, and to the jobs that held it earlier. The key
+/// itself is stored with the job. Only a few former holders are indexed and the rest are just counted, so a frequently reused key
+/// costs no more than any other.
 /// </summary>
 internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
 {
     private const int MostFormer = 16;
 
-    // What a value of the index is, beside a slot. Whatever has equal hashes there is taken for one key, here as in the index.
+    // Flag bits in an index value, above the slot. For former holders, keys with equal hashes are treated as one key.
     private const long Former = 1L << 46;
-    private const long Others = 1L << 47; // not a slot but how many
+    private const long Others = 1L << 47; // the value is a count, not a slot
 
     private ulong _seed;
 
-    /// <summary>Sets the replicated number that makes collisions unforeseeable; before the first key is added.</summary>
+    /// <summary>
+    /// Sets the replicated seed that makes hash collisions unpredictable. Must be called before the first key is added.
+    /// </summary>
     public void Seed(ulong seed) => _seed = seed;
 
-    /// <summary>Equal keys of a queue have equal hashes.</summary>
     public ulong HashOf(uint queue, ReadOnlySpan<byte> key) => StableHash.Hash64(key, _seed, queue);
 
-    /// <summary>The slot of the holder, 0 when nobody holds the key.</summary>
+    /// <summary>Returns the slot of the job that holds the key, or 0 if the key is free.</summary>
     public long Find(uint queue, ReadOnlySpan<byte> key)
     {
         foreach (long slot in index.Find(HashOf(queue, key)))
@@ -36,7 +38,10 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
         return 0;
     }
 
-    /// <summary>The slots of all jobs that have the key, and maybe of some that have another. False when they are not all known.</summary>
+    /// <summary>
+    /// Collects the slots of all jobs with this key, possibly including hash collisions. Returns false if some of them are not
+    /// indexed.
+    /// </summary>
     public bool TryFindAll(uint queue, ReadOnlySpan<byte> key, List<long> slots)
     {
         foreach (long value in index.Find(HashOf(queue, key)))
@@ -51,9 +56,9 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
     public void Take(uint queue, ReadOnlySpan<byte> key, long slot) => index.Add(HashOf(queue, key), slot);
 
     public void Release(uint queue, ReadOnlySpan<byte> key, long slot) =>
-        Invariant.That(index.Remove(HashOf(queue, key), slot), "who holds a key stands in the index");
+        Invariant.That(index.Remove(HashOf(queue, key), slot), "the holder of a unique key is in the index");
 
-    /// <summary>The job has the key and does not hold it, until <see cref="Forget"/>.</summary>
+    /// <summary>Records that the job has the key but does not hold it, until <see cref="Forget"/> is called.</summary>
     public void Remember(uint queue, ReadOnlySpan<byte> key, long slot)
     {
         ulong hash = HashOf(queue, key);
@@ -75,7 +80,7 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
         foreach (long value in index.Find(hash)) others = Math.Max(others, value);
         bool isCounted = others == Others || index.Remove(hash, others);
         others += change;
-        Invariant.That(isCounted && others >= Others, "a job that had a key is known by it or counted");
+        Invariant.That(isCounted && others >= Others, "a former holder of a unique key is either indexed or counted");
         if (others > Others) index.Add(hash, others);
     }
 }

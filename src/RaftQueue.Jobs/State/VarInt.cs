@@ -1,21 +1,24 @@
 namespace RaftQueue.Jobs.State;
 
-/// <summary>An unsigned number in as few bytes as it needs: seven bits a byte, lowest first, the highest bit set in all but the last (LEB128).</summary>
+/// <summary>
+/// Encodes unsigned integers as LEB128: seven bits per byte, least significant first, with the high bit set in all bytes but the
+/// last.
+/// </summary>
 internal static class VarInt
 {
-    /// <summary>Bytes of the largest number.</summary>
+    /// <summary>The maximum length of an encoded number.</summary>
     public const int MaxBytes = 10;
 
     private const ulong More = 0x80;
 
-    /// <summary>Writes the number at <paramref name="at"/>, which moves behind it.</summary>
+    /// <summary>Writes the number at offset <paramref name="at"/> and advances the offset.</summary>
     public static void Write(Span<byte> bytes, ref int at, ulong value)
     {
         for (; value >= More; value >>= 7) bytes[at++] = (byte)(value | More);
         bytes[at++] = (byte)value;
     }
 
-    /// <summary>Reads the number at <paramref name="at"/>, which moves behind it.</summary>
+    /// <summary>Reads the number at offset <paramref name="at"/> and advances the offset.</summary>
     public static ulong Read(ReadOnlySpan<byte> bytes, ref int at)
     {
         ulong value = 0;

@@ -3,7 +3,7 @@ namespace RaftQueue.Jobs.Structures;
 /// <summary>The cell sizes of <see cref="BlobStore"/>. They are part of the state's format.</summary>
 internal static class BlobClasses
 {
-    /// <summary>The longest blob that lies in a cell.</summary>
+    /// <summary>The maximum length of a blob that is stored in a cell.</summary>
     public const int MaxCell = 2032;
 
     private const int Step = 8;
@@ -11,10 +11,12 @@ internal static class BlobClasses
     private static readonly CellPage[] Layouts = MakeLayouts();
     private static readonly byte[] OfSteps = MakeMap();
 
-    /// <summary>Number of classes.</summary>
+    /// <summary>The number of size classes.</summary>
     public static int Count => Layouts.Length;
 
-    /// <summary>The smallest class whose cells hold the length, which is at most <see cref="MaxCell"/>.</summary>
+    /// <summary>
+    /// Returns the smallest size class that fits <paramref name="length"/>, which must not exceed <see cref="MaxCell"/>.
+    /// </summary>
     public static int Of(int length) => OfSteps[(length + Step - 1) / Step];
 
     public static CellPage Layout(int sizeClass) => Layouts[sizeClass];

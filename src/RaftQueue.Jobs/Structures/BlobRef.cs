@@ -1,15 +1,15 @@
 namespace RaftQueue.Jobs.Structures;
 
-/// <summary>Where a blob of a <see cref="BlobStore"/> lies and how long it is. Zero is no blob.</summary>
+/// <summary>The location and length of a blob in a <see cref="BlobStore"/>. The value 0 references no blob.</summary>
 public readonly record struct BlobRef(ulong Value)
 {
-    /// <summary>No blob.</summary>
+    /// <summary>A reference to no blob.</summary>
     public static BlobRef None => default;
 
-    /// <summary>Whether there is no blob.</summary>
     public bool IsNone => Value == 0;
 
-    // Bits 0..31 the page, 32..39 the cell, 40..62 the length in a cell; or bit 63 set and 32..56 the length of a chain.
+    // Bits 0..31 hold the page. For a cell, bits 32..39 hold the cell and bits 40..62 the length. For a chain, bit 63 is set and
+    // bits 32..56 hold the length.
     private const ulong ChainBit = 1UL << 63;
 
     internal uint Page => (uint)Value;

@@ -4,26 +4,28 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Structures;
 
-// Each district has its own lists of pages with room. Those of district 0 stand in the page of classes, those of the others in pages that
-// are made when one of their districts is used for the first time, and go with the last blob. Behind the lists of district 0 the page of
-// classes counts the pages of each class and their free cells (8 bytes each): where too many are free, a district takes from others.
+// Each district has its own free lists (pages with free cells), one per size class. The lists of district 0 are stored in the
+// class page. Those of other districts are stored in pages that are allocated on first use and freed with the last blob. After
+// the lists of district 0, the class page counts the pages and the free cells of each class (8 bytes each). If too many cells are
+// free, a district uses the pages of other districts.
 public sealed partial class BlobStore
 {
     /// <summary>The highest district.</summary>
     public const int MaxDistrict = 2_048;
 
-    private const int ClassBits = 8; // of a page's tag; the district is above them
+    private const int ClassBits = 8; // the low bits of a page's tag; the district is stored above them
 
     private const int LeastSparsePages = 16;
     private const int SparseShare = 3;
 
-    private readonly PagedArray _districts = new(pages, headerPage, headerOffset + DistrictsField); // the page of lists for each so many districts, 0 for none
+    // the free-list page for each range of districts, or 0
+    private readonly PagedArray _districts = new(pages, headerPage, headerOffset + DistrictsField);
     private readonly byte[] _moving = new byte[BlobClasses.MaxCell];
 
     private static readonly int DistrictBytes = BlobClasses.Count * sizeof(uint);
     private static readonly int DistrictsPerPage = PageStore.PageSize / DistrictBytes;
 
-    /// <summary>The district whose pages a blob is in; of one that has pages of its own 0.</summary>
+    /// <summary>Returns the district of the page that holds a blob, or 0 for a blob that has its own chain of pages.</summary>
     public int DistrictOf(BlobRef blob)
     {
         if (blob.IsChain) return 0;
@@ -31,7 +33,7 @@ public sealed partial class BlobStore
         return DistrictOfTag(CellPage.Tag(page.Read));
     }
 
-    /// <summary>Takes a blob to a district. What it was known by before is void, unless it is what is returned.</summary>
+    /// <summary>Moves a blob to a district. Only the returned reference is valid afterwards.</summary>
     public BlobRef Move(BlobRef blob, int district)
     {
         if (blob.IsNone || blob.IsChain || DistrictOf(blob) == district) return blob;
@@ -41,13 +43,13 @@ public sealed partial class BlobStore
         return moved;
     }
 
-    /// <summary>Holds a blob in memory that lies in a cell.</summary>
+    /// <summary>Pins a blob that is stored in a cell.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public RecordHandle Pin(BlobRef blob, PageIntent intent)
     {
         CellPage layout = BlobClasses.Layout(BlobClasses.Of(blob.Length));
         PageHandle page = _pages.Pin(new PageNumber(blob.Page), intent);
-        Invariant.That(!blob.IsChain && layout.IsUsed(page.Read, blob.Cell), "only a blob in a cell is held");
+        Invariant.That(!blob.IsChain && layout.IsUsed(page.Read, blob.Cell), "only a blob in an allocated cell is pinned");
         return new RecordHandle(page, layout.OffsetOf(blob.Cell), blob.Length);
     }
 
@@ -55,7 +57,9 @@ public sealed partial class BlobStore
 
     private static int DistrictOfTag(uint tag) => (int)(tag >> ClassBits);
 
-    /// <summary>Where the number of the first page stands of the list of a district and class. It has a place from then on.</summary>
+    /// <summary>
+    /// Returns the location of the free list's head for a district and size class, allocating its page if necessary.
+    /// </summary>
     private PageHeader RoomsOf(uint classes, int district, int sizeClass)
     {
         if (district == 0) return ListAt(classes, 0, sizeClass);
@@ -75,8 +79,8 @@ public sealed partial class BlobStore
         new(_pages, new PageNumber(page), (within * DistrictBytes) + (sizeClass * sizeof(uint)), sizeof(uint));
 
     /// <summary>
-    /// Whether more than a third of a class's cells are free. Districts would keep that room for themselves, and a state whose jobs mostly go
-    /// before they are due, or wait anew elsewhere, would grow without an end.
+    /// Returns whether more than a third of a class's cells are free. If districts kept that space to themselves, a state whose
+    /// jobs are mostly removed or rescheduled before they are due would grow without bound.
     /// </summary>
     private bool IsSparse(uint classes, int sizeClass)
     {
@@ -86,7 +90,10 @@ public sealed partial class BlobStore
         return pageCount >= LeastSparsePages && free > pageCount * BlobClasses.Layout(sizeClass).Cells / SparseShare;
     }
 
-    /// <summary>A page with room of the nearest district before this one, as far as that is found without reading much; 0 when none has any.</summary>
+    /// <summary>
+    /// Returns a page with free cells from the nearest preceding district, approximately and with few reads, or 0 if no district
+    /// has one.
+    /// </summary>
     private uint RoomNearby(uint classes, int district, int sizeClass)
     {
         uint groups = _districts.Length;

@@ -4,55 +4,59 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Structures;
 
 /// <summary>
-/// Byte strings of up to 16 MiB. Small ones lie in cells of a size class, many to a page (steps of 8 bytes up to 256, then
-/// what divides a page: at most half as large again); those above 2,032 bytes in a chain of whole pages. The reference holds
-/// the length, so a blob costs its class and 0.6 % for the page's bitmap. A step costs constant time and the blob's length. Cells of one
-/// district share pages with each other, and with others only where many cells are free: what is used at the same time is read and written together.
+/// Stores byte strings of up to 16 MiB. Small blobs are stored in the cells of a size class, many per page. The classes grow in
+/// steps of 8 bytes up to 256, and then follow sizes that divide a page, each at most 50% larger than the previous one. Blobs
+/// above 2,032 bytes are stored in a chain of whole pages.
 /// </summary>
-/// <remarks>References are trusted: one that was freed or never written is a broken invariant or other blobs' bytes. Not thread-safe.</remarks>
-/// <param name="pages">Where the state lives.</param>
-/// <param name="headerPage">The page of the header.</param>
-/// <param name="headerOffset">The header's first byte in its page.</param>
+/// <remarks>
+/// The reference holds the length, so a blob costs its class size plus 0.6% for the page's bitmap. Operations take constant time
+/// plus time proportional to the blob's length. Blobs of one district share pages, and mix with other districts only if many
+/// cells are free, so that blobs that are used together are read and written together. References are trusted: using one that was
+/// freed or never written violates an invariant or returns another blob's bytes. Not thread-safe.
+/// </remarks>
+/// <param name="headerPage">The page that holds the header.</param>
+/// <param name="headerOffset">The header's offset in that page.</param>
 public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, int headerOffset)
 {
-    /// <summary>Bytes at the header's place; all zero is an empty store.</summary>
+    /// <summary>The size of the header in bytes. An all-zero header is an empty store.</summary>
     public const int HeaderSize = DistrictsField + PagedArray.HeaderSize;
 
-    /// <summary>The longest blob in bytes.</summary>
+    /// <summary>The maximum length of a blob in bytes.</summary>
     public const int MaxLength = 16 << 20;
 
     private const int CountField = 0;
-    private const int ClassesField = 8; // page of what is known of each class; 0 while the store is empty
+    private const int ClassesField = 8; // the page with each class's free list and counts; 0 while the store is empty
     private const int DistrictsField = 16;
 
-    private const int ChainHeader = 4;   // next page
+    private const int ChainHeader = 4;   // holds the number of the next page
     private const int ChainBytes = PageStore.PageSize - ChainHeader;
 
     private readonly PageStore _pages = pages;
     private readonly PageHeader _header = new(pages, headerPage, headerOffset, HeaderSize);
 
-    /// <summary>Blobs held.</summary>
+    /// <summary>The number of blobs.</summary>
     public long Count => _header.GetInt64(CountField);
 
-    /// <summary>Keeps a copy of the bytes. No bytes are a blob too. More than 16 MiB is a broken invariant.</summary>
-    /// <param name="data">Kept as they are.</param>
-    /// <param name="district">Up to <see cref="MaxDistrict"/>; makes no difference to what has pages of its own.</param>
+    /// <summary>Stores a copy of <paramref name="data"/>, which may be empty and must not exceed 16 MiB.</summary>
+    /// <param name="district">
+    /// A district up to <see cref="MaxDistrict"/>. It is ignored for a blob that needs its own chain of pages.
+    /// </param>
     public BlobRef Write(ReadOnlySpan<byte> data, int district = 0)
     {
         Invariant.That(data.Length <= MaxLength, "a blob has at most 16 MiB");
-        Invariant.That((uint)district <= MaxDistrict, "there are so many districts");
+        Invariant.That((uint)district <= MaxDistrict, "the district is within range");
         uint classes = Account(1);
         return data.Length > BlobClasses.MaxCell ? WriteChain(data) : WriteCell(data, classes, district);
     }
 
-    /// <summary>The blob's length in bytes; reads no page.</summary>
+    /// <summary>Returns the blob's length in bytes without reading a page.</summary>
     public int Length(BlobRef blob)
     {
-        Invariant.That(!blob.IsNone, "no blob has no length");
+        Invariant.That(!blob.IsNone, "the blob reference is not None");
         return blob.Length;
     }
 
-    /// <summary>Copies the blob to the front of the destination, or as much of its beginning as that takes.</summary>
+    /// <summary>Copies the blob, or as much of its beginning as fits, to the start of <paramref name="destination"/>.</summary>
     public void Read(BlobRef blob, Span<byte> destination)
     {
         int length = Math.Min(Length(blob), destination.Length);
@@ -72,7 +76,7 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
         }
     }
 
-    /// <summary>Gives the blob's space back; a page that holds nothing else goes back to the page store.</summary>
+    /// <summary>Frees the blob. A page that becomes empty is returned to the page store.</summary>
     public void Free(BlobRef blob)
     {
         int length = Length(blob);
@@ -86,7 +90,7 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
     private static ReadOnlySpan<byte> Cell(PageHandle page, BlobRef blob)
     {
         CellPage layout = BlobClasses.Layout(BlobClasses.Of(blob.Length));
-        Invariant.That(layout.IsUsed(page.Read, blob.Cell), "only a blob that exists is used");
+        Invariant.That(layout.IsUsed(page.Read, blob.Cell), "only an allocated blob is accessed");
         return page.Read.Slice(layout.OffsetOf(blob.Cell), blob.Length);
     }
 
@@ -131,7 +135,7 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
         {
             Span<byte> bytes = page.Write;
             int district = DistrictOfTag(CellPage.Tag(bytes));
-            Invariant.That(CellPage.Tag(bytes) == TagOf(district, sizeClass), "a blob lies in a page of its class");
+            Invariant.That(CellPage.Tag(bytes) == TagOf(district, sizeClass), "a blob is stored in a page of its size class");
             used = layout.Release(bytes, blob.Cell);
             if (used == 0)
             {
@@ -154,7 +158,7 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
         CountRoom(classes, sizeClass, pages: -1, -layout.Cells);
     }
 
-    /// <summary>Last page first, so that each is written once, with its successor known.</summary>
+    /// <summary>Writes the last page first, so that each page's successor is known and the page is written only once.</summary>
     private BlobRef WriteChain(ReadOnlySpan<byte> data)
     {
         uint next = 0;
@@ -182,10 +186,12 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
             number = next;
         }
 
-        Invariant.That(number == 0, "a chain has the pages that its length needs");
+        Invariant.That(number == 0, "a chain's page count matches the blob's length");
     }
 
-    /// <summary>Counts a blob in or out; makes the page of classes with the first one and frees it with the last.</summary>
+    /// <summary>
+    /// Updates the blob count and returns the class page, which is allocated with the first blob and freed with the last.
+    /// </summary>
     private uint Account(int count)
     {
         using PageHandle handle = _header.Pin(PageIntent.Write);

@@ -4,8 +4,8 @@ using RaftQueue.Pages;
 namespace RaftQueue.Jobs.Structures;
 
 /// <summary>
-/// A page of a <see cref="HashIndex"/> bucket: entries in use (2 bytes), 2 zeros, the bucket's next page (4), 408 hashes (4 each),
-/// 408 values (6 each), 8 zeros. What is not in use is zero.
+/// A page of a <see cref="HashIndex"/> bucket. Layout: entry count (2 bytes), 2 zero bytes, the bucket's next page (4), 408
+/// hashes (4 each), 408 values (6 each) and 8 zero bytes. Unused entries are zero.
 /// </summary>
 internal readonly ref struct BucketPage(Span<byte> bytes)
 {
@@ -33,7 +33,7 @@ internal readonly ref struct BucketPage(Span<byte> bytes)
         return _bytes.GetUInt32(offset) | ((long)_bytes.GetUInt16(offset + sizeof(uint)) << 32);
     }
 
-    /// <summary>The first place at or after <paramref name="from"/> with this hash, or -1.</summary>
+    /// <summary>Returns the first index at or after <paramref name="from"/> with this hash, or -1.</summary>
     public int IndexOf(uint hash, int from)
     {
         ReadOnlySpan<uint> hashes = MemoryMarshal.Cast<byte, uint>(_bytes.Slice(Hashes, Count * sizeof(uint)))[from..];
@@ -41,7 +41,7 @@ internal readonly ref struct BucketPage(Span<byte> bytes)
         return index < 0 ? -1 : from + index;
     }
 
-    /// <summary>The first place with this hash and value, or -1.</summary>
+    /// <summary>Returns the first index with this hash and value, or -1.</summary>
     public int IndexOf(uint hash, long value)
     {
         for (int index = IndexOf(hash, 0); index >= 0; index = IndexOf(hash, index + 1))

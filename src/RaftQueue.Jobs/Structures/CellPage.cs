@@ -5,9 +5,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Structures;
 
 /// <summary>
-/// The layout of a page of equal cells, used by <see cref="RecordSlab"/> and <see cref="BlobStore"/>: previous and next page
-/// of the list of pages with room (4 bytes each), the owner's tag (4), cells in use (2), 2 zero bytes, a bitmap of the cells
-/// in use (64-bit words), cells, zeros. Cells that are not in use are zero.
+/// The layout of a page of equal-sized cells, used by <see cref="RecordSlab"/> and <see cref="BlobStore"/>: the previous and next
+/// page in the free list (4 bytes each), the owner's tag (4), the number of used cells (2), 2 zero bytes, a bitmap of used cells
+/// (64-bit words), the cells, and zero padding. Unused cells are zero.
 /// </summary>
 internal readonly struct CellPage
 {
@@ -30,10 +30,10 @@ internal readonly struct CellPage
         _firstCell = (ushort)FirstCell(cells);
     }
 
-    /// <summary>Cells that a page holds.</summary>
+    /// <summary>The number of cells per page.</summary>
     public int Cells => _cells;
 
-    /// <summary>Bytes of a cell.</summary>
+    /// <summary>The size of a cell in bytes.</summary>
     public int CellSize => _cellSize;
 
     public int OffsetOf(int cell) => _firstCell + cell * _cellSize;
@@ -51,11 +51,11 @@ internal readonly struct CellPage
     public bool IsUsed(ReadOnlySpan<byte> page, int cell) =>
         (uint)cell < _cells && (page[BitmapField + (cell >> 3)] & (1 << (cell & 7))) != 0;
 
-    /// <summary>Takes the lowest free cell of a page that has one.</summary>
+    /// <summary>Allocates the lowest free cell. The page must have one.</summary>
     public int Take(Span<byte> page)
     {
         int used = Used(page);
-        Invariant.That(used < _cells, "a page in the list of pages with room has room");
+        Invariant.That(used < _cells, "a page in a free list has a free cell");
         int word = BitmapField;
         ulong bits = page.GetUInt64(word);
         while (bits == ulong.MaxValue)
@@ -65,16 +65,16 @@ internal readonly struct CellPage
         }
 
         int cell = (word - BitmapField) * 8 + BitOperations.TrailingZeroCount(~bits);
-        Invariant.That(cell < _cells, "the bitmap and the count of a page agree");
+        Invariant.That(cell < _cells, "a page's bitmap matches its count of used cells");
         page.SetUInt64(word, bits | (bits + 1));
         page.SetUInt16(UsedField, (ushort)(used + 1));
         return cell;
     }
 
-    /// <summary>Zeroes a cell and gives it back. Returns how many the page still holds.</summary>
+    /// <summary>Zeroes and frees a cell. Returns the number of cells that remain in use.</summary>
     public int Release(Span<byte> page, int cell)
     {
-        Invariant.That(IsUsed(page, cell), "only a cell in use is given back");
+        Invariant.That(IsUsed(page, cell), "only a used cell is freed");
         page[BitmapField + (cell >> 3)] &= (byte)~(1 << (cell & 7));
         page.Slice(OffsetOf(cell), _cellSize).Clear();
         int used = Used(page) - 1;
@@ -82,7 +82,7 @@ internal readonly struct CellPage
         return used;
     }
 
-    /// <summary>Puts a page in front of a list of pages with room; the caller makes it the list's head.</summary>
+    /// <summary>Links a page at the front of a free list. The caller must store it as the list's head.</summary>
     public static void Link(PageStore pages, Span<byte> page, uint number, uint head)
     {
         page.SetUInt32(NextField, head);
@@ -91,7 +91,7 @@ internal readonly struct CellPage
         next.Write.SetUInt32(PreviousField, number);
     }
 
-    /// <summary>Takes a page out of its list. Returns the list's head afterwards.</summary>
+    /// <summary>Removes a page from its free list and returns the list's new head.</summary>
     public static uint Unlink(PageStore pages, Span<byte> page, uint head)
     {
         uint previous = Previous(page);

@@ -4,42 +4,41 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Structures;
 
 /// <summary>
-/// From 64-bit hashes to 48-bit values, any number of values a hash: linear hashing with partial expansions (Larson 1980) over
-/// buckets of a page, rarely more. An addition rewrites at most one group of buckets (2 to 4, see <see cref="HashShape"/>) and a
-/// removal too, so that growing never stops the caller. 11 to 16 bytes an entry, 14 on average.
+/// A multimap from 64-bit hashes to 48-bit values. It uses linear hashing with partial expansions (Larson 1980) over buckets that
+/// usually occupy one page. An insertion or removal rewrites at most one group of 2 to 4 buckets (see <see cref="HashShape"/>),
+/// so resizing never stalls the caller. An entry takes 11 to 16 bytes, 14 on average.
 /// </summary>
 /// <remarks>
-/// Entries keep 32 bits of the hash, spread once more, so a search may yield values of other hashes (about one in 150 searches
-/// at 20 million entries): the caller compares what the values stand for. Values of equal hashes stand in one bucket, whose
-/// length searches and expansions cost; hash what users choose under a key
-/// (<see cref="StableHash.Hash64(ReadOnlySpan{byte}, ulong, ulong)"/>).
-/// At most one instance at a time may be used on a header. Not thread-safe.
+/// Entries store only 32 bits of the remixed hash, so a lookup may return values of other hashes (about one lookup in 150 at 20
+/// million entries), and the caller must compare the actual keys. Values with equal hashes share a bucket, whose length
+/// determines the cost of lookups and expansions, so user-controlled input must be hashed with a key (see
+/// <see cref="StableHash.Hash64(ReadOnlySpan{byte}, ulong, ulong)"/>). Only one instance may use a header at a time. Not
+/// thread-safe.
 /// </remarks>
-/// <param name="pages">Where the state lives.</param>
-/// <param name="headerPage">The page of the header.</param>
-/// <param name="headerOffset">The header's first byte in its page.</param>
+/// <param name="headerPage">The page that holds the header.</param>
+/// <param name="headerOffset">The header's offset in that page.</param>
 public sealed class HashIndex(PageStore pages, PageNumber headerPage, int headerOffset)
 {
-    /// <summary>Bytes at the header's place; all zero is an empty index.</summary>
+    /// <summary>The size of the header in bytes. An all-zero header is an empty index.</summary>
     public const int HeaderSize = 20;
 
     /// <summary>The largest value.</summary>
     public const long MaxValue = (1L << 48) - 1;
 
     private const int CountField = 0;
-    private const int BucketsField = 8; // the page array of the buckets' newest pages, 0 for an empty bucket
+    private const int BucketsField = 8; // a paged array of each bucket's newest page; 0 for an empty bucket
 
     private readonly PageStore _pages = pages;
     private readonly PageHeader _header = new(pages, headerPage, headerOffset, HeaderSize);
     private readonly PagedArray _buckets = new(pages, headerPage, headerOffset + BucketsField);
 
-    /// <summary>Entries held.</summary>
+    /// <summary>The number of entries.</summary>
     public long Count => _header.GetInt64(CountField);
 
-    /// <summary>Adds an entry. The same one may be there several times.</summary>
+    /// <summary>Adds an entry. Duplicates are allowed.</summary>
     public void Add(ulong hash, long value)
     {
-        Invariant.That((ulong)value <= MaxValue, "an index's value has 48 bits");
+        Invariant.That((ulong)value <= MaxValue, "an index value fits in 48 bits");
         uint stored = Stored(hash);
         HashShape shape = new(_buckets.Length);
         if (shape.Buckets == 0) shape = new HashShape(_buckets.Push(0) + 1);
@@ -47,10 +46,10 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
         if (_header.AddToInt64(CountField, 1) > shape.ExpandAbove) Expand(shape);
     }
 
-    /// <summary>Takes one such entry out. False when there is none.</summary>
+    /// <summary>Removes one matching entry. Returns false if there is none.</summary>
     public bool Remove(ulong hash, long value)
     {
-        Invariant.That((ulong)value <= MaxValue, "an index's value has 48 bits");
+        Invariant.That((ulong)value <= MaxValue, "an index value fits in 48 bits");
         HashShape shape = new(_buckets.Length);
         if (shape.Buckets == 0) return false;
         uint stored = Stored(hash);
@@ -76,8 +75,8 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
     }
 
     /// <summary>
-    /// The values that may belong to the hash, for a <c>foreach</c>, in an order that only the history decides. The index must
-    /// not change until the enumeration is over.
+    /// Enumerates the values that may belong to the hash, in an order that depends only on the history of operations. The index
+    /// must not change during the enumeration.
     /// </summary>
     public Enumerator Find(ulong hash)
     {
@@ -86,7 +85,7 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
         return new Enumerator(_pages, shape.Buckets == 0 ? 0 : _buckets.Get(shape.BucketOf(stored)), stored);
     }
 
-    /// <summary>Walks the pages of one bucket; holds no pin between steps.</summary>
+    /// <summary>Iterates over the pages of one bucket. No page stays pinned between steps.</summary>
     public struct Enumerator
     {
         private readonly PageStore _pages;
@@ -101,7 +100,7 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
             _stored = stored;
         }
 
-        /// <summary>A value; its key has to be compared.</summary>
+        /// <summary>A candidate value, whose key the caller must compare.</summary>
         public long Current { get; private set; }
 
         public readonly Enumerator GetEnumerator() => this;
@@ -128,10 +127,10 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
         }
     }
 
-    // Mixed, so that hashes that are only counters or multiples of a power of two spread too.
+    // The hash is remixed so that counters and multiples of a power of two are distributed evenly too.
     private static uint Stored(ulong hash) => (uint)(SplitMix64.Mix(hash) >> 32);
 
-    /// <summary>Adds to the bucket's newest page, the only one that may have room.</summary>
+    /// <summary>Adds to the bucket's newest page, which is the only one that may have space.</summary>
     private void AddTo(uint bucket, uint stored, long value)
     {
         uint head = _buckets.Get(bucket);
@@ -157,7 +156,7 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
         _buckets.Set(bucket, fresh.Value);
     }
 
-    /// <summary>Fills an entry's place with the newest page's last entry.</summary>
+    /// <summary>Removes an entry by overwriting it with the last entry of the bucket's newest page.</summary>
     private void TakeOut(uint bucket, uint head, uint page, int index)
     {
         uint next;
@@ -184,7 +183,7 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
         _buckets.Set(bucket, next);
     }
 
-    /// <summary>Adds a bucket to the next group and deals the group's entries out anew.</summary>
+    /// <summary>Adds a bucket to the next group and redistributes the group's entries.</summary>
     private void Expand(HashShape shape)
     {
         Span<uint> chains = stackalloc uint[HashShape.MaxGroup];
@@ -193,7 +192,7 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
         DealOut(chains[..shape.GroupSize], new HashShape(shape.Buckets + 1));
     }
 
-    /// <summary>Takes the last bucket away from its group and deals the group's entries out anew.</summary>
+    /// <summary>Removes the last bucket from its group and redistributes the group's entries.</summary>
     private void Contract(HashShape shape)
     {
         Span<uint> chains = stackalloc uint[HashShape.MaxGroup];
@@ -214,7 +213,7 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
         }
     }
 
-    /// <summary>Adds every entry of the chains again, freeing their pages.</summary>
+    /// <summary>Reinserts every entry of the chains and frees their pages.</summary>
     private void DealOut(ReadOnlySpan<uint> chains, HashShape shape)
     {
         Span<byte> copy = stackalloc byte[PageStore.PageSize];

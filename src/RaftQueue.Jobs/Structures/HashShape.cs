@@ -2,19 +2,17 @@ using System.Numerics;
 
 namespace RaftQueue.Jobs.Structures;
 
-/// <summary>
-/// Which bucket of a <see cref="HashIndex"/> holds a hash; a function of the number of buckets alone.
-/// </summary>
+/// <summary>Maps a hash to a bucket of a <see cref="HashIndex"/>. The mapping depends only on the number of buckets.</summary>
 /// <remarks>
-/// There are 2^n groups; a hash's lowest n bits name its group, and the bits above them, the lowest first, are a fraction that
-/// says how far into the group it lies. A group has 2, 3 or 4 buckets that share the fractions equally. Growing gives one group
-/// after the other its third bucket, then its fourth; when all have four, each is two groups of two without moving anything.
-/// So the fullest bucket holds at most half as much again as the emptiest (4/3 in the second round), where plain linear hashing
-/// has twice as much.
+/// There are 2^n groups. The lowest n bits of a hash select its group, and the remaining bits, read from the lowest, form a
+/// fraction that gives its position within the group. A group has 2, 3 or 4 buckets, which divide that range equally. Growth adds
+/// a third bucket to each group in turn, and then a fourth. Once all groups have four, each becomes two groups of two without
+/// moving any entry. The fullest bucket therefore holds at most 1.5 times as much as the emptiest (4/3 in the second round),
+/// compared with twice as much in plain linear hashing.
 /// </remarks>
 internal readonly struct HashShape
 {
-    /// <summary>The most buckets in a group.</summary>
+    /// <summary>The maximum number of buckets in a group.</summary>
     public const int MaxGroup = 4;
 
     private readonly int _groupBits;
@@ -28,23 +26,25 @@ internal readonly struct HashShape
         Expanded = buckets < 2 ? 0 : buckets & (groups - 1);
     }
 
-    /// <summary>Buckets altogether.</summary>
+    /// <summary>The total number of buckets.</summary>
     public uint Buckets { get; }
 
-    /// <summary>Groups below this have one bucket more than <see cref="GroupSize"/>; it is the next one to grow.</summary>
+    /// <summary>The next group to grow. Groups below it have one bucket more than <see cref="GroupSize"/>.</summary>
     public uint Expanded { get; }
 
-    /// <summary>Buckets of a group that has not grown in this round.</summary>
+    /// <summary>The number of buckets in a group that has not grown in this round.</summary>
     public int GroupSize { get; }
 
     /// <summary>
-    /// With more entries the next group grows: the round begins when the groups that have not grown are 80 % full and is over
-    /// when they are 95 % full.
+    /// The entry count above which the next group grows. A round starts when the groups that have not grown are 80% full, and
+    /// ends when they are 95% full.
     /// </summary>
     public long ExpandAbove =>
         (long)GroupSize * BucketPage.Capacity * ((80L << _groupBits) + 15L * Expanded) / 100;
 
-    /// <summary>With fewer entries the last bucket goes: a quarter less than what makes it come.</summary>
+    /// <summary>
+    /// The entry count below which the last bucket is removed, which is 25% below the count at which it was added.
+    /// </summary>
     public long ContractBelow => Buckets < 2 ? 0 : new HashShape(Buckets - 1).ExpandAbove * 3 / 4;
 
     public uint BucketOf(uint hash)
@@ -52,7 +52,7 @@ internal readonly struct HashShape
         uint group = hash & ((1u << _groupBits) - 1);
         int size = group < Expanded ? GroupSize + 1 : GroupSize;
         uint place = (uint)((ulong)ReverseBits(hash >> _groupBits) * (uint)size >> 32);
-        // Of four buckets the columns alternate between the two halves that become groups of their own.
+        // With four buckets, the columns alternate between the two halves that will become separate groups.
         if (size == MaxGroup) place = ((place & 1) << 1) | (place >> 1);
         return BucketIn(group, (int)place);
     }

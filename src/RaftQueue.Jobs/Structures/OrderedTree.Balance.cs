@@ -3,10 +3,12 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Structures;
 
-// How nodes split, give to their neighbours and merge. A split keeps the left page and a merge too: the first leaf never moves.
+// Splitting, redistributing and merging nodes. Both splits and merges keep the left page, so the first leaf never moves.
 public sealed partial class OrderedTree
 {
-    /// <summary>Puts an entry into a full node: gives to a neighbour, or splits and goes on in the node above.</summary>
+    /// <summary>
+    /// Inserts into a full node, by shifting entries to a sibling or by splitting the node and continuing in its parent.
+    /// </summary>
     private void InsertIntoFull(ReadOnlySpan<Step> path, uint page, int index, TreeKey key)
     {
         uint child = 0;
@@ -66,7 +68,7 @@ public sealed partial class OrderedTree
         return node.Count <= node.RoomLimit;
     }
 
-    /// <summary>Evens out two neighbours, one of them full, and puts the entry where it now belongs.</summary>
+    /// <summary>Balances two siblings, one of which is full, and inserts the entry into the one where it then belongs.</summary>
     private void InsertIntoPair(TreeNode parent, int leftIndex, in TreeKey key, uint child)
     {
         using PageHandle leftPage = Pages.Pin(new PageNumber(parent.Child(leftIndex)), PageIntent.Write);
@@ -80,7 +82,7 @@ public sealed partial class OrderedTree
         target.Insert(target.CountBelow(key), key, child);
     }
 
-    /// <summary>Moves half of a full node (of one that is appended to: as little as possible) to a new right neighbour.</summary>
+    /// <summary>Moves half of a full node to a new right sibling. When appending, it moves as few entries as possible.</summary>
     private PageNumber Split(uint page, int index, in TreeKey key, uint child, bool appends, out TreeKey bound)
     {
         PageNumber fresh = Pages.Allocate();
@@ -91,7 +93,7 @@ public sealed partial class OrderedTree
         right.SetNext(left.Next);
         left.SetNext(fresh.Value);
         int moved = left.Count / 2;
-        // An inner node has two children at least, so that each child has a neighbour to merge with.
+        // An inner node has at least two children, so that every child has a sibling to merge with.
         if (appends) moved = left.IsLeaf ? 0 : 1;
         left.MoveRight(right, moved);
         int kept = left.Count;
@@ -140,7 +142,7 @@ public sealed partial class OrderedTree
         }
     }
 
-    /// <summary>Merges or evens out a node that holds too little, the last one of the path's children, and then those above.</summary>
+    /// <summary>Merges or rebalances the underfull node at the end of the path, and then its ancestors as needed.</summary>
     private void FixUnderflow(ReadOnlySpan<Step> path)
     {
         for (int depth = path.Length - 1; depth >= 0; depth--)
@@ -153,7 +155,7 @@ public sealed partial class OrderedTree
             {
                 TreeNode parent = new(handle);
                 int leftIndex = above.Index + 1 < parent.Count ? above.Index : above.Index - 1;
-                Invariant.That(leftIndex >= 0, "every child has a neighbour");
+                Invariant.That(leftIndex >= 0, "every child node has a sibling");
                 gone = MergeOrEven(parent, leftIndex);
                 parentToo = parent.Count < parent.Minimum;
                 if (parent.Count == 1) onlyChild = parent.Child(0);
@@ -172,7 +174,9 @@ public sealed partial class OrderedTree
         }
     }
 
-    /// <summary>Returns the right page when all its entries went to the left one.</summary>
+    /// <summary>
+    /// Merges or balances two siblings. Returns the right page if it was merged into the left one, otherwise 0.
+    /// </summary>
     private uint MergeOrEven(TreeNode parent, int leftIndex)
     {
         uint gone = parent.Child(leftIndex + 1);

@@ -4,20 +4,19 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Structures;
 
 /// <summary>
-/// An ordered set of <see cref="TreeEntry"/>: a B+tree with 19 bytes an entry in the leaves and links between neighbours
-/// (after Comer, "The Ubiquitous B-Tree", 1979). A full node first gives to a neighbour and splits only when that is full
-/// too (the idea of the B*-tree); at the right end it starts an empty one, so that ascending entries fill their pages.
+/// An ordered set of <see cref="TreeEntry"/> values, stored as a B+tree with linked siblings and 19 bytes per leaf entry (after
+/// Comer, "The Ubiquitous B-Tree", 1979). As in a B*-tree, a full node first shifts entries to a sibling and splits only if that
+/// is full too. Appending to the rightmost node starts an empty node instead, so that ascending insertions fill their pages.
 /// </summary>
 /// <remarks>
-/// A step reads one page a level and changes three of them at most, mostly one. The first leaf never changes its page while
-/// the tree has entries, so <see cref="TryFirst"/> reads two pages at any height. Not thread-safe.
+/// An operation reads one page per level and changes at most three of them, usually one. The first leaf keeps its page while the
+/// tree has entries, so <see cref="TryFirst"/> reads two pages at any height. Not thread-safe.
 /// </remarks>
-/// <param name="pages">Where the state lives.</param>
-/// <param name="headerPage">The page of the header.</param>
-/// <param name="headerOffset">The header's first byte in its page.</param>
+/// <param name="headerPage">The page that holds the header.</param>
+/// <param name="headerOffset">The header's offset in that page.</param>
 public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, int headerOffset)
 {
-    /// <summary>Bytes at the header's place; all zero is an empty tree.</summary>
+    /// <summary>The size of the header in bytes. An all-zero header is an empty tree.</summary>
     public const int HeaderSize = 24;
 
     private const int CountField = 0;
@@ -25,7 +24,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
     private const int FirstField = 12;
     private const int HeightField = 16;
 
-    // Inner nodes have at least 77 children, but for one a level,: 12 levels are more than there are page numbers.
+    // All but one inner node per level have at least 77 children, so 12 levels would need more pages than there are page numbers.
     private const int MaxHeight = 12;
 
     private readonly PageHeader _header = new(pages, headerPage, headerOffset, HeaderSize);
@@ -36,12 +35,12 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         public int Index;
     }
 
-    /// <summary>Entries held.</summary>
+    /// <summary>The number of entries.</summary>
     public long Count => _header.GetInt64(CountField);
 
     private PageStore Pages => _header.Pages;
 
-    /// <summary>Adds the entry. False when it is there already.</summary>
+    /// <summary>Adds the entry. Returns false if it already exists.</summary>
     public bool Insert(in TreeEntry entry)
     {
         TreeKey key = TreeKey.From(entry);
@@ -69,7 +68,9 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         return true;
     }
 
-    /// <summary>Adds entries that are not there, in ascending order: those that come to stand side by side in a leaf in one step.</summary>
+    /// <summary>
+    /// Adds new entries, which must be in ascending order. Entries that end up adjacent in a leaf are inserted in one step.
+    /// </summary>
     public void InsertAll(ReadOnlySpan<TreeEntry> entries)
     {
         while (!entries.IsEmpty)
@@ -77,8 +78,8 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
             int added = entries.Length > 1 ? InsertRun(entries) : 0;
             if (added == 0)
             {
-                // This makes room.
-                Invariant.That(Insert(entries[0]), "an entry is added once");
+                // A single insertion splits or rebalances a full leaf.
+                Invariant.That(Insert(entries[0]), "an entry is inserted only once");
                 added = 1;
             }
 
@@ -86,7 +87,9 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         }
     }
 
-    /// <summary>Adds the first of the entries as far as they belong at one place of a leaf that has room, and returns how many.</summary>
+    /// <summary>
+    /// Inserts the leading entries that belong at the same position of a leaf, as far as it has space, and returns their number.
+    /// </summary>
     private int InsertRun(ReadOnlySpan<TreeEntry> entries)
     {
         TreeKey first = TreeKey.From(entries[0]);
@@ -100,11 +103,11 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
             if (index < leaf.Count)
             {
                 end = leaf.Key(index);
-                Invariant.That(!first.IsSameAs(end.Value), "an entry is added once");
+                Invariant.That(!first.IsSameAs(end.Value), "an entry is inserted only once");
             }
 
             int most = Math.Min(entries.Length, leaf.Capacity - leaf.Count);
-            // One that comes twice begins another run, and is found out there.
+            // A duplicate ends this run and is detected at the start of the next.
             while (added < most && (end is null || TreeKey.From(entries[added]).IsLessThan(end.Value)) && (added == 0 || entries[added - 1].IsBefore(entries[added]))) added++;
             leaf.InsertAll(index, entries[..added]);
         }
@@ -113,21 +116,23 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         return added;
     }
 
-    /// <summary>Takes the entry out. False when it is not there.</summary>
+    /// <summary>Removes the entry. Returns false if it does not exist.</summary>
     public bool Remove(in TreeEntry entry) => RemoveRun(new ReadOnlySpan<TreeEntry>(in entry)) == 1;
 
-    /// <summary>Takes out entries that are there, in ascending order: those that stand side by side in a leaf in one step.</summary>
+    /// <summary>
+    /// Removes existing entries, which must be in ascending order. Entries that are adjacent in a leaf are removed in one step.
+    /// </summary>
     public void RemoveAll(ReadOnlySpan<TreeEntry> entries)
     {
         while (!entries.IsEmpty)
         {
             int removed = RemoveRun(entries);
-            Invariant.That(removed > 0, "an entry that is taken out is there");
+            Invariant.That(removed > 0, "an entry that is removed exists in the tree");
             entries = entries[removed..];
         }
     }
 
-    /// <summary>Takes out the first of the entries as far as they stand side by side in a leaf, and returns how many.</summary>
+    /// <summary>Removes the leading entries that are adjacent in one leaf, and returns their number.</summary>
     private int RemoveRun(ReadOnlySpan<TreeEntry> entries)
     {
         TreeKey first = TreeKey.From(entries[0]);
@@ -149,8 +154,8 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
     }
 
     /// <summary>
-    /// Takes out the entries from <paramref name="from"/> on that are below <paramref name="end"/> and stand in the same leaf, as many as there is
-    /// room for, and returns how many.
+    /// Moves entries of one leaf, from <paramref name="from"/> up to but excluding <paramref name="end"/>, to
+    /// <paramref name="into"/> as far as they fit, and returns their number.
     /// </summary>
     public int TakeRun(in TreeEntry from, in TreeEntry end, Span<TreeEntry> into)
     {
@@ -173,10 +178,12 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         return count;
     }
 
-    /// <summary>The smallest entry. False when the tree is empty.</summary>
+    /// <summary>Finds the smallest entry. Returns false if the tree is empty.</summary>
     public bool TryFirst(out TreeEntry entry) => TryFirstOf(_header.GetUInt32(FirstField), out entry);
 
-    /// <summary>The smallest entry above the given one, which need not be in the tree. False when there is none.</summary>
+    /// <summary>
+    /// Finds the smallest entry greater than <paramref name="after"/>, which need not exist. Returns false if there is none.
+    /// </summary>
     public bool TryNext(in TreeEntry after, out TreeEntry entry)
     {
         TreeKey key = TreeKey.From(after);
@@ -199,7 +206,9 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         return TryFirstOf(next, out entry);
     }
 
-    /// <summary>Copies the smallest entries that are not later than the time, as many as there is room for; returns how many.</summary>
+    /// <summary>
+    /// Copies the smallest entries up to and including <paramref name="time"/>, as many as fit, and returns their number.
+    /// </summary>
     public int CopyThrough(long time, Span<TreeEntry> into)
     {
         uint page = _header.GetUInt32(FirstField);
@@ -222,13 +231,16 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         return copied;
     }
 
-    /// <summary>The leaf in which an entry with this time belongs; no page's number in an empty tree. The nodes above it are read.</summary>
+    /// <summary>
+    /// Returns the leaf in which an entry with this time belongs, or the default value if the tree is empty. Reads only the
+    /// leaf's ancestors.
+    /// </summary>
     public PageNumber PageOf(long time) =>
         new(Find(TreeKey.From(new TreeEntry(Math.Min(time, TreeEntry.MaxTime), TreeEntry.MaxSequence, TreeEntry.MaxValue))));
 
     /// <summary>
-    /// The smallest entry that belongs in a later leaf than this one does, which need not be in the tree. False when there is no later leaf.
-    /// The leaf is not read.
+    /// Finds the exclusive upper bound of the leaf in which <paramref name="entry"/> belongs, without reading that leaf. The
+    /// entry need not exist. Returns false for the last leaf.
     /// </summary>
     public bool TryEndOfLeaf(in TreeEntry entry, out TreeEntry end)
     {
@@ -237,7 +249,10 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         return next is not null;
     }
 
-    /// <summary>How many entries are not later than the time, at most <paramref name="max"/>. Reads a page for some 200 of them.</summary>
+    /// <summary>
+    /// Counts the entries up to and including <paramref name="time"/>, stopping at <paramref name="max"/>. Reads one page per 200
+    /// or so entries.
+    /// </summary>
     public int CountThrough(long time, int max)
     {
         uint page = _header.GetUInt32(FirstField);
@@ -256,8 +271,8 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
     }
 
     /// <summary>
-    /// How many entries there are from <paramref name="from"/> on that are below <paramref name="end"/>, at most <paramref name="max"/>. Reads a page for
-    /// some 200 of them.
+    /// Counts the entries from <paramref name="from"/> up to but excluding <paramref name="end"/>, stopping at
+    /// <paramref name="max"/>. Reads one page per 200 or so entries.
     /// </summary>
     public int CountBetween(in TreeEntry from, in TreeEntry end, int max)
     {
@@ -309,7 +324,10 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         return page;
     }
 
-    /// <summary>The leaf where the key belongs, 0 in an empty tree, and the smallest key that belongs in a later leaf; null when there is none.</summary>
+    /// <summary>
+    /// Returns the leaf in which the key belongs, or 0 if the tree is empty. <paramref name="end"/> is the leaf's exclusive upper
+    /// bound, or null for the last leaf.
+    /// </summary>
     private uint FindLeaf(in TreeKey key, out TreeKey? end)
     {
         end = null;
@@ -326,7 +344,10 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         return page;
     }
 
-    /// <summary>The leaf where the key belongs, 0 in an empty tree; the nodes above it with the child taken, root first.</summary>
+    /// <summary>
+    /// Returns the leaf in which the key belongs, or 0 if the tree is empty. <paramref name="path"/> receives the ancestors, root
+    /// first, each with the index of the child that was followed.
+    /// </summary>
     private uint Descend(in TreeKey key, Span<Step> path, out int depth)
     {
         uint page = Root(out int height);
@@ -357,7 +378,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
 
     private void SetRoot(uint root, int height)
     {
-        Invariant.That(height <= MaxHeight, "a tree is lower than its path is long");
+        Invariant.That(height <= MaxHeight, "the tree's height does not exceed MaxHeight");
         using PageHandle handle = _header.Pin(PageIntent.Write);
         Span<byte> header = _header.Write(handle);
         header.SetUInt32(RootField, root);

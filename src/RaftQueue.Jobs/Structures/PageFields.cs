@@ -4,7 +4,8 @@ using System.Runtime.CompilerServices;
 namespace RaftQueue.Jobs.Structures;
 
 /// <summary>
-/// Numbers at fixed places of a page, always little endian, so that two machines with the same history hold the same bytes.
+/// Reads and writes integers at fixed offsets of a page. They are always little endian, so that machines with the same history
+/// hold identical bytes.
 /// </summary>
 internal static class PageFields
 {

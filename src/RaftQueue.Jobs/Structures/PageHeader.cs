@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Structures;
 
-/// <summary>The numbers that a structure keeps at a fixed place of a page.</summary>
+/// <summary>The header fields that a data structure stores at a fixed offset of a page.</summary>
 internal readonly struct PageHeader
 {
     private readonly PageNumber _page;
@@ -11,7 +11,7 @@ internal readonly struct PageHeader
 
     public PageHeader(PageStore pages, PageNumber page, int offset, int size)
     {
-        Invariant.That(offset >= 0 && offset <= PageStore.PageSize - size, "a header fits its page");
+        Invariant.That(offset >= 0 && offset <= PageStore.PageSize - size, "a header fits in its page");
         Pages = pages;
         _page = page;
         _offset = offset;
@@ -19,7 +19,9 @@ internal readonly struct PageHeader
 
     public PageStore Pages { get; }
 
-    /// <summary>Holds the page, for several numbers at once: see <see cref="Read"/> and <see cref="Write"/>.</summary>
+    /// <summary>
+    /// Pins the page in order to access several fields together (see <see cref="Read"/> and <see cref="Write"/>).
+    /// </summary>
     public PageHandle Pin(PageIntent intent) => Pages.Pin(_page, intent);
 
     public ReadOnlySpan<byte> Read(PageHandle page) => page.Read[_offset..];
@@ -50,7 +52,7 @@ internal readonly struct PageHeader
         Write(page).SetInt64(field, value);
     }
 
-    /// <summary>Returns the sum.</summary>
+    /// <summary>Adds to a field and returns its new value.</summary>
     public long AddToInt64(int field, long more)
     {
         using PageHandle page = Pin(PageIntent.Write);

@@ -4,17 +4,16 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Structures;
 
 /// <summary>
-/// A growing and shrinking array of 32-bit numbers in pages: a radix tree of 1,024 children a page, the directory below
-/// <see cref="RecordSlab"/> and <c>HashIndex</c>. A page is given back when its last element is popped.
+/// A resizable array of 32-bit integers, stored as a radix tree with 1,024 children per page. It is the directory of
+/// <see cref="RecordSlab"/> and <c>HashIndex</c>. A page is freed when its last element is popped.
 /// </summary>
 /// <remarks>
-/// Reads go to a mirror of the leaf pages in managed memory, filled on first use (4 bytes for each page that the owner holds),
-/// so that finding a page costs no pin. The mirror is never a source of truth, but it makes an instance the only one that may
-/// change its array. Not thread-safe.
+/// Reads use a lazily filled mirror of the leaf pages in managed memory (4 bytes for each page that the owner holds), so a lookup
+/// needs no pin. The mirror is only a cache, but it requires that no other instance modifies the array. Not thread-safe.
 /// </remarks>
 internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int headerOffset)
 {
-    /// <summary>Bytes at the header's place; all zero is an empty array.</summary>
+    /// <summary>The size of the header in bytes. An all-zero header is an empty array.</summary>
     public const int HeaderSize = 12;
 
     private const int Fanout = PageStore.PageSize / sizeof(uint);
@@ -34,10 +33,10 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
         public uint Page;
     }
 
-    /// <summary>Elements, all of which <see cref="Get"/> can read.</summary>
+    /// <summary>The number of elements.</summary>
     public uint Length => _header.GetUInt32(LengthField);
 
-    /// <summary>The element, or 0 for any index outside the array.</summary>
+    /// <summary>Returns the element, or 0 if the index is out of range.</summary>
     public uint Get(uint index)
     {
         uint chunk = index >> FanoutBits;
@@ -47,7 +46,7 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
         return index < Length ? Load(chunk).Values![index & (Fanout - 1)] : 0;
     }
 
-    /// <summary>Changes an element that exists.</summary>
+    /// <summary>Sets an existing element.</summary>
     public void Set(uint index, uint value)
     {
         ref Chunk chunk = ref Load(index >> FanoutBits);
@@ -71,14 +70,14 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
     public void Pop()
     {
         (uint root, uint length, int height) = ReadHeader();
-        Invariant.That(length > 0, "an empty array has nothing to pop");
+        Invariant.That(length > 0, "the array is not empty when an element is popped");
         length--;
         Set(length, 0);
         if ((length & (Fanout - 1)) == 0) RemoveLeaf(ref root, length, ref height);
         WriteHeader(root, length, height);
     }
 
-    /// <summary>Gives every page back: one step for each 1,024 elements.</summary>
+    /// <summary>Frees all pages, which takes one step per 1,024 elements.</summary>
     public void Clear()
     {
         (uint root, uint length, int height) = ReadHeader();
@@ -122,7 +121,9 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
         return child;
     }
 
-    /// <summary>Frees the last leaf, whose first element is <paramref name="first"/>, and what stood only for it above.</summary>
+    /// <summary>
+    /// Frees the last leaf, whose first element is <paramref name="first"/>, and any ancestors that existed only for it.
+    /// </summary>
     private void RemoveLeaf(ref uint root, uint first, ref int height)
     {
         uint chunk = first >> FanoutBits;
@@ -142,7 +143,9 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
         }
     }
 
-    /// <summary>Frees the path to a leaf as far as the leaf is the first below it; the rest of the path forgets it.</summary>
+    /// <summary>
+    /// Frees the leaf and every ancestor whose first leaf it is, and clears the reference in the lowest remaining ancestor.
+    /// </summary>
     private void RemoveChild(uint page, uint chunk, int height)
     {
         if (height > 1)
@@ -170,7 +173,7 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
     {
         if (chunk < (uint)_chunks.Length && _chunks[chunk].Values is not null) return ref _chunks[chunk];
         (uint page, uint length, int height) = ReadHeader();
-        Invariant.That(chunk << FanoutBits < length, "only elements of the array are read");
+        Invariant.That(chunk << FanoutBits < length, "the chunk is within the array's length");
         for (int level = height - 2; level >= 0; level--)
         {
             using PageHandle handle = pages.Pin(new PageNumber(page), PageIntent.Read);
@@ -199,7 +202,7 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
     private void Unmirror(uint chunk)
     {
         if (chunk >= (uint)_chunks.Length) return;
-        // The first chunk's array is kept: an owner that swings between empty and one element allocates nothing.
+        // The first chunk's array is reused, so that alternating between zero and one element does not allocate.
         uint[]? kept = chunk == 0 ? _chunks[0].Values : null;
         kept?.AsSpan().Clear();
         _chunks[chunk] = new Chunk { Values = kept };

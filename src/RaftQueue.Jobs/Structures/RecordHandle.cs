@@ -3,7 +3,10 @@ using RaftQueue.Pages;
 
 namespace RaftQueue.Jobs.Structures;
 
-/// <summary>One record of a <see cref="RecordSlab"/>, held in memory until <see cref="Dispose"/>; its span must not outlive it.</summary>
+/// <summary>
+/// A record of a <see cref="RecordSlab"/> that is pinned in memory until <see cref="Dispose"/> is called. Its span must not be
+/// used afterwards.
+/// </summary>
 public ref struct RecordHandle
 {
     private readonly int _offset;

@@ -7,31 +7,31 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Structures;
 
 /// <summary>
-/// Records of one fixed size under stable numbers (slots), many to a page. A slot is the page's index in a directory and the
-/// place in the page, so slots have gaps; freed ones are used again. All steps cost constant time.
+/// Stores fixed-size records, many per page, under stable numbers called slots. A slot combines the page's index in a directory
+/// with the cell within the page, so slot numbers have gaps. Freed slots are reused. All operations take constant time.
 /// </summary>
 /// <remarks>
-/// Slots may come from anywhere in <see cref="TryPin"/>; everywhere else a slot that is not allocated is a broken
-/// invariant. At most one instance at a time may be used on a header. Not thread-safe.
+/// <see cref="TryPin"/> accepts untrusted slots; elsewhere, an unallocated slot violates an invariant. Only one instance may use
+/// a header at a time. Not thread-safe.
 /// </remarks>
 public sealed class RecordSlab
 {
-    /// <summary>Bytes at the header's place; all zero is an empty slab.</summary>
+    /// <summary>The size of the header in bytes. An all-zero header is an empty slab.</summary>
     public const int HeaderSize = 32;
 
-    /// <summary>The smallest record in bytes.</summary>
+    /// <summary>The minimum record size in bytes.</summary>
     public const int MinRecordSize = 8;
 
-    /// <summary>The largest record in bytes.</summary>
+    /// <summary>The maximum record size in bytes.</summary>
     public const int MaxRecordSize = 1024;
 
     private const int CountField = 0;
-    private const int RoomField = 8;       // first page of the list of pages with room
+    private const int RoomField = 8;       // head of the list of pages with free cells
     private const int VacantField = 12;    // first directory index without a page, plus one
     private const int RecordSizeField = 16;
     private const int DirectoryField = 20;
 
-    // A directory element is the number of a page, or this bit and the next vacant index plus one.
+    // A directory element is either a page number, or this bit combined with the next vacant index plus one.
     private const uint VacantBit = 1u << 31;
     private const int SlotBits = 48;
 
@@ -41,11 +41,10 @@ public sealed class RecordSlab
     private readonly PagedArray _directory;
     private readonly int _placeBits;
 
-    /// <summary>Opens the slab whose header is at the given place.</summary>
-    /// <param name="pages">Where the state lives.</param>
-    /// <param name="headerPage">The page of the header.</param>
-    /// <param name="headerOffset">The header's first byte in its page.</param>
-    /// <param name="recordSize">Bytes of a record, 8 to 1,024, the same for the slab's whole life.</param>
+    /// <summary>Opens the slab whose header is at the given location.</summary>
+    /// <param name="headerPage">The page that holds the header.</param>
+    /// <param name="headerOffset">The header's offset in that page.</param>
+    /// <param name="recordSize">The record size, from 8 to 1,024 bytes. It must never change for a slab.</param>
     public RecordSlab(PageStore pages, PageNumber headerPage, int headerOffset, int recordSize)
     {
         Invariant.That(recordSize is >= MinRecordSize and <= MaxRecordSize, "a record has 8 to 1,024 bytes");
@@ -56,16 +55,19 @@ public sealed class RecordSlab
         _placeBits = BitOperations.Log2((uint)_layout.Cells - 1) + 1;
     }
 
-    /// <summary>Bytes of a record.</summary>
+    /// <summary>The size of a record in bytes.</summary>
     public int RecordSize => _layout.CellSize;
 
-    /// <summary>Records allocated.</summary>
+    /// <summary>The number of allocated records.</summary>
     public long Count => _header.GetInt64(CountField);
 
-    /// <summary>No slot above this is allocated. Falls only when the slab becomes empty.</summary>
+    /// <summary>No slot above this value is allocated. It decreases only when the slab becomes empty.</summary>
     public long HighWater => (long)_directory.Length << _placeBits;
 
-    /// <summary>A new zeroed record: in the page that last got room, the lowest place. Returns its slot, 1 or more.</summary>
+    /// <summary>
+    /// Allocates a zeroed record and returns its slot, which is at least 1. It uses the lowest free cell of the page that joined
+    /// the free list last.
+    /// </summary>
     public long Allocate()
     {
         uint room;
@@ -84,7 +86,7 @@ public sealed class RecordSlab
         return (((long)CellPage.Tag(bytes) << _placeBits) | (uint)place) + 1;
     }
 
-    /// <summary>Zeroes a record and gives its slot back; the page follows when it was the last one there.</summary>
+    /// <summary>Zeroes and frees a record. The page is freed too if this was its last record.</summary>
     public void Free(long slot)
     {
         uint number = PageOf(slot, out int place);
@@ -116,7 +118,7 @@ public sealed class RecordSlab
         if (used == 0) DropPage(number, index, lastRecord: count == 0);
     }
 
-    /// <summary>As <see cref="Pin"/> for a slot that may be any number. False when it holds no record.</summary>
+    /// <summary>Like <see cref="Pin"/>, but for an untrusted slot. Returns false if the slot holds no record.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryPin(long slot, PageIntent intent, out RecordHandle record)
     {
@@ -134,7 +136,7 @@ public sealed class RecordSlab
         return false;
     }
 
-    /// <summary>Holds an allocated record in memory.</summary>
+    /// <summary>Pins an allocated record in memory.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public RecordHandle Pin(long slot, PageIntent intent)
     {
@@ -142,7 +144,7 @@ public sealed class RecordSlab
         return record;
     }
 
-    /// <summary>A copy of an allocated record.</summary>
+    /// <summary>Returns a copy of an allocated record.</summary>
     public T Read<T>(long slot)
         where T : unmanaged
     {
@@ -150,7 +152,7 @@ public sealed class RecordSlab
         return MemoryMarshal.Read<T>(record.Bytes);
     }
 
-    /// <summary>Replaces an allocated record, all of it or its front.</summary>
+    /// <summary>Overwrites an allocated record, or its beginning if the value is shorter.</summary>
     public void Write<T>(long slot, in T value)
         where T : unmanaged
     {
@@ -158,15 +160,18 @@ public sealed class RecordSlab
         MemoryMarshal.Write(record.Bytes, in value);
     }
 
-    /// <summary>The page that holds the record, should there be one; else no page's number. For <see cref="PageStore.Prefetch"/>.</summary>
+    /// <summary>
+    /// Returns the page that would hold the record, or the default value if there is none. Intended for
+    /// <see cref="PageStore.Prefetch"/>.
+    /// </summary>
     public PageNumber PageOf(long slot) => new(PageOf(slot, out _));
 
-    /// <summary>The first slot that the next page would hold.</summary>
+    /// <summary>Returns the first slot of the next page.</summary>
     public long EndOfPage(long slot) => ((((slot - 1) >> _placeBits) + 1) << _placeBits) + 1;
 
     /// <summary>
-    /// The first allocated slot above <paramref name="after"/> (0 to begin) and up to <paramref name="through"/>, or 0 when there is
-    /// none. Skips vacant pages one at a time: who must not take long gives a bound.
+    /// Returns the first allocated slot above <paramref name="after"/> (0 to start) and up to <paramref name="through"/>, or 0 if
+    /// there is none. Vacant pages are skipped one at a time, so latency-sensitive callers should pass a bound.
     /// </summary>
     public long NextAllocated(long after, long through = long.MaxValue)
     {
@@ -188,7 +193,7 @@ public sealed class RecordSlab
         return 0;
     }
 
-    /// <summary>The page that would hold the slot, 0 when there is none.</summary>
+    /// <summary>Returns the page that would hold the slot, or 0 if there is none.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private uint PageOf(long slot, out int place)
     {
@@ -204,10 +209,10 @@ public sealed class RecordSlab
     private uint AddPage()
     {
         PageNumber page = _pages.Allocate();
-        Invariant.That(page.Value < VacantBit, "a page number has 31 bits here");
+        Invariant.That(page.Value < VacantBit, "a slab's page number fits in 31 bits");
         uint vacant = _header.GetUInt32(VacantField);
         uint recordSize = _header.GetUInt32(RecordSizeField);
-        Invariant.That(recordSize == 0 || recordSize == RecordSize, "a slab keeps its record size");
+        Invariant.That(recordSize == 0 || recordSize == RecordSize, "a slab's record size never changes");
         uint index;
         if (vacant == 0)
         {
@@ -239,7 +244,7 @@ public sealed class RecordSlab
         uint vacant = 0;
         if (lastRecord)
         {
-            // Nothing holds a slot any more: the directory goes, one step for each 1,024 pages that there were at most.
+            // The slab is empty, so free the directory. This takes one step per 1,024 pages of the slab's peak size.
             _directory.Clear();
         }
         else

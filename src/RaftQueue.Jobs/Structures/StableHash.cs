@@ -4,18 +4,18 @@ using System.Numerics;
 namespace RaftQueue.Jobs.Structures;
 
 /// <summary>
-/// A hash that is the same on every machine and for ever: SipHash-1-3 (Aumasson and Bernstein, 2012, with one and three
-/// rounds). It is part of the state's format.
+/// A hash that is identical across machines and versions: SipHash-1-3 (Aumasson and Bernstein, 2012, with one compression round
+/// and three finalization rounds). It is part of the state format.
 /// </summary>
 public static class StableHash
 {
     private const ulong Key0 = 0x7261667471756575;
     private const ulong Key1 = 0x65736C6F74730001;
 
-    /// <summary>Under a fixed, public key: for what users cannot choose in numbers that matter.</summary>
+    /// <summary>Hashes with a fixed, public key. Use it only for input that users cannot supply in large quantities.</summary>
     public static ulong Hash64(ReadOnlySpan<byte> data) => Hash64(data, Key0, Key1);
 
-    /// <summary>Under a key that is replicated state: who does not know it cannot make collisions.</summary>
+    /// <summary>Hashes with a key from the replicated state. Collisions cannot be crafted without knowing the key.</summary>
     public static ulong Hash64(ReadOnlySpan<byte> data, ulong key0, ulong key1)
     {
         ulong a = key0 ^ 0x736F6D6570736575;

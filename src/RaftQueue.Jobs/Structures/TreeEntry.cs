@@ -1,9 +1,9 @@
 namespace RaftQueue.Jobs.Structures;
 
-/// <summary>An entry of an <see cref="OrderedTree"/>; the order is time, then sequence, then value.</summary>
-/// <param name="Time">Unix milliseconds, 0 to 2^48 - 1.</param>
-/// <param name="Sequence">0 to 2^56 - 1.</param>
-/// <param name="Value">Usually a slot, 0 to 2^48 - 1.</param>
+/// <summary>An entry of an <see cref="OrderedTree"/>, ordered by time, then sequence, then value.</summary>
+/// <param name="Time">Unix milliseconds, from 0 to 2^48 - 1.</param>
+/// <param name="Sequence">From 0 to 2^56 - 1.</param>
+/// <param name="Value">Usually a slot, from 0 to 2^48 - 1.</param>
 public readonly record struct TreeEntry(long Time, long Sequence, long Value)
 {
     /// <summary>The largest time.</summary>

@@ -3,8 +3,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Structures;
 
 /// <summary>
-/// A <see cref="TreeEntry"/> as one 152-bit number, most significant part first: time (48) and the sequence's upper 16 bits;
-/// its lower 40 and the value's upper 24; the value's lower 24.
+/// A <see cref="TreeEntry"/> packed into a 152-bit number. <c>High</c> holds the time (48 bits) and the upper 16 bits of the
+/// sequence, <c>Middle</c> the lower 40 bits of the sequence and the upper 24 bits of the value, and <c>Low</c> the lower 24 bits
+/// of the value.
 /// </summary>
 internal readonly struct TreeKey(ulong high, ulong middle, uint low)
 {
@@ -14,9 +15,9 @@ internal readonly struct TreeKey(ulong high, ulong middle, uint low)
 
     public static TreeKey From(in TreeEntry entry)
     {
-        Invariant.That((ulong)entry.Time <= TreeEntry.MaxTime, "a tree's time has 48 bits");
-        Invariant.That((ulong)entry.Sequence <= TreeEntry.MaxSequence, "a tree's sequence has 56 bits");
-        Invariant.That((ulong)entry.Value <= TreeEntry.MaxValue, "a tree's value has 48 bits");
+        Invariant.That((ulong)entry.Time <= TreeEntry.MaxTime, "a tree entry's time fits in 48 bits");
+        Invariant.That((ulong)entry.Sequence <= TreeEntry.MaxSequence, "a tree entry's sequence fits in 56 bits");
+        Invariant.That((ulong)entry.Value <= TreeEntry.MaxValue, "a tree entry's value fits in 48 bits");
         return new TreeKey(
             ((ulong)entry.Time << 16) | ((ulong)entry.Sequence >> 40),
             ((ulong)entry.Sequence << 24) | ((ulong)entry.Value >> 24),

@@ -6,11 +6,12 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Structures;
 
 /// <summary>
-/// A page of an <see cref="OrderedTree"/>: entries in use (2 bytes), level (1, leaves are 0), a zero, the next page of the same
-/// level (4, 0 for the last), then packed entries, then zeros. An entry is a key of 19 bytes (8, 8 and 3) and, above the
-/// leaves, the child (4) whose keys are not below it; the key of a level's very first entry is zero and stands for no bound.
+/// A page of an <see cref="OrderedTree"/>. Layout: entry count (2 bytes), level (1 byte, 0 for a leaf), a zero byte, the next
+/// page of the same level (4 bytes, 0 for the last), the packed entries, and zero padding. An entry is a 19-byte key (8, 8 and 3
+/// bytes); in an inner node it is followed by the child page (4 bytes), for whose keys it is the lower bound. The very first key
+/// of an inner level is zero, which means unbounded.
 /// </summary>
-/// <remarks>Made over the span of a pinned page and not kept beyond it. Whoever changes it pinned the page for writing.</remarks>
+/// <remarks>A node is a view of a pinned page and must not outlive the pin. Modifying it requires a write pin.</remarks>
 internal readonly ref struct TreeNode
 {
     public const int LeafCapacity = (PageStore.PageSize - HeaderBytes) / KeyBytes;
@@ -45,16 +46,16 @@ internal readonly ref struct TreeNode
 
     public bool IsFull => Count == Capacity;
 
-    /// <summary>Fewer than this is an underflow, except at a level's right end.</summary>
+    /// <summary>A node with fewer entries is underfull, unless it is the rightmost node of its level.</summary>
     public int Minimum => Capacity * 7 / 16;
 
-    /// <summary>Two neighbours with no more than this together become one.</summary>
+    /// <summary>Two siblings are merged if they have at most this many entries in total.</summary>
     public int MergeLimit => Capacity * 7 / 8;
 
-    /// <summary>A neighbour with no more than this takes entries from a full one.</summary>
+    /// <summary>A sibling with at most this many entries accepts entries from a full node.</summary>
     public int RoomLimit => Capacity - Capacity / 8;
 
-    /// <summary>Makes a zeroed page a node of a level.</summary>
+    /// <summary>Initializes a zeroed page as a node of the given level.</summary>
     public static TreeNode Create(PageHandle page, int level)
     {
         page.Write[LevelField] = (byte)level;
@@ -80,7 +81,9 @@ internal readonly ref struct TreeNode
         entry[18] = (byte)(key.Low >> 16);
     }
 
-    /// <summary>How many keys are below the given one. Above the leaves the first entry always counts.</summary>
+    /// <summary>
+    /// Returns the number of keys less than <paramref name="key"/>. In an inner node, the first entry always counts.
+    /// </summary>
     public int CountBelow(in TreeKey key)
     {
         ref byte first = ref Entries(out int count);
@@ -103,7 +106,9 @@ internal readonly ref struct TreeNode
         return low;
     }
 
-    /// <summary>How many keys are at or below the given one. Above the leaves the first entry always counts.</summary>
+    /// <summary>
+    /// Returns the number of keys less than or equal to <paramref name="key"/>. In an inner node, the first entry always counts.
+    /// </summary>
     public int CountThrough(in TreeKey key)
     {
         int below = CountBelow(key);
@@ -113,18 +118,18 @@ internal readonly ref struct TreeNode
     public void Insert(int index, in TreeKey key, uint child)
     {
         int count = Count;
-        Invariant.That(count < Capacity, "a tree node has room for what is put into it");
+        Invariant.That(count < Capacity, "a tree node has space for the inserted entry");
         _bytes.Slice(Offset(index), (count - index) * _stride).CopyTo(_bytes[Offset(index + 1)..]);
         SetKey(index, key);
         if (!IsLeaf) _bytes.SetUInt32(Offset(index) + KeyBytes, child);
         _bytes.SetUInt16(CountField, (ushort)(count + 1));
     }
 
-    /// <summary>Leaves only.</summary>
+    /// <summary>Inserts consecutive entries into a leaf.</summary>
     public void InsertAll(int index, ReadOnlySpan<TreeEntry> entries)
     {
         int count = Count;
-        Invariant.That(IsLeaf && count + entries.Length <= Capacity, "a leaf has room for what is put into it");
+        Invariant.That(IsLeaf && count + entries.Length <= Capacity, "the node is a leaf with space for the inserted entries");
         _bytes[Offset(index)..Offset(count)].CopyTo(_bytes[Offset(index + entries.Length)..]);
         for (int i = 0; i < entries.Length; i++) SetKey(index + i, TreeKey.From(entries[i]));
         _bytes.SetUInt16(CountField, (ushort)(count + entries.Length));
@@ -138,12 +143,12 @@ internal readonly ref struct TreeNode
         _bytes.SetUInt16(CountField, (ushort)(count - entries));
     }
 
-    /// <summary>Moves entries from the end of this node to the front of its right neighbour.</summary>
+    /// <summary>Moves entries from the end of this node to the front of its right sibling.</summary>
     public void MoveRight(TreeNode right, int entries)
     {
         int count = Count;
         int other = right.Count;
-        Invariant.That(other + entries <= Capacity, "a tree node has room for what is moved into it");
+        Invariant.That(other + entries <= Capacity, "a tree node has space for the moved entries");
         Span<byte> moved = _bytes[Offset(count - entries)..Offset(count)];
         right._bytes[HeaderBytes..Offset(other)].CopyTo(right._bytes[Offset(entries)..]);
         moved.CopyTo(right._bytes[HeaderBytes..]);
@@ -152,17 +157,17 @@ internal readonly ref struct TreeNode
         right._bytes.SetUInt16(CountField, (ushort)(other + entries));
     }
 
-    /// <summary>Moves entries from the front of the right neighbour to the end of this node.</summary>
+    /// <summary>Moves entries from the front of the right sibling to the end of this node.</summary>
     public void MoveLeft(TreeNode right, int entries)
     {
         int count = Count;
-        Invariant.That(count + entries <= Capacity, "a tree node has room for what is moved into it");
+        Invariant.That(count + entries <= Capacity, "a tree node has space for the moved entries");
         right._bytes[HeaderBytes..Offset(entries)].CopyTo(_bytes[Offset(count)..]);
         _bytes.SetUInt16(CountField, (ushort)(count + entries));
         right.Remove(0, entries);
     }
 
-    /// <summary>Gives both neighbours half of what they hold together.</summary>
+    /// <summary>Distributes the entries evenly between this node and its right sibling.</summary>
     public void Even(TreeNode right)
     {
         int count = Count;
@@ -173,12 +178,12 @@ internal readonly ref struct TreeNode
 
     private int Offset(int index) => HeaderBytes + index * _stride;
 
-    // The one place that does without bounds checks: the count is checked against the page instead.
+    // This is the only access without bounds checks; the entry count is validated against the page size instead.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ref byte Entries(out int count)
     {
         count = Count;
-        Invariant.That(count <= Capacity && _bytes.Length == PageStore.PageSize, "a tree node's entries lie in its page");
+        Invariant.That(count <= Capacity && _bytes.Length == PageStore.PageSize, "a tree node's entries fit in its page");
         return ref Unsafe.Add(ref MemoryMarshal.GetReference(_bytes), HeaderBytes);
     }
 

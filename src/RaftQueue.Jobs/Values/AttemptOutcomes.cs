@@ -1,6 +1,6 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>The names of <see cref="AttemptOutcome"/> in the HTTP interface.</summary>
+/// <summary>The names of <see cref="AttemptOutcome"/> values in the HTTP API.</summary>
 public static class AttemptOutcomes
 {
     public static string Text(this AttemptOutcome outcome) => outcome switch

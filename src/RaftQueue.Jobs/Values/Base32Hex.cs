@@ -1,11 +1,14 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>Digits of RFC 4648 "base32hex", lower case: their order is the order of the numbers they stand for.</summary>
+/// <summary>The lowercase "base32hex" encoding of RFC 4648, whose text sorts in the same order as the numbers.</summary>
 internal static class Base32Hex
 {
     private const string Digits = "0123456789abcdefghijklmnopqrstuv";
 
-    /// <summary>Writes <paramref name="value"/> big-endian into all of <paramref name="destination"/>, zeros in front.</summary>
+    /// <summary>
+    /// Writes <paramref name="value"/> with the most significant digit first, padded with leading zeros to fill
+    /// <paramref name="destination"/>.
+    /// </summary>
     public static void Write(UInt128 value, Span<byte> destination)
     {
         for (int i = destination.Length - 1; i >= 0; i--)
@@ -15,14 +18,14 @@ internal static class Base32Hex
         }
     }
 
-    /// <summary>How many digits <paramref name="value"/> has without leading zeros; one for zero.</summary>
+    /// <summary>Returns the number of digits in <paramref name="value"/> without leading zeros. Zero has one digit.</summary>
     public static int DigitCount(ulong value)
     {
         int bits = 64 - System.Numerics.BitOperations.LeadingZeroCount(value | 1);
         return (bits + 4) / 5;
     }
 
-    /// <summary>False for any other character and for more than 128 bits.</summary>
+    /// <summary>Parses digits. Returns false for empty input, an invalid character or a value of more than 128 bits.</summary>
     public static bool TryRead(ReadOnlySpan<byte> digits, out UInt128 value)
     {
         value = 0;

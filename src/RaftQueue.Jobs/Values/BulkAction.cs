@@ -1,17 +1,19 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>What a bulk change does with the jobs that its filter names. The numbers stand in logs and pages.</summary>
+/// <summary>
+/// The action that a bulk change applies to the jobs that match its filter. The numbers are stored in logs and pages.
+/// </summary>
 public enum BulkAction : byte
 {
-    /// <summary>Unfinished jobs.</summary>
+    /// <summary>Applies to unfinished jobs.</summary>
     Cancel = 1,
 
-    /// <summary>Dead and cancelled jobs.</summary>
+    /// <summary>Applies to dead and cancelled jobs.</summary>
     Retry = 2,
 
-    /// <summary>Finished jobs.</summary>
+    /// <summary>Applies to finished jobs.</summary>
     Delete = 3,
 
-    /// <summary>Jobs that wait, and dead ones.</summary>
+    /// <summary>Applies to waiting and dead jobs.</summary>
     Move = 4,
 }

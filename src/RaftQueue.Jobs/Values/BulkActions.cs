@@ -1,9 +1,9 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>What is to be known of each <see cref="BulkAction"/>.</summary>
+/// <summary>Extension methods for <see cref="BulkAction"/>.</summary>
 public static class BulkActions
 {
-    /// <summary>Whether it has to do with jobs of this state at all.</summary>
+    /// <summary>Returns whether the action applies to jobs in this state.</summary>
     public static bool Touches(this BulkAction action, JobState state) => action switch
     {
         BulkAction.Cancel => !state.IsFinished(),

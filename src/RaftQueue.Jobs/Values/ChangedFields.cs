@@ -1,16 +1,16 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>What a <see cref="CommandType.Change"/> gives another value; the rest of the job stays as it is.</summary>
+/// <summary>The job fields that a <see cref="CommandType.Change"/> command sets. All other fields are left unchanged.</summary>
 [Flags]
 public enum ChangedFields : byte
 {
     None = 0,
 
-    /// <summary>With its content type.</summary>
+    /// <summary>The payload and its content type.</summary>
     Payload = 1,
     Priority = 2,
 
-    /// <summary>When the job is due.</summary>
+    /// <summary>The job's due time.</summary>
     Schedule = 4,
     Tags = 8,
     All = Payload | Priority | Schedule | Tags,

@@ -3,10 +3,10 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// The outcome of one command of this node. The encoded result (see <see cref="Views.CommandResultReader"/>) is
-/// <see cref="OwnArray"/> or, where that is null, <see cref="Length"/> bytes at <see cref="Offset"/> of <see cref="ApplyOutput.Buffer"/>:
-/// <see cref="ApplyOutput.Encoded"/>. <see cref="Index"/> is the entry's own. <see cref="Keyed"/>: its caller can ask for it again under an
-/// idempotency key.
+/// The outcome of a command that this node proposed. The encoded result (see <see cref="Views.CommandResultReader"/>) is
+/// <see cref="OwnArray"/> or, if that is null, the <see cref="Length"/> bytes at <see cref="Offset"/> in
+/// <see cref="ApplyOutput.Buffer"/>; <see cref="ApplyOutput.Encoded"/> handles both cases. <see cref="Index"/> is the index of
+/// the applied entry. <see cref="Keyed"/> is true if the caller can retrieve the result again with an idempotency key.
 /// </summary>
 public readonly record struct CommandResult(
     CommandType Type,

@@ -1,6 +1,6 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>The type numbers of commands that change job state. Numbers are never reused: they stand in logs.</summary>
+/// <summary>The types of commands that change job state. The numbers are stored in logs and are never reused.</summary>
 public enum CommandType : ushort
 {
     None = 0,
@@ -17,7 +17,7 @@ public enum CommandType : ushort
     Cancel = 27,
     PutQueue = 28,
 
-    /// <summary>A release of grants whose caller is gone, by the node that asked for them.</summary>
+    /// <summary>Releases leases whose caller has disconnected. It is proposed by the node that requested them.</summary>
     Revoke = 29,
     Purge = 30,
     Redrive = 31,
@@ -25,16 +25,18 @@ public enum CommandType : ushort
     Bulk = 33,
     Change = 34,
 
-    /// <summary>A job that died in another shard goes on in this one, by its leader.</summary>
+    /// <summary>Inserts a job that died in another shard. It is sent by that shard's leader.</summary>
     DeadLetter = 35,
 
-    /// <summary>What came of a message to another shard, by the leader.</summary>
+    /// <summary>Records the outcome of a message to another shard. It is proposed by the leader.</summary>
     Delivered = 36,
 
-    /// <summary>New jobs that follow one of another shard, by its leader.</summary>
+    /// <summary>Enqueues the follow-up jobs of a job in another shard. It is sent by that shard's leader.</summary>
     FollowUps = 37,
 
-    /// <summary>Jobs of another shard wait for some of this one, by its leader.</summary>
+    /// <summary>
+    /// Subscribes another shard to jobs of this shard that its own jobs depend on. It is sent by that shard's leader.
+    /// </summary>
     Await = 38,
 
     /// <summary>The leader of another shard reports the status of a job that jobs of this shard depend on.</summary>
@@ -45,14 +47,14 @@ public enum CommandType : ushort
     ResumeSchedule = 43,
     RunSchedule = 44,
 
-    /// <summary>The next times of recurring schedules, by the leader.</summary>
+    /// <summary>Supplies the next fire times of recurring schedules. It is proposed by the leader.</summary>
     ScheduleTimes = 45,
     PutLimit = 46,
 
-    /// <summary>A job that was moved goes on in this shard, by the leader of the one that it comes from.</summary>
+    /// <summary>Inserts a job that was moved from another shard. It is sent by that shard's leader.</summary>
     MovedJob = 47,
 
-    /// <summary>A place of a named limit that holds over all shards, by the leader of another one.</summary>
+    /// <summary>Requests, lends or returns permits of a cluster-wide limit. It is sent by another shard's leader.</summary>
     LimitPlace = 48,
     Pause = 50,
     Resume = 51,

@@ -1,19 +1,24 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>Kinds of commands.</summary>
+/// <summary>Classifies command types.</summary>
 public static class CommandTypes
 {
-    /// <summary>Ends work, makes room, or is what an end of work in another shard has led to: admitted when new work is refused.</summary>
+    /// <summary>
+    /// Returns whether the command finishes work, frees capacity, or results from work that finished in another shard. Such
+    /// commands are admitted even while new work is rejected.
+    /// </summary>
     public static bool IsFinishing(this CommandType type) => type is CommandType.Ack or CommandType.Nack or CommandType.Extend
         or CommandType.Release or CommandType.Reschedule or CommandType.Cancel or CommandType.Revoke or CommandType.Purge or CommandType.Bulk
         or CommandType.DeleteSchedule or CommandType.PauseSchedule or CommandType.DeleteQueue
         or CommandType.Checkpoint or CommandType.PauseDelivery || type.IsShardMessage();
 
-    /// <summary>The command is a message from the outbox of another shard. Only these types may be added to an outbox.</summary>
+    /// <summary>
+    /// Returns whether the command is a message from another shard's outbox. Only these types may be added to an outbox.
+    /// </summary>
     public static bool IsShardMessage(this CommandType type) => type is CommandType.DeadLetter or CommandType.FollowUps
         or CommandType.Await or CommandType.DependencyChanged or CommandType.MovedJob or CommandType.LimitPlace;
 
-    /// <summary>A second copy changes nothing, without a key as well.</summary>
+    /// <summary>Returns whether the command is idempotent even without an idempotency key.</summary>
     public static bool IsRepeatable(this CommandType type) =>
         type is CommandType.Ack or CommandType.Nack or CommandType.Extend or CommandType.Release or CommandType.Reschedule or CommandType.Cancel;
 }

@@ -1,6 +1,6 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>What a newcomer does when its unique key is held.</summary>
+/// <summary>What an enqueue does if another job holds its unique key.</summary>
 public enum ConflictChoice : byte
 {
     Return = 0,

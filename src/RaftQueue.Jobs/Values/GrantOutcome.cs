@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// What became of a lease request of any node. <see cref="ResultCode.Empty"/>: it lost a race and still waits; anything else
-/// (granted, a duplicate, refused) decided it, and the leader forgets its waiter.
+/// The outcome of a lease request from any node. With <see cref="ResultCode.Empty"/>, the request lost a race and is still
+/// waiting. Any other code (granted, duplicate or rejected) is final, and the leader removes the waiter.
 /// </summary>
 public readonly record struct GrantOutcome(Incarnation Origin, ulong RequestNumber, int Granted, ResultCode Code);

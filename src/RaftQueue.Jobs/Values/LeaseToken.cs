@@ -2,10 +2,12 @@ using System.Text;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>What a worker shows to finish, keep or hand back a lease: the job's id, a dot, the fence in base32hex.</summary>
+/// <summary>
+/// The token with which a worker finishes, extends or releases a lease. Its text is the job id, a dot and the fence in base32hex.
+/// </summary>
 public readonly record struct LeaseToken(JobId Job, ulong Fence)
 {
-    /// <summary>The longest text in bytes.</summary>
+    /// <summary>The maximum length of the text in bytes.</summary>
     public const int MaxTextLength = JobId.TextLength + 1 + MaxFenceDigits;
 
     private const int MaxFenceDigits = 13;
@@ -20,7 +22,7 @@ public readonly record struct LeaseToken(JobId Job, ulong Fence)
         return JobId.TextLength + 1 + digits;
     }
 
-    /// <summary>False for anything that <see cref="Format"/> does not write.</summary>
+    /// <summary>Parses a token. Returns false for any text that <see cref="Format"/> would not produce.</summary>
     public static bool TryParse(ReadOnlySpan<byte> utf8, out LeaseToken token)
     {
         token = default;

@@ -1,6 +1,9 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>Names of limits keep to the rules of <see cref="QueueName"/>. A limit is also set under a name that ends in <c>*</c>, for all that begin so.</summary>
+/// <summary>
+/// Validates limit names, which follow the rules of <see cref="QueueName"/>. A setting's name may also end in <c>*</c>, in which
+/// case it applies to all names with that prefix.
+/// </summary>
 public static class LimitName
 {
     public static bool CanBeSet(ReadOnlySpan<byte> utf8) =>

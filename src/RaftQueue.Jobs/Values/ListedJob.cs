@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>A job that <see cref="JobStore.FindJobs"/> found. Jobs of a shard are older the smaller time and sequence are.</summary>
+/// <summary>
+/// A job found by <see cref="JobStore.FindJobs"/>. Within a shard, jobs are ordered by creation time and then by sequence.
+/// </summary>
 [StructLayout(LayoutKind.Sequential)]
 public readonly record struct ListedJob(long CreatedAtMs, ulong Sequence, long Slot)
 {

@@ -1,9 +1,9 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>What becomes of a recurring schedule's times that nobody fired in time.</summary>
+/// <summary>How a recurring schedule handles fire times that were missed.</summary>
 public enum MissedChoice : byte
 {
-    /// <summary>All of them together are fired once.</summary>
+    /// <summary>A single job is created for all missed times.</summary>
     One = 0,
     Skip = 1,
     All = 2,

@@ -3,12 +3,12 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Names a purge, redrive or bulk change for ever: its number in the shard (never used twice), the shard, and its record's place in it. The text
-/// is made like that of a <see cref="JobId"/>.
+/// The permanent id of a purge, redrive or bulk change: its number, which the shard never reuses, the shard, and the slot of its
+/// record. The text has the same format as a <see cref="JobId"/>.
 /// </summary>
 public readonly record struct OperationId(ulong Number, ShardId Shard, long Slot)
 {
-    /// <summary>False for what is no such name.</summary>
+    /// <summary>Parses an id. Returns false if the text is not valid.</summary>
     public static bool TryParse(ReadOnlySpan<byte> utf8, out OperationId id)
     {
         bool valid = JobId.TryParse(utf8, out JobId packed);

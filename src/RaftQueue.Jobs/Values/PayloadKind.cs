@@ -1,12 +1,12 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>What a job's payload is.</summary>
+/// <summary>The format of a job's payload.</summary>
 public enum PayloadKind : byte
 {
-    /// <summary>None was given; it reads as JSON null.</summary>
+    /// <summary>The job has no payload, which reads as JSON null.</summary>
     None = 0,
 
-    /// <summary>JSON text, byte for byte as it came.</summary>
+    /// <summary>JSON text, stored exactly as it was received.</summary>
     Json = 1,
     Bytes = 2,
 }

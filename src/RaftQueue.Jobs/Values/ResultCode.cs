@@ -1,14 +1,14 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>What became of a command. Everything but <see cref="Ok"/> changed nothing.</summary>
+/// <summary>The outcome of a command. Any code other than <see cref="Ok"/> means that the command changed nothing.</summary>
 public enum ResultCode : byte
 {
     Ok = 0,
 
-    /// <summary>A lease request that found nothing. Its request number may be used again.</summary>
+    /// <summary>A lease request found no job. Its request number may be used again.</summary>
     Empty = 1,
 
-    /// <summary>The request number was applied before: the first copy decided.</summary>
+    /// <summary>The request number was already applied, so the first copy determined the outcome.</summary>
     DuplicateRequest = 2,
     InvalidCommand = 3,
     UniqueConflict = 4,
@@ -20,25 +20,25 @@ public enum ResultCode : byte
     QueueFull = 10,
     TooManyQueues = 11,
 
-    /// <summary>As many idempotency keys are remembered as may be, and the oldest is too young to make way.</summary>
+    /// <summary>The limit on idempotency keys has been reached, and the oldest key is too recent to be evicted.</summary>
     IdempotencyFull = 12,
 
-    /// <summary>The state is above its high-water mark: no new work.</summary>
+    /// <summary>The state is above its high-water mark, so new work is rejected.</summary>
     StateFull = 13,
 
     /// <summary>Too many purges, redrives and bulk changes are running, or too many finished ones are kept.</summary>
     OperationsFull = 14,
 
-    /// <summary>The batch has more jobs than the queue may hold at all.</summary>
+    /// <summary>The batch has more jobs than the queue's total capacity.</summary>
     BatchTooLarge = 15,
 
     ScheduleNotFound = 20,
 
-    /// <summary>There are as many recurring schedules as there may be.</summary>
+    /// <summary>The limit on recurring schedules has been reached.</summary>
     SchedulesFull = 21,
     LimitNotFound = 22,
 
-    /// <summary>As many named limits are set as may be.</summary>
+    /// <summary>The maximum number of named limits has been reached.</summary>
     LimitsFull = 23,
 
     /// <summary>

@@ -3,24 +3,25 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// When a failed attempt is tried again: exponential min(max, base·2^(attempt−1)), linear min(max, base·attempt), fixed
-/// min(max, base), and then up to <see cref="JitterPpm"/> millionths longer, never shorter. All in integers.
+/// Determines the delay before a failed job is retried: min(max, base·2^(attempt−1)) for exponential backoff, min(max,
+/// base·attempt) for linear, and min(max, base) for fixed. Jitter then lengthens the delay by up to <see cref="JitterPpm"/> parts
+/// per million. All arithmetic uses integers.
 /// </summary>
 public readonly record struct RetryPolicy(BackoffKind Backoff, long BaseMs, long MaxMs, int JitterPpm)
 {
-    /// <summary>5 s doubling to 1 h, up to a fifth longer.</summary>
+    /// <summary>Exponential backoff from 5 seconds to 1 hour, with up to 20% jitter.</summary>
     public static RetryPolicy Default => new(BackoffKind.Exponential, 5_000, 3_600_000, 200_000);
 
-    /// <summary>The most jitter: ten times longer.</summary>
+    /// <summary>The maximum jitter, which adds up to ten times the delay.</summary>
     public const int MaxJitterPpm = 10_000_000;
 
     /// <summary>
-    /// The delay after failed attempt <paramref name="attempt"/> (1 and up) in ms. <paramref name="sequence"/>, the job's, and the
-    /// attempt decide the jitter, so that every replica draws the same.
+    /// Returns the delay in milliseconds after the failure of <paramref name="attempt"/> (1-based). The jitter is derived from
+    /// the job's <paramref name="sequence"/> and the attempt, so every replica computes the same value.
     /// </summary>
     public long DelayMs(ulong sequence, long attempt)
     {
-        Invariant.That(attempt >= 1, "only an attempt that was made can fail");
+        Invariant.That(attempt >= 1, "a failed attempt's number is at least 1");
         UInt128 factor = Backoff switch
         {
             BackoffKind.Exponential => attempt > 64 ? UInt128.One << 64 : UInt128.One << (int)(attempt - 1),

@@ -1,11 +1,11 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>What became of one token of an ack, nack, extend, release or reschedule.</summary>
+/// <summary>The outcome for one token of an ack, nack, extend, release or reschedule.</summary>
 public enum TokenStatus : byte
 {
     Ok = 0,
     LeaseLost = 1,
 
-    /// <summary>A job that is to follow was refused, and the lease is as it was.</summary>
+    /// <summary>A follow-up job was rejected, and the lease is unchanged.</summary>
     Refused = 2,
 }

@@ -1,6 +1,6 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>How long the holder of a unique key holds it.</summary>
+/// <summary>How long a job holds its unique key.</summary>
 public enum UniqueUntil : byte
 {
     Leased = 0,

@@ -11,7 +11,7 @@ public ref struct AttemptView
     public ReadOnlySpan<byte> Worker;
     public long StartedAtMs;
 
-    /// <summary>Null: it runs.</summary>
+    /// <summary>Null while the attempt is running.</summary>
     public long? EndedAtMs;
     public AttemptOutcome Outcome;
     public ReadOnlySpan<byte> Error;

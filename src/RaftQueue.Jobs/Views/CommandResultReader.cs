@@ -4,20 +4,26 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Views;
 
 /// <summary>
-/// The encoded result of a command, <c>[ code, replayed, index, body ]</c>. <see cref="Body"/> stands at the body, which depends on
-/// type and code: Ok of an enqueue of one <see cref="SingleEnqueueView"/>, of a batch an array of <see cref="EnqueueRow"/>;
-/// UniqueConflict an array of <see cref="RefusalRow"/>; Ok of a lease an array of <see cref="GrantView"/>; of ack, nack, release and
-/// reschedule an array of <see cref="TokenRow"/>, of extend <see cref="ExtendRow"/>; of cancel a <see cref="JobView"/>; of PutQueue
-/// <c>[ created, QueueView ]</c>. Else nil.
+/// Reads the encoded result of a command, <c>[ code, replayed, index, body ]</c>. <see cref="Body"/> is positioned at the body,
+/// which depends on the command type and result code.
 /// </summary>
+/// <remarks>
+/// For a successful command, the body is a <see cref="SingleEnqueueView"/> (single enqueue), an array of <see cref="EnqueueRow"/>
+/// (batch enqueue), an array of <see cref="GrantView"/> (lease), an array of <see cref="TokenRow"/> (ack, nack, release and
+/// reschedule), an array of <see cref="ExtendRow"/> (extend), a <see cref="JobView"/> (cancel) or <c>[ created, QueueView ]</c>
+/// (PutQueue). For UniqueConflict it is an array of <see cref="RefusalRow"/>. Other commands define their own bodies, and a
+/// result without a body has nil.
+/// </remarks>
 public ref struct CommandResultReader
 {
     public ResultCode Code;
 
-    /// <summary>An idempotency key's first outcome, not a new one.</summary>
+    /// <summary>Whether this is the stored outcome of an earlier request with the same idempotency key.</summary>
     public bool Replayed;
 
-    /// <summary>Where it took effect; of the first outcome when replayed.</summary>
+    /// <summary>
+    /// The log index at which the command took effect. For a replayed result, this is the index of the original request.
+    /// </summary>
     public LogIndex Index;
     public MessagePackReader Body;
 

@@ -3,8 +3,9 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Views;
 
 /// <summary>
-/// One job of an accepted batch: <c>[ sequence, slot, state, created, duplicate, replaced|nil ]</c>. A duplicate's id and state
-/// are the holder's; <see cref="Replaced"/> is null unless the newcomer asked to replace.
+/// The result for one job of an accepted batch: <c>[ sequence, slot, state, created, duplicate, replaced|nil ]</c>. For a
+/// duplicate, the id and state are those of the job that holds the key. <see cref="Replaced"/> is null unless the enqueue
+/// requested replacement.
 /// </summary>
 public readonly record struct EnqueueRow(ulong Sequence, long Slot, JobState State, bool Created, bool Duplicate, bool? Replaced)
 {

@@ -2,10 +2,13 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Views;
 
-/// <summary>A place between two events of a shard: behind the event <paramref name="Number"/> (from 0) of the log entry <paramref name="Index"/>. The same on all nodes.</summary>
+/// <summary>
+/// A position in a shard's event stream, just after event <paramref name="Number"/> (0-based) of the log entry
+/// <paramref name="Index"/>. Positions are the same on all nodes.
+/// </summary>
 public readonly record struct EventPosition(LogIndex Index, int Number) : IComparable<EventPosition>
 {
-    /// <summary>Behind all events of an entry.</summary>
+    /// <summary>Returns the position after all events of an entry.</summary>
     public static EventPosition EndOf(LogIndex index) => new(index, int.MaxValue);
 
     public int CompareTo(EventPosition other) => Index == other.Index ? Number.CompareTo(other.Number) : Index.CompareTo(other.Index);

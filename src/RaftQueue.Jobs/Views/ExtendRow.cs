@@ -2,7 +2,10 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Views;
 
-/// <summary>One token of an extend result: <c>[ status, expiresAt, remainingMs, cancelRequested ]</c>; zeros when the lease is lost.</summary>
+/// <summary>
+/// The result for one token of an extend: <c>[ status, expiresAt, remainingMs, cancelRequested ]</c>. The values are zero if the
+/// lease was lost.
+/// </summary>
 public readonly record struct ExtendRow(TokenStatus Status, long ExpiresAtMs, long RemainingMs, bool CancelRequested)
 {
     internal const int FieldCount = 4;

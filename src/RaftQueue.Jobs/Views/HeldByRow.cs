@@ -10,7 +10,7 @@ public ref struct HeldByRow
     /// <summary>The limit's name in UTF-8.</summary>
     public ReadOnlySpan<byte> Limit;
 
-    /// <summary>The ready jobs of the queue that need a permit of the limit.</summary>
+    /// <summary>The number of the queue's ready jobs that need a permit of the limit.</summary>
     public long Jobs;
 
     public static bool TryRead(scoped ref MessagePackReader reader, out HeldByRow row)

@@ -1,6 +1,8 @@
 namespace RaftQueue.Jobs.Views;
 
-/// <summary>What happened in all queues of a shard within 5 s. <see cref="Failed"/> counts failed attempts.</summary>
+/// <summary>
+/// The job counts of all queues of a shard for one 5-second interval. <see cref="Failed"/> counts failed attempts.
+/// </summary>
 public struct JobCounts
 {
     public const int StepMs = 5_000;

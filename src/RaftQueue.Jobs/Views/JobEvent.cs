@@ -1,10 +1,10 @@
 namespace RaftQueue.Jobs.Views;
 
-/// <summary>A job went from one state to another. No <see cref="From"/>: it is new; no <see cref="To"/>: it was deleted before it was finished.</summary>
-/// <param name="Position">Behind this event.</param>
-/// <param name="Job">The job.</param>
-/// <param name="Queue">Its queue's name, in UTF-8.</param>
-/// <param name="From">Its state before.</param>
-/// <param name="To">Its state now.</param>
-/// <param name="AtMs">The time of the log entry, Unix ms.</param>
+/// <summary>A job's transition from one state to another.</summary>
+/// <param name="Position">The position just after this event.</param>
+/// <param name="Job">The job's id.</param>
+/// <param name="Queue">The queue's name in UTF-8.</param>
+/// <param name="From">The previous state, or null for a new job.</param>
+/// <param name="To">The new state, or null if the job was deleted before it finished.</param>
+/// <param name="AtMs">The log entry's timestamp in Unix milliseconds.</param>
 public readonly record struct JobEvent(EventPosition Position, JobId Job, byte[] Queue, JobState? From, JobState? To, long AtMs);

@@ -3,14 +3,17 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Views;
 
-/// <summary>The job that another one was made of, or moved to: nil for none, else <c>[ sequence, shard, slot, queue ]</c>.</summary>
+/// <summary>
+/// A reference to the job that another job was moved from or to. It is encoded as <c>[ sequence, shard, slot, queue ]</c>, or as
+/// nil for none.
+/// </summary>
 public ref struct JobReference
 {
     private const int FieldCount = 4;
 
     public JobId Id;
 
-    /// <summary>Empty: there is no such job.</summary>
+    /// <summary>The job's queue, or empty if there is no such job.</summary>
     public ReadOnlySpan<byte> Queue;
 
     public readonly bool IsNone => Queue.IsEmpty;

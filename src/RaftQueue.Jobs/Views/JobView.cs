@@ -4,30 +4,30 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Views;
 
 /// <summary>
-/// A job as the state machine shows it, read from the array that <see cref="JobStore.TryWriteJob"/> and command results hold.
-/// Spans point into the buffer that was read. Times are Unix ms. What is null or empty is absent.
+/// A job as returned by the state machine, decoded from the array that <see cref="JobStore.TryWriteJob"/> and command results
+/// contain. Spans point into the source buffer, and times are Unix milliseconds. A null or empty field is absent.
 /// </summary>
 public ref struct JobView
 {
     internal const int FieldCount = 27;
 
-    /// <summary>Of a job that moved, or came from another queue.</summary>
+    /// <summary>The field count for a job that was moved to or from another queue.</summary>
     internal const int MovedFieldCount = 29;
 
-    /// <summary>Of a job with a group.</summary>
+    /// <summary>The field count for a job with a group.</summary>
     internal const int GroupedFieldCount = 30;
 
-    /// <summary>Of a job that depends on others, or others on it.</summary>
+    /// <summary>The field count for a job with dependencies or dependents.</summary>
     internal const int DependentFieldCount = 32;
 
-    /// <summary>Of a job with named limits.</summary>
+    /// <summary>The field count for a job with named limits.</summary>
     internal const int LimitedFieldCount = 34;
 
     public ulong Sequence;
     public long Slot;
     public ReadOnlySpan<byte> Queue;
 
-    /// <summary>See <see cref="JobContent"/>; without lists and maps where the view was asked without.</summary>
+    /// <summary>See <see cref="JobContent"/>. Lists and maps are omitted unless the view was requested with them.</summary>
     public ReadOnlySpan<byte> Content;
     public JobState State;
     public JobReason Reason;
@@ -44,7 +44,9 @@ public ref struct JobView
 
     public PayloadKind PayloadKind;
 
-    /// <summary>Whether the payload is in the view (and the kind is not <see cref="PayloadKind.None"/>).</summary>
+    /// <summary>
+    /// Whether the view includes the payload, which implies that its kind is not <see cref="PayloadKind.None"/>.
+    /// </summary>
     public bool HasPayload;
     public ReadOnlySpan<byte> Payload;
     public ReadOnlySpan<byte> ContentType;
@@ -55,42 +57,46 @@ public ref struct JobView
     /// <summary>JSON text.</summary>
     public ReadOnlySpan<byte> Progress;
 
-    /// <summary>Of the last attempt that failed, until one succeeds.</summary>
+    /// <summary>The error of the last failed attempt, until an attempt succeeds.</summary>
     public ReadOnlySpan<byte> Error;
     public bool CancelRequested;
     public int AttemptCount;
 
-    /// <summary>Stands at the first of <see cref="AttemptCount"/> attempts, oldest first; take copies.</summary>
+    /// <summary>Positioned at the first of <see cref="AttemptCount"/> attempts, oldest first. Read from a copy.</summary>
     public MessagePackReader Attempts;
 
-    /// <summary>Only while leased.</summary>
+    /// <summary>Whether the job is leased. The lease fields are set only if it is.</summary>
     public bool HasLease;
     public ReadOnlySpan<byte> LeaseWorker;
     public ulong LeaseFence;
     public long LeaseExpiresAtMs;
 
-    /// <summary>The recurring schedule that made the job, and for which of its times.</summary>
+    /// <summary>The name of the recurring schedule that created the job. <c>ScheduledForMs</c> is the fire time.</summary>
     public ReadOnlySpan<byte> Schedule;
     public long? ScheduledForMs;
 
-    /// <summary>The job that died in another queue and went on as this one.</summary>
+    /// <summary>The job in another queue from which this job was moved.</summary>
     public JobReference Origin;
 
-    /// <summary>The job as which this one went on in another queue.</summary>
+    /// <summary>The job in another queue to which this job was moved.</summary>
     public JobReference MovedTo;
     public ReadOnlySpan<byte> Group;
 
     public int DependencyCount;
 
-    /// <summary>Stands at the first of <see cref="DependencyCount"/> jobs that this one waits or waited for (see <see cref="DependencyRow"/>); take copies.</summary>
+    /// <summary>
+    /// Positioned at the first of <see cref="DependencyCount"/> dependencies (see <see cref="DependencyRow"/>). Read from a copy.
+    /// </summary>
     public MessagePackReader Dependencies;
 
     public int DependentCount;
 
-    /// <summary>Stands at the first of <see cref="DependentCount"/> jobs that wait for this one, each <c>[ sequence, slot ]</c>; take copies.</summary>
+    /// <summary>
+    /// Positioned at the first of <see cref="DependentCount"/> dependents, each <c>[ sequence, slot ]</c>. Read from a copy.
+    /// </summary>
     public MessagePackReader Dependents;
 
-    /// <summary>Its named limits (see <see cref="LimitNames"/>); empty for none.</summary>
+    /// <summary>The job's named limits (see <see cref="LimitNames"/>), or empty if it has none.</summary>
     public ReadOnlySpan<byte> Limits;
 
     /// <summary>The first limit of the job or its queue that has no free permit, while the job is ready.</summary>

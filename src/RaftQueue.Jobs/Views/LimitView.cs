@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Views;
 
-/// <summary>A named limit as it is: <c>[ name, limit, running ]</c>.</summary>
+/// <summary>A named limit and its current usage: <c>[ name, limit, running ]</c>.</summary>
 public ref struct LimitView
 {
     private const int FieldCount = 3;
@@ -11,8 +11,8 @@ public ref struct LimitView
     public Limit Limit;
 
     /// <summary>
-    /// Leased jobs of this shard that name it, or whose queue does; 0 for a name that ends in <c>*</c>, under which each name is
-    /// counted by itself.
+    /// The number of leased jobs of this shard that need the limit, directly or through their queue. It is 0 for a name that ends
+    /// in <c>*</c>, because each matching name is counted separately.
     /// </summary>
     public long Running;
 

@@ -2,7 +2,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Views;
 
-/// <summary>What a purge, redrive or bulk change that was accepted is told: <c>[ number, slot ]</c>, see <see cref="OperationId"/>.</summary>
+/// <summary>
+/// The result of an accepted purge, redrive or bulk change: <c>[ number, slot ]</c> (see <see cref="OperationId"/>).
+/// </summary>
 public readonly record struct OperationRow(ulong Number, long Slot)
 {
     internal const int FieldCount = 2;

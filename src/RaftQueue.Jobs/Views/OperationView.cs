@@ -2,7 +2,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Views;
 
-/// <summary>A purge, redrive or bulk change: <c>[ done, matched, changed, skipped ]</c>, numbers of jobs so far.</summary>
+/// <summary>
+/// The progress of a purge, redrive or bulk change, with job counts so far: <c>[ done, matched, changed, skipped ]</c>.
+/// </summary>
 public readonly record struct OperationView(bool Done, long Matched, long Changed, long Skipped)
 {
     internal const int FieldCount = 4;

@@ -4,8 +4,8 @@ namespace RaftQueue.Jobs.Views;
 
 /// <summary>
 /// A queue: <c>[ name, settings map, paused, counts[7], oldestReadyAtMs|nil, enqueuedTotal, succeededTotal, failedTotal,
-/// retrying, heldBy ]</c>. Settings hold what was set; what is absent is at its default. <see cref="FailedTotal"/> counts failed
-/// attempts.
+/// retrying, heldBy ]</c>. The settings map contains only values that were set explicitly. <see cref="FailedTotal"/> counts
+/// failed attempts.
 /// </summary>
 public ref struct QueueView
 {
@@ -13,7 +13,7 @@ public ref struct QueueView
 
     public ReadOnlySpan<byte> Name;
 
-    /// <summary>An encoded map, see <see cref="QueueSettings"/>; nil where there was no room to show a long one.</summary>
+    /// <summary>The encoded settings map (see <see cref="QueueSettings"/>), or nil if it was too long to include.</summary>
     public ReadOnlySpan<byte> Settings;
     public bool Paused;
 
@@ -23,7 +23,7 @@ public ref struct QueueView
     public long SucceededTotal;
     public long FailedTotal;
 
-    /// <summary>Those of the scheduled jobs that wait for another attempt after one that failed.</summary>
+    /// <summary>The number of scheduled jobs that are waiting for a retry.</summary>
     public long Retrying;
     public int HeldByCount;
 

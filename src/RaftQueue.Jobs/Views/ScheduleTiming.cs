@@ -1,13 +1,13 @@
 namespace RaftQueue.Jobs.Views;
 
-/// <summary>What the leader needs to compute the next times of a recurring schedule.</summary>
-/// <param name="Name">UTF-8.</param>
-/// <param name="Number">Tells its times from earlier ones under the same name.</param>
-/// <param name="Cron">Null when <paramref name="EveryMs"/> is given.</param>
-/// <param name="TimeZone">An IANA name; null for UTC.</param>
-/// <param name="EveryMs">The period.</param>
-/// <param name="Missed">Unless all missed times are fired, only the last of them has to be known.</param>
-/// <param name="AfterMs">All times up to here are known, Unix ms.</param>
-/// <param name="Room">So many more can be taken.</param>
+/// <summary>The input that the leader needs to compute the next fire times of a recurring schedule.</summary>
+/// <param name="Name">The schedule's name in UTF-8.</param>
+/// <param name="Number">Distinguishes the schedule's fire times from earlier ones under the same name.</param>
+/// <param name="Cron">The cron expression, or null if <paramref name="EveryMs"/> is set.</param>
+/// <param name="TimeZone">An IANA time zone name, or null for UTC.</param>
+/// <param name="EveryMs">The interval between fire times.</param>
+/// <param name="Missed">The policy for missed times. Unless all of them are fired, only the last one must be computed.</param>
+/// <param name="AfterMs">All fire times up to this time (Unix ms) are already known.</param>
+/// <param name="Room">How many more fire times the schedule can store.</param>
 public sealed record ScheduleTiming(
     byte[] Name, ulong Number, string? Cron, string? TimeZone, long? EveryMs, MissedChoice Missed, long AfterMs, int Room);

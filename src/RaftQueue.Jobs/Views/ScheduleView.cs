@@ -11,22 +11,22 @@ public ref struct ScheduleView
 
     public ReadOnlySpan<byte> Name;
 
-    /// <summary>Another one when its times were set anew.</summary>
+    /// <summary>Changes whenever the schedule's timing is set again.</summary>
     public ulong Number;
     public ScheduleSpec Spec;
     public bool Paused;
 
-    /// <summary>Its times up to here are in <see cref="Times"/> or over.</summary>
+    /// <summary>Every fire time up to this time is either in <see cref="Times"/> or has passed.</summary>
     public long KnownThroughMs;
 
-    /// <summary>The next times that are known, earliest first.</summary>
+    /// <summary>The known upcoming fire times, earliest first.</summary>
     public long[] Times;
 
-    /// <summary>The job that was fired last; 0 before the first.</summary>
+    /// <summary>The sequence of the last job that the schedule created, or 0 before the first.</summary>
     public ulong LastSequence;
     public long LastSlot;
 
-    /// <summary>When the queue last refused a job; null for never.</summary>
+    /// <summary>When the target queue last rejected a job, or null if it never has.</summary>
     public long? ErrorAtMs;
     public ResultCode Error;
 

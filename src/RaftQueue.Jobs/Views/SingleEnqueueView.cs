@@ -2,7 +2,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Views;
 
-/// <summary>The result of an enqueue of one: <c>[ created, duplicate, replaced|nil, job without payload, tags and headers ]</c>.</summary>
+/// <summary>
+/// The result of a single enqueue: <c>[ created, duplicate, replaced|nil, job ]</c>. The job omits its payload, tags and headers.
+/// </summary>
 public ref struct SingleEnqueueView
 {
     internal const int FieldCount = 4;
@@ -10,7 +12,7 @@ public ref struct SingleEnqueueView
     public bool Created;
     public bool Duplicate;
 
-    /// <summary>Null unless the newcomer asked to replace.</summary>
+    /// <summary>Null unless the enqueue requested replacement.</summary>
     public bool? Replaced;
     public JobView Job;
 

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace RaftQueue.Jobs.Views;
 
-/// <summary>One number a state.</summary>
+/// <summary>One counter per job state.</summary>
 [InlineArray(JobStates.Count)]
 internal struct StateCounts
 {

@@ -4,13 +4,16 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Views;
 
 /// <summary>
-/// One token of an ack, nack, release or reschedule result: <c>[ status ]</c>; where jobs follow <c>[ ok, [ id|nil, … ] ]</c>, or
-/// <c>[ refused, code, which ]</c>.
+/// The result for one token of an ack, nack, release or reschedule. It is encoded as <c>[ status ]</c> or, with follow-up jobs,
+/// as <c>[ ok, [ id|nil, … ] ]</c> or <c>[ refused, code, index ]</c>.
 /// </summary>
-/// <param name="Status">Whether it counted.</param>
-/// <param name="FollowUps">The ids of the jobs that follow, null for one of another shard. Null where there are none, and for a repeat.</param>
-/// <param name="Refusal">What refused one of them.</param>
-/// <param name="Refused">Which one.</param>
+/// <param name="Status">Whether the token was accepted.</param>
+/// <param name="FollowUps">
+/// The ids of the follow-up jobs, with null for a job in another shard. The list is null if there are none, and for a repeated
+/// call.
+/// </param>
+/// <param name="Refusal">Why a follow-up job was rejected.</param>
+/// <param name="Refused">The index of the rejected follow-up job.</param>
 public readonly record struct TokenRow(TokenStatus Status, IReadOnlyList<string?>? FollowUps = null, ResultCode Refusal = default, int Refused = 0)
 {
     internal const int FieldCount = 1;

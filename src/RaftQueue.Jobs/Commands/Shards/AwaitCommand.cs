@@ -4,7 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Jobs of another shard wait for some of this one: <c>[ envelope, [ shard, dependency, … ] ]</c>, each with its number (see <see cref="DependencyList"/>).
+/// Subscribes another shard to jobs in this shard that its jobs depend on: <c>[ envelope, [ shard, dependency, … ] ]</c>. Each
+/// dependency has a subscription number (see <see cref="DependencyList"/>).
 /// </summary>
 public ref struct AwaitCommand
 {
@@ -16,10 +17,10 @@ public ref struct AwaitCommand
     private MessagePackReader _rest;
     private int _left;
 
-    /// <summary>The other shard.</summary>
+    /// <summary>The subscribing shard.</summary>
     public ShardId Shard { get; private set; }
 
-    /// <summary>What stands behind the envelope.</summary>
+    /// <summary>Writes the part that follows the envelope.</summary>
     public static void WriteContent(in MessagePackWriter writer, ShardId shard, ReadOnlySpan<Dependency> dependencies)
     {
         writer.WriteArrayHeader(dependencies.Length + 1);
@@ -48,7 +49,7 @@ public ref struct AwaitCommand
     {
         one = default;
         if (_left-- <= 0) return false;
-        Invariant.That(DependencyList.TryReadOne(ref _rest, out one), "the command was read once already");
+        Invariant.That(DependencyList.TryReadOne(ref _rest, out one), "the command was already validated");
         return true;
     }
 }

@@ -5,8 +5,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// A job that died goes on in this queue: <c>[ envelope, queue, origin, reason, diedIn, [ attempt, … ], job ]</c>, see <see cref="JobReference"/>,
-/// <see cref="AttemptView"/> and <see cref="JobSpec"/>. Written by <see cref="WriteStart"/>, then the attempts, then the job.
+/// Adds a dead job to a dead-letter queue: <c>[ envelope, queue, origin, reason, diedIn, [ attempt, … ], job ]</c>. See
+/// <see cref="JobReference"/>, <see cref="AttemptView"/> and <see cref="JobSpec"/>. To write it, call <see cref="WriteStart"/>,
+/// then write the attempts and the job.
 /// </summary>
 public ref struct DeadLetterCommand
 {
@@ -16,14 +17,16 @@ public ref struct DeadLetterCommand
     public ReadOnlySpan<byte> Queue;
     public JobReference Origin;
 
-    /// <summary>Why it died.</summary>
+    /// <summary>The reason why the job died.</summary>
     public JobReason Reason;
 
     /// <summary>An 8-byte hash of the name of each queue in which the job has died, including the queue of <see cref="Origin"/>.</summary>
     public ReadOnlySpan<byte> DiedIn;
     public int AttemptCount;
 
-    /// <summary>Stands at the first of <see cref="AttemptCount"/> attempts, oldest first, which are all over; take copies.</summary>
+    /// <summary>
+    /// A reader positioned at the first of <see cref="AttemptCount"/> finished attempts, oldest first. Copy it before reading.
+    /// </summary>
     public MessagePackReader Attempts;
     public JobSpec Job;
 

@@ -3,16 +3,19 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>What came of a <see cref="ShardMessage"/> in the other shard, by the leader: <c>[ slot, sequence, result ]</c>.</summary>
+/// <summary>
+/// Proposed by the leader to record the result of a <see cref="ShardMessage"/> in the receiving shard: <c>[ slot, sequence,
+/// result ]</c>.
+/// </summary>
 public ref struct DeliveredCommand
 {
     private const int FieldCount = 3;
 
-    /// <summary>The job that sent it.</summary>
+    /// <summary>With <see cref="Sequence"/>, identifies the message in the outbox.</summary>
     public long Slot;
     public ulong Sequence;
 
-    /// <summary>The body of the command's result there, encoded.</summary>
+    /// <summary>The encoded body of the command's result in the receiving shard.</summary>
     public ReadOnlySpan<byte> Result;
 
     public readonly void Write(in MessagePackWriter writer)

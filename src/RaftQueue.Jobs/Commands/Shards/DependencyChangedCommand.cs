@@ -16,14 +16,14 @@ public ref struct DependencyChangedCommand
     /// <summary>The number under which this shard subscribed.</summary>
     public ulong Number;
 
-    /// <summary>Greater than that of every earlier report under this number.</summary>
+    /// <summary>The report's version, which is greater than that of every earlier report for this subscription.</summary>
     public ulong Version;
     public DependencyStatus Status;
 
-    /// <summary>The job's last failure was a cancellation, not a death.</summary>
+    /// <summary>Whether the job's last failure was a cancellation rather than a death.</summary>
     public bool WasCancelled;
 
-    /// <summary>JSON text; empty for none.</summary>
+    /// <summary>The job's result as JSON text, or empty if it has none.</summary>
     public ReadOnlySpan<byte> Result;
 
     /// <summary>Writes the part that follows the envelope.</summary>

@@ -2,7 +2,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>New jobs that follow one of another shard: <c>[ envelope, [ followUp, … ] ]</c>, see <see cref="FollowUp"/>.</summary>
+/// <summary>
+/// Enqueues the follow-ups of a job in another shard: <c>[ envelope, [ followUp, … ] ]</c>. See <see cref="FollowUp"/>.
+/// </summary>
 public ref struct FollowUpsCommand
 {
     private const int FieldCount = 2;

@@ -16,7 +16,7 @@ public ref struct LimitPlaceCommand
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Name;
 
-    /// <summary>The sender.</summary>
+    /// <summary>The sending shard.</summary>
     public ShardId From;
 
     /// <summary>

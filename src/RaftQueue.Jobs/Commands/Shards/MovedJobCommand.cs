@@ -4,8 +4,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// A job that was moved goes on in another queue: <c>[ envelope, [ queue, origin, job ], predecessor? ]</c>, see <see
-/// cref="JobReference"/> and <see cref="JobSpec"/>.
+/// Adds a moved job to its new queue: <c>[ envelope, [ queue, origin, job ], predecessor? ]</c>. See <see cref="JobReference"/>
+/// and <see cref="JobSpec"/>.
 /// </summary>
 public ref struct MovedJobCommand
 {
@@ -15,14 +15,14 @@ public ref struct MovedJobCommand
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Queue;
 
-    /// <summary>What it was before.</summary>
+    /// <summary>The original job.</summary>
     public JobReference Origin;
     public JobSpec Job;
 
     /// <summary>The idempotency key of the moved job that must arrive before this one; empty for none.</summary>
     public ReadOnlySpan<byte> PredecessorKey;
 
-    /// <summary>What stands behind the envelope.</summary>
+    /// <summary>Writes the part that follows the envelope.</summary>
     public static void WriteContent(in MessagePackWriter writer, ReadOnlySpan<byte> queue, in JobReference origin, in JobSpec job)
     {
         writer.WriteArrayHeader(ContentFieldCount);

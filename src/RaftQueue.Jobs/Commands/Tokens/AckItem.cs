@@ -9,10 +9,10 @@ public ref struct AckItem : ITokenItem<AckItem>
 
     public LeaseReference Lease;
 
-    /// <summary>JSON text; empty when none was given.</summary>
+    /// <summary>The result as JSON text, or empty if there is none.</summary>
     public ReadOnlySpan<byte> Result;
 
-    /// <summary>What is enqueued in the same step, see <see cref="FollowUp.TryReadAll"/>; empty for nothing.</summary>
+    /// <summary>The jobs to enqueue atomically (see <see cref="FollowUp.TryReadAll"/>), or empty if there are none.</summary>
     public ReadOnlySpan<byte> FollowUps;
 
     public readonly void Write(in MessagePackWriter writer)

@@ -10,7 +10,7 @@ public ref struct ExtendItem : ITokenItem<ExtendItem>
     public LeaseReference Lease;
     public long LeaseMs;
 
-    /// <summary>JSON text; empty when none was given.</summary>
+    /// <summary>The progress as JSON text, or empty if there is none.</summary>
     public ReadOnlySpan<byte> Progress;
 
     public readonly void Write(in MessagePackWriter writer)

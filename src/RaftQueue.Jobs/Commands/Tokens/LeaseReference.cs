@@ -2,10 +2,12 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>A lease as commands name it: the job's slot and sequence and the fence. The shard is the log's own.</summary>
+/// <summary>
+/// Identifies a lease in a command by the job's slot and sequence, and the fence. The shard is implied by the log.
+/// </summary>
 public readonly record struct LeaseReference(long Slot, ulong Sequence, ulong Fence)
 {
-    /// <summary>How many values it takes at the front of an item's array.</summary>
+    /// <summary>The number of values that it occupies at the start of an item's array.</summary>
     internal const int FieldCount = 3;
 
     public static LeaseReference Of(in LeaseToken token) => new(token.Job.Slot, token.Job.Sequence, token.Fence);

@@ -9,16 +9,16 @@ public ref struct NackItem : ITokenItem<NackItem>
 
     public LeaseReference Lease;
 
-    /// <summary>UTF-8, at most <see cref="JobLimits.MaxErrorBytes"/>; empty when none was given.</summary>
+    /// <summary>The error in UTF-8, at most <see cref="JobLimits.MaxErrorBytes"/> bytes, or empty if there is none.</summary>
     public ReadOnlySpan<byte> Error;
 
-    /// <summary>Null: the back-off.</summary>
+    /// <summary>The retry delay, or null to use the job's backoff.</summary>
     public long? DelayMs;
 
-    /// <summary>No further attempt.</summary>
+    /// <summary>Whether the job dies without further attempts.</summary>
     public bool Dead;
 
-    /// <summary>What is enqueued in the same step, see <see cref="FollowUp.TryReadAll"/>; empty for nothing.</summary>
+    /// <summary>The jobs to enqueue atomically (see <see cref="FollowUp.TryReadAll"/>), or empty if there are none.</summary>
     public ReadOnlySpan<byte> FollowUps;
 
     public readonly void Write(in MessagePackWriter writer)

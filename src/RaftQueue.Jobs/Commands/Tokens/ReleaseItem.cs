@@ -9,7 +9,7 @@ public ref struct ReleaseItem : ITokenItem<ReleaseItem>
 
     public LeaseReference Lease;
 
-    /// <summary>Null or 0: to the front of the queue.</summary>
+    /// <summary>The delay. If it is null or 0, the job returns to the front of the queue.</summary>
     public long? DelayMs;
 
     public readonly void Write(in MessagePackWriter writer)

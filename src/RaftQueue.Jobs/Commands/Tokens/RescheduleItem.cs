@@ -12,19 +12,19 @@ public ref struct RescheduleItem : ITokenItem<RescheduleItem>
 
     public LeaseReference Lease;
 
-    /// <summary>At most one of this and <see cref="RunAtMs"/>; neither means now.</summary>
+    /// <summary>The delay. At most one of this and <see cref="RunAtMs"/> is set; if neither is, the job is due now.</summary>
     public long? DelayMs;
     public long? RunAtMs;
 
-    /// <summary>Null: the payload stays.</summary>
+    /// <summary>The kind of the new payload, or null to keep the payload.</summary>
     public PayloadKind? PayloadKind;
     public ReadOnlySpan<byte> Payload;
     public ReadOnlySpan<byte> ContentType;
 
-    /// <summary>Null: the priority stays.</summary>
+    /// <summary>The new priority, or null to keep the priority.</summary>
     public int? Priority;
 
-    /// <summary>What is enqueued in the same step, see <see cref="FollowUp.TryReadAll"/>; empty for nothing.</summary>
+    /// <summary>The jobs to enqueue atomically (see <see cref="FollowUp.TryReadAll"/>), or empty if there are none.</summary>
     public ReadOnlySpan<byte> FollowUps;
 
     public readonly void Write(in MessagePackWriter writer)

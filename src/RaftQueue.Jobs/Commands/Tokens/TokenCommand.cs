@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>The shape that all commands on lease tokens share: <c>[ envelope, [ item, … ] ]</c>.</summary>
+/// <summary>The common layout of all commands on lease tokens: <c>[ envelope, [ item, … ] ]</c>.</summary>
 public ref struct TokenCommand
 {
     private const int FieldCount = 2;
@@ -10,17 +10,17 @@ public ref struct TokenCommand
     public CommandEnvelope Envelope;
     public int Count;
 
-    /// <summary>Stands at the first item; take copies.</summary>
+    /// <summary>A reader positioned at the first item. Copy it before reading.</summary>
     public MessagePackReader Items;
 
-    /// <summary>The first part; <paramref name="count"/> items follow.</summary>
+    /// <summary>Writes the start of the command. The caller must then write <paramref name="count"/> items.</summary>
     public static void WriteStart(in MessagePackWriter writer, in CommandEnvelope envelope, int count)
     {
         envelope.WriteStart(writer, FieldCount);
         writer.WriteArrayHeader(count);
     }
 
-    /// <summary>Reads up to the first item; the items are the caller's to check.</summary>
+    /// <summary>Reads up to the first item. The caller must validate the items.</summary>
     public static bool TryReadStart(ReadOnlySpan<byte> body, out TokenCommand command)
     {
         command = default;

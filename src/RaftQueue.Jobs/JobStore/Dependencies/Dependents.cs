@@ -171,7 +171,10 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
 
     private JobId IdOf(in Dependency one) => new(one.Sequence, one.Shard < 0 ? _state.Shard : new ShardId((ushort)one.Shard), one.Slot);
 
-    /// <summary>Returns the slot of the record for a job of this shard. The id may be made up.</summary>
+    /// <summary>
+    /// Returns the slot of the record for a job of this shard, creating the record if necessary. The id need not refer to an
+    /// existing job.
+    /// </summary>
     private long FindOrAdd(in JobId id)
     {
         if (_dependencies.TryFindCurrent(id.Sequence, out long slot) && _dependencies[slot].Job == id) return slot;

@@ -21,7 +21,7 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
 
     public UnmetDependencies Unmet { get; } = new(new OrderedTree(pages, PageNumber.Root, header + (2 * OrderedTree.HeaderSize)));
 
-    /// <summary>No job of the shard has dependencies or dependents.</summary>
+    /// <summary>Whether no job of the shard has dependencies or dependents.</summary>
     public bool IsEmpty => _records.Count == 0;
 
     public DependencyRecord this[long slot] => _records.Read<DependencyRecord>(slot);
@@ -45,7 +45,7 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         return slot;
     }
 
-    /// <summary>A job of this shard has succeeded, died or been cancelled.</summary>
+    /// <summary>Records that a job of this shard has succeeded, died or been cancelled.</summary>
     public void JobFinished(ulong sequence, JobState state, ReadOnlySpan<byte> result, long now)
     {
         if (!TryFindCurrent(sequence, out long slot)) return;
@@ -55,7 +55,7 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         Change(slot, status, state == JobState.Cancelled, result, now);
     }
 
-    /// <summary>A finished job of this shard is unfinished again.</summary>
+    /// <summary>Records that a finished job of this shard has been retried.</summary>
     public void JobRetried(ulong sequence, long now)
     {
         if (!TryFindCurrent(sequence, out long slot)) return;
@@ -72,7 +72,7 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         _records.Write(slot, record);
     }
 
-    /// <summary>A job of this shard can never run again.</summary>
+    /// <summary>Records that a job of this shard can never run again.</summary>
     public void JobLost(ulong sequence, long now)
     {
         if (!TryFindCurrent(sequence, out long slot) || this[slot] is not { IsFinal: false } record) return;
@@ -143,7 +143,8 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         if (slot == timer.Value && TryNextLink(slot, ref link))
         {
             record.LastNotified = link.Entry;
-            if (record.IsFinal && _links.Remove(link.Entry) && link.IsRemote) record.References--; // the timer still has its own
+            // the timer still holds its own reference
+            if (record.IsFinal && _links.Remove(link.Entry) && link.IsRemote) record.References--;
             _records.Write(slot, record);
             return true;
         }

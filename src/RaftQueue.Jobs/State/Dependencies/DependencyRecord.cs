@@ -11,7 +11,7 @@ namespace RaftQueue.Jobs.State;
 [StructLayout(LayoutKind.Sequential, Pack = 2)]
 internal struct DependencyRecord
 {
-    /// <summary>Unique within the shard; drawn from the sequence of job ids.</summary>
+    /// <summary>Unique within the shard; taken from the sequence of job ids.</summary>
     public ulong Number;
     private ulong _jobSequence;
     private UInt48 _jobSlot;

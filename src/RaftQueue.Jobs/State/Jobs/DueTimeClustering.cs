@@ -4,21 +4,23 @@ using RaftQueue.Jobs.Structures;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// Which jobs share pages. Those that wait long stand with others that are due at about the same time: they are used together, so that most
-/// of them find their page in memory, and a page is written once for all of its jobs. The more pages there are, the shorter the time that a
-/// district stands for; times that are a whole horizon apart share one.
+/// Decides which jobs share pages. Jobs that wait for a long time are stored in a district (a set of pages) with others that are
+/// due at about the same time. Because they are accessed together, most of them find their page in memory, and a page is written
+/// once for all its jobs. The larger the state, the shorter the time span of a district. Times that are a whole horizon apart
+/// share a district.
 /// </summary>
 internal static class DueTimeClustering
 {
     private static readonly int MostBits = BitOperations.Log2(BlobStore.MaxDistrict);
 
     /// <summary>
-    /// The district of what waits until <paramref name="time"/>, or 0, common to all, when that is soon. Depends on replicated state only.
+    /// Returns the district for a job that is due at <paramref name="time"/>, or the shared district 0 if that is soon. The
+    /// result depends only on replicated state.
     /// </summary>
-    /// <param name="time">Unix ms.</param>
-    /// <param name="now">The entry's stamp, Unix ms.</param>
-    /// <param name="pages">Of the whole state.</param>
-    /// <param name="settings">What all districts together stand for, and how many there are.</param>
+    /// <param name="time">The due time in Unix milliseconds.</param>
+    /// <param name="now">The entry's timestamp in Unix milliseconds.</param>
+    /// <param name="pages">The number of pages in the whole state.</param>
+    /// <param name="settings">Provides the horizon and the number of pages per district.</param>
     public static int Of(long time, long now, long pages, ReplicatedSettings settings)
     {
         int bits = Math.Min(BitOperations.Log2((ulong)(pages / settings.PagesPerDistrict) | 1), MostBits);

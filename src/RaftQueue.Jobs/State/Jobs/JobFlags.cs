@@ -1,6 +1,6 @@
 namespace RaftQueue.Jobs.State;
 
-/// <summary>The lowest two bits hold the <see cref="PayloadKind"/>.</summary>
+/// <summary>The flags of a job record. The lowest two bits hold the <see cref="PayloadKind"/>.</summary>
 [Flags]
 internal enum JobFlags : ushort
 {
@@ -9,36 +9,43 @@ internal enum JobFlags : ushort
     PayloadKindHigh = 1 << 1,
     PayloadKindMask = PayloadKindLow | PayloadKindHigh,
 
-    /// <summary>Holds its unique key: stands in the index of keys.</summary>
+    /// <summary>The job holds its unique key and is in the key index.</summary>
     HoldsKey = 1 << 2,
     KeyUntilLeased = 1 << 3,
     KeyUntilWindow = 1 << 4,
     CancelRequested = 1 << 5,
 
-    /// <summary>Unstarted with <c>expireAfterMs</c>: <see cref="JobRecord.Time"/> is when it dies, and a timer stands for it.</summary>
+    /// <summary>
+    /// The job has <c>expireAfterMs</c> and has not started. <see cref="JobRecord.Time"/> is its deadline, for which a timer is
+    /// set.
+    /// </summary>
     Expires = 1 << 6,
 
-    /// <summary>Scheduled by a failed attempt: in the tree of retries.</summary>
+    /// <summary>The job was scheduled by a failed attempt and is in the retry tree.</summary>
     Retrying = 1 << 7,
 
-    /// <summary>Was leased in this run.</summary>
+    /// <summary>The job has been leased in this run.</summary>
     Started = 1 << 8,
 
-    /// <summary>Forgotten for readers; the record stays because it holds a key until its window ends.</summary>
+    /// <summary>
+    /// The job is invisible to readers. Its record remains because it holds a unique key until the key's window ends.
+    /// </summary>
     Ghost = 1 << 9,
 
-    /// <summary>Ready, and handed back: among the queue's <see cref="ReturnedJobs"/>.</summary>
+    /// <summary>The job is ready after a release, and is among the queue's <see cref="ReturnedJobs"/>.</summary>
     Returned = 1 << 10,
 
-    /// <summary>Has a group, which stands among its <see cref="RareFields"/>.</summary>
+    /// <summary>The job has a group, which is stored in its <see cref="RareFields"/>.</summary>
     Grouped = 1 << 12,
 
-    /// <summary>Has a place in its group (see <see cref="Groups"/>).</summary>
+    /// <summary>The job holds a slot of its group (see <see cref="Groups"/>).</summary>
     HasPlace = 1 << 13,
 
-    /// <summary>Made by a recurring schedule, which stands among its <see cref="RareFields"/>.</summary>
+    /// <summary>The job was created by a recurring schedule, whose name is stored in its <see cref="RareFields"/>.</summary>
     OfSchedule = 1 << 14,
 
-    /// <summary>Has a unique key that it holds no longer, or never did: the index of keys remembers it.</summary>
+    /// <summary>
+    /// The job has a unique key that it no longer holds, or never held. The key index lists it as a former holder.
+    /// </summary>
     HadKey = 1 << 15,
 }

@@ -5,12 +5,12 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// Where each job's record stands, by its slot. Changes of a large state are collected in a small tree and go to the page that they are of
-/// together, one page after the other, as in <see cref="LsmTree"/>.
+/// Maps each job slot to the location of its record. In a large state, updates are buffered in a small tree and flushed to the
+/// table one page at a time, as in <see cref="LsmTree"/>.
 /// </summary>
 internal sealed class JobPlaces(PageStore pages, PageNumber headerPage, int headerOffset)
 {
-    /// <summary>Bytes at the header's place.</summary>
+    /// <summary>The size of the header in bytes.</summary>
     public const int HeaderSize = NextField + sizeof(long);
 
     private const int PlaceSize = sizeof(ulong);
@@ -24,9 +24,11 @@ internal sealed class JobPlaces(PageStore pages, PageNumber headerPage, int head
 
     private readonly PageHeader _header = new(pages, headerPage, headerOffset, HeaderSize);
     private readonly RecordSlab _slots = new(pages, headerPage, headerOffset, PlaceSize);
-    private readonly OrderedTree _recent = new(pages, headerPage, headerOffset + RecentField); // the slot as the time, the place as the value
+    // the entry's time is the slot, and its value is the location
+    private readonly OrderedTree _recent = new(pages, headerPage, headerOffset + RecentField);
 
-    // What was asked for lately, at the slot's lowest bits: a job is looked up several times until it waits again.
+    // A direct-mapped cache of recent lookups, indexed by the slot's low bits. A job is looked up several times before it waits
+    // again.
     private Known[] _known = new Known[LeastKnown];
 
     public long Count => _slots.Count;
@@ -34,10 +36,10 @@ internal sealed class JobPlaces(PageStore pages, PageNumber headerPage, int head
     /// <summary>No slot above this is in use.</summary>
     public long HighWater => _slots.HighWater;
 
-    /// <summary>The next slot in use, 0 when there is none up to <paramref name="through"/>.</summary>
+    /// <summary>Returns the next slot in use, or 0 if there is none up to <paramref name="through"/>.</summary>
     public long NextAfter(long after, long through) => _slots.NextAllocated(after, through);
 
-    /// <summary>A slot for a record that stands there.</summary>
+    /// <summary>Allocates a slot for the record at this location.</summary>
     public long Allocate(BlobRef place)
     {
         long slot = _slots.Allocate();
@@ -52,7 +54,7 @@ internal sealed class JobPlaces(PageStore pages, PageNumber headerPage, int head
         KnownAt(slot) = default;
     }
 
-    /// <summary>False when nobody has the slot, whatever number it is.</summary>
+    /// <summary>Returns false if the slot, which may be any value, is not in use.</summary>
     public bool TryGet(long slot, out BlobRef place)
     {
         ref Known known = ref KnownAt(slot);
@@ -74,7 +76,9 @@ internal sealed class JobPlaces(PageStore pages, PageNumber headerPage, int head
         return true;
     }
 
-    /// <summary>Whether this can be told without a wait; if not, <paramref name="page"/> is the one that has to be read.</summary>
+    /// <summary>
+    /// Returns whether the slot can be resolved without I/O. If not, <paramref name="page"/> is the page that must be read.
+    /// </summary>
     public bool IsAtHand(long slot, out PageNumber page)
     {
         page = default;
@@ -83,10 +87,10 @@ internal sealed class JobPlaces(PageStore pages, PageNumber headerPage, int head
         return !_header.Pages.IsAllocated(page) || _header.Pages.IsInMemory(page) || TryGetRecent(slot, out _);
     }
 
-    /// <summary>The job's record stands somewhere else now.</summary>
-    /// <param name="slot">In use.</param>
-    /// <param name="place">A blob in a cell.</param>
-    /// <param name="settles">Whether changes are collected: not worth it where the whole state has few pages.</param>
+    /// <summary>Updates the location of a job's record.</summary>
+    /// <param name="slot">A slot that is in use.</param>
+    /// <param name="place">A blob that is stored in a cell.</param>
+    /// <param name="settles">Whether to buffer the update, which does not pay off in a small state.</param>
     public void Set(long slot, BlobRef place, bool settles)
     {
         Forget(slot);
@@ -97,7 +101,7 @@ internal sealed class JobPlaces(PageStore pages, PageNumber headerPage, int head
             return;
         }
 
-        Invariant.That(_recent.Insert(new TreeEntry(slot, place.Length, PackedPlace(place))), "a slot has one place");
+        Invariant.That(_recent.Insert(new TreeEntry(slot, place.Length, PackedPlace(place))), "a slot has at most one buffered location");
         if (_recent.Count > Math.Max(LeastRecent, _slots.Count / RecentShare)) Settle();
     }
 
@@ -127,7 +131,7 @@ internal sealed class JobPlaces(PageStore pages, PageNumber headerPage, int head
 
     private ref Known KnownAt(long slot) => ref _known[(int)slot & (_known.Length - 1)];
 
-    /// <summary>The next changes that belong in one page go there.</summary>
+    /// <summary>Flushes the buffered updates for the next page of the table.</summary>
     private void Settle()
     {
         var after = new TreeEntry(_header.GetInt64(NextField), TreeEntry.MaxSequence, TreeEntry.MaxValue);
@@ -139,8 +143,9 @@ internal sealed class JobPlaces(PageStore pages, PageNumber headerPage, int head
         if (_known.Length < MostKnown && _slots.Count > _known.Length * 64L) _known = new Known[_known.Length * 4];
     }
 
-    /// <param name="Slot">0 for none.</param>
-    /// <param name="Place">Where its record stands.</param>
-    /// <param name="WasRecent">Whether that stood in the small tree; it may have gone on since.</param>
+    /// <summary>A cached lookup.</summary>
+    /// <param name="Slot">The job's slot, or 0 if the cache entry is empty.</param>
+    /// <param name="Place">The location of the job's record.</param>
+    /// <param name="WasRecent">Whether the location was in the update buffer. It may have been flushed since.</param>
     private readonly record struct Known(long Slot, BlobRef Place, bool WasRecent);
 }

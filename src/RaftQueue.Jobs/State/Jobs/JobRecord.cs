@@ -4,8 +4,8 @@ using RaftQueue.Jobs.Structures;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// The fixed part of a job, as it stands in its page (little endian). Worked on as a copy: load, change, save. Only one copy of
-/// a job may be alive, and none across a step that may relink it as another job's neighbour.
+/// The page layout (little endian) of the fixed-size part of a job. Callers load a copy, modify it and save it. At most one copy
+/// of a job may be in use, and a copy must not be kept across a step that may relink the job as another job's neighbor.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 2, Size = RecordSize)]
 internal struct JobRecord
@@ -18,21 +18,21 @@ internal struct JobRecord
     private const int ReasonBits = 3;
     private const int ReasonMask = (1 << ReasonBits) - 1;
 
-    /// <summary>Where <see cref="Previous"/> stands, for a neighbour to be relinked in place.</summary>
+    /// <summary>The offset of <see cref="Previous"/>, used to relink a neighbor in place.</summary>
     public const int PreviousOffset = 50;
 
-    /// <summary>Where <see cref="Next"/> stands.</summary>
+    /// <summary>The offset of <see cref="Next"/>.</summary>
     public const int NextOffset = 56;
 
     public ulong Sequence;
 
-    /// <summary>Page number of the queue.</summary>
+    /// <summary>The page number of the job's queue.</summary>
     public uint Queue;
     public JobState State;
     private byte _priority;
     public JobFlags Flags;
     public uint Version;
-    /// <summary>In this run, 0 before the first.</summary>
+    /// <summary>The number of attempts started in this run.</summary>
     public uint Attempt;
     public uint MaxAttempts;
     public uint Runs;
@@ -40,13 +40,15 @@ internal struct JobRecord
     public UInt48 RunAt;
 
     /// <summary>
-    /// By state: unstarted with <see cref="JobFlags.Expires"/>, when it dies; leased, when the lease ends; finished, when it is
-    /// forgotten; waiting after a lease that ran out, what <see cref="RunAt"/> was before.
+    /// A time whose meaning depends on the state. For an unstarted job with <see cref="JobFlags.Expires"/> it is the deadline;
+    /// for a leased job, the end of the lease; for a finished job, the end of its retention; and for a job that waits after an
+    /// expired lease, the previous <see cref="RunAt"/>.
     /// </summary>
     public UInt48 Time;
 
     /// <summary>
-    /// The neighbour before it in the list of its state, 0 at the front: ready, leased and finished jobs only. Blocked, its turn in its group's line; ready with limits, that in their line.
+    /// For a ready, leased or finished job, the slot of its predecessor in the state's list, or 0 at the head. For a job that is
+    /// blocked by its group or is ready with limits, its turn in the wait list.
     /// </summary>
     public UInt48 Previous;
     public UInt48 Next;
@@ -54,19 +56,19 @@ internal struct JobRecord
     private byte _reasonAndSettings;
     public BlobRef Payload;
 
-    /// <summary>What few jobs have (see <see cref="RareFields"/>).</summary>
+    /// <summary>The optional fields that few jobs have (see <see cref="RareFields"/>).</summary>
     public BlobRef Rare;
 
-    /// <summary>What comes with the first lease or the end (see <see cref="RunData"/>).</summary>
+    /// <summary>The data that is created by the first lease or when the job finishes (see <see cref="RunData"/>).</summary>
     public BlobRef Run;
 
-    /// <summary>Of the last lease; 0 before the first.</summary>
+    /// <summary>The fence of the last lease, or 0 before the first.</summary>
     public ulong Fence;
 
-    /// <summary>Blocked until other jobs are finished, and not leased yet in this run.</summary>
+    /// <summary>Whether the job is blocked on its dependencies. Such a job has not been leased in this run.</summary>
     public readonly bool AwaitsOthers => State == JobState.Blocked && Reason == JobReason.AwaitsOthers;
 
-    /// <summary>Dead or cancelled because a dependency was.</summary>
+    /// <summary>Whether the job died or was cancelled because a dependency did.</summary>
     public readonly bool EndedByDependency => State.IsFinished() && Reason == JobReason.Dependency;
 
     public JobReason Reason
@@ -87,7 +89,10 @@ internal struct JobRecord
         set => Flags = (Flags & ~JobFlags.PayloadKindMask) | (JobFlags)value;
     }
 
-    /// <summary>When a job is forgotten that has a message for another shard: its timer tells the leader of it.</summary>
+    /// <summary>
+    /// The retention time of a job that has an undelivered message for another shard. The leader finds the message through the
+    /// job's timer.
+    /// </summary>
     public const long UntilDelivered = Timers.Never;
 
     public byte Priority
@@ -96,14 +101,16 @@ internal struct JobRecord
         set => _priority = (byte)(value | (_priority & ~PriorityMask));
     }
 
-    /// <summary>The last lease pulled the job ahead while it had no place in its group, so a release gives the place back.</summary>
+    /// <summary>
+    /// Whether the last lease pulled the job ahead while it held no group slot, in which case a release gives the slot back.
+    /// </summary>
     public bool BorrowsPlace
     {
         readonly get => (_priority & BorrowsPlaceBit) != 0;
         set => _priority = (byte)(value ? _priority | BorrowsPlaceBit : _priority & ~BorrowsPlaceBit);
     }
 
-    /// <summary>Has named limits, which stand among its <see cref="RareFields"/>.</summary>
+    /// <summary>Whether the job has named limits, which are stored in its <see cref="RareFields"/>.</summary>
     public bool IsLimited
     {
         readonly get => (_priority & LimitedBit) != 0;

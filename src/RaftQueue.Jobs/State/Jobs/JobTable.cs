@@ -8,12 +8,12 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// The records of all jobs and the blobs they refer to, and the lists that run through the records. A job keeps its slot, and so its id, while its
-/// record goes to another page (<see cref="Move"/>): a slot says where the record stands.
+/// Stores the job records, the blobs that they reference and the linked lists that run through them. A slot maps to the record's
+/// current location, so a job keeps its slot and id when its record moves to another page (see <see cref="Move"/>).
 /// </summary>
 internal sealed class JobTable : IDisposable
 {
-    private const byte Nil = 0xc0; // what stands for a rare field that is not there
+    private const byte Nil = 0xc0; // the encoding of an absent rare field
 
     private static readonly byte[] NewRecord = new byte[JobRecord.RecordSize];
 
@@ -27,15 +27,15 @@ internal sealed class JobTable : IDisposable
 
     public JobTable(PageStore pages, PageNumber root, int placesHeader, BlobStore blobs)
     {
-        Invariant.That(BitConverter.IsLittleEndian, "records are copied as they stand in pages, little endian");
-        Invariant.That(Unsafe.SizeOf<JobRecord>() == JobRecord.RecordSize, "a job record has its size");
+        Invariant.That(BitConverter.IsLittleEndian, "the platform is little endian, like the records in pages");
+        Invariant.That(Unsafe.SizeOf<JobRecord>() == JobRecord.RecordSize, "JobRecord has its declared size");
         _places = new JobPlaces(pages, root, placesHeader);
         Blobs = blobs;
         Run = new RunData(blobs);
         _filteredRun = new RunData(blobs);
     }
 
-    /// <summary>Lets go of what long fields needed.</summary>
+    /// <summary>Shrinks buffers that have grown for long fields.</summary>
     public void TrimBuffers()
     {
         _rare.Trim();
@@ -50,19 +50,20 @@ internal sealed class JobTable : IDisposable
 
     public BlobStore Blobs { get; }
 
-    /// <summary>The one editor of run data; holds what was loaded last.</summary>
+    /// <summary>The shared editor for run data. It holds the run data that was loaded last.</summary>
     public RunData Run { get; }
 
     public long Count => _places.Count;
 
-    /// <summary>How many records were read and written so far. Any thread.</summary>
+    /// <summary>The number of record reads and writes so far. Safe to read from any thread.</summary>
     public long Touched => Volatile.Read(ref _touched);
 
-    /// <summary>A slot with an empty record in this district (see <see cref="DueTimeClustering"/>).</summary>
+    /// <summary>Allocates a slot with an empty record in the given district (see <see cref="DueTimeClustering"/>).</summary>
     public long Allocate(int district) => _places.Allocate(Blobs.Write(NewRecord, district));
 
     /// <summary>
-    /// Whether what the record does not tell fits. Leaves <see cref="Rare"/> and <see cref="Run"/> as they are.
+    /// Evaluates the filter conditions that need data outside the job record. Does not disturb <see cref="Rare"/> or
+    /// <see cref="Run"/>.
     /// </summary>
     public bool FitsInside(scoped in JobFilter filter, in JobRecord job)
     {
@@ -72,7 +73,7 @@ internal sealed class JobTable : IDisposable
         return _filteredRun.LastWorker.SequenceEqual(filter.Worker);
     }
 
-    /// <summary>Gives back the record and every blob.</summary>
+    /// <summary>Frees the record and all its blobs.</summary>
     public void Free(long slot, in JobRecord job)
     {
         FreeBlob(job.Payload);
@@ -83,8 +84,8 @@ internal sealed class JobTable : IDisposable
     }
 
     /// <summary>
-    /// Takes a job with all that belongs to it to a district, unless it is there. The caller saves it. For <paramref name="isLarge"/> see
-    /// <see cref="JobPlaces.Set"/>.
+    /// Moves a job and its blobs to a district, unless it is already there. The caller must save the job. For
+    /// <paramref name="isLarge"/>, see <see cref="JobPlaces.Set"/>.
     /// </summary>
     public void Move(long slot, ref JobRecord job, int district, bool isLarge)
     {
@@ -97,7 +98,7 @@ internal sealed class JobTable : IDisposable
         job.Run = Blobs.Move(job.Run, district);
     }
 
-    /// <summary>Where a job and all that belongs to it stand (see <see cref="DueTimeClustering"/>).</summary>
+    /// <summary>Returns the district that holds a job and its blobs (see <see cref="DueTimeClustering"/>).</summary>
     public int DistrictOf(long slot) => Blobs.DistrictOf(PlaceOf(slot));
 
     public void FreeBlob(BlobRef blob)
@@ -105,10 +106,15 @@ internal sealed class JobTable : IDisposable
         if (!blob.IsNone) Blobs.Free(blob);
     }
 
-    /// <summary>The page with a job's record, whatever the slot is; no page's number when there is none.</summary>
+    /// <summary>
+    /// Returns the page that holds a job's record, or the default value if the slot, which may be any value, is not in use.
+    /// </summary>
     public PageNumber PageOf(long slot) => _places.TryGet(slot, out BlobRef place) ? new PageNumber(place.Page) : default;
 
-    /// <summary>The same without a wait. False when that has to be read: <paramref name="page"/> is the one that says it.</summary>
+    /// <summary>
+    /// Like <see cref="PageOf"/>, but without I/O. Returns false if a page must be read first, and sets <paramref name="page"/>
+    /// to that page.
+    /// </summary>
     public bool TryPageOf(long slot, out PageNumber page)
     {
         if (!_places.IsAtHand(slot, out page)) return false;
@@ -119,10 +125,14 @@ internal sealed class JobTable : IDisposable
     /// <summary>No slot above this holds a record.</summary>
     public long HighWater => _places.HighWater;
 
-    /// <summary>The next slot that holds a record, ghosts included; 0 when there is none up to <paramref name="through"/>.</summary>
+    /// <summary>
+    /// Returns the next slot that holds a record, including ghosts, or 0 if there is none up to <paramref name="through"/>.
+    /// </summary>
     public long Next(long after, long through) => _places.NextAfter(after, through);
 
-    /// <summary>False when the slot does not hold this job, whatever the numbers are. Ghosts are found.</summary>
+    /// <summary>
+    /// Loads a job by an untrusted slot and sequence. Returns false if the slot does not hold that job. Ghosts are found.
+    /// </summary>
     public bool TryLoad(long slot, ulong sequence, out JobRecord job)
     {
         job = default;
@@ -147,7 +157,7 @@ internal sealed class JobTable : IDisposable
         MemoryMarshal.Write(handle.Bytes, in job);
     }
 
-    /// <summary>The job's rare fields; the spans are valid until the next call.</summary>
+    /// <summary>Returns the job's rare fields. The spans are valid until the next call.</summary>
     public RareFields Rare(in JobRecord job) => ReadRare(job, _rare);
 
     private RareFields ReadRare(scoped in JobRecord job, ScratchBuffer buffer)
@@ -158,7 +168,10 @@ internal sealed class JobTable : IDisposable
         return RareFields.Read(bytes);
     }
 
-    /// <summary>The job's named limits (see <see cref="Commands.LimitNames"/>); valid until the next call, whatever is done with <see cref="Rare"/>.</summary>
+    /// <summary>
+    /// Returns the job's named limits (see <see cref="Commands.LimitNames"/>). The span is valid until the next call and is not
+    /// affected by calls to <see cref="Rare"/>.
+    /// </summary>
     public ReadOnlySpan<byte> LimitsOf(in JobRecord job)
     {
         if (!job.IsLimited) return default;
@@ -167,7 +180,7 @@ internal sealed class JobTable : IDisposable
         return RareFields.Read(bytes).Limits;
     }
 
-    /// <summary>Writes the fields as a new blob in place of the job's present one, which they may point into a copy of.</summary>
+    /// <summary>Replaces the job's rare fields with a new blob. The fields may point into a copy of the old blob.</summary>
     public void SetRare(ref JobRecord job, scoped in RareFields fields, int district = 0)
     {
         FreeBlob(job.Rare);
@@ -183,7 +196,7 @@ internal sealed class JobTable : IDisposable
         job.PayloadKind = kind;
     }
 
-    /// <summary>Puts a job, of which <paramref name="job"/> is the copy, behind all in a list. The caller saves it.</summary>
+    /// <summary>Appends a job to a list. The caller must save <paramref name="job"/>.</summary>
     public void PushBack(ref JobList list, long slot, ref JobRecord job)
     {
         job.Previous = list.Tail;
@@ -193,7 +206,7 @@ internal sealed class JobTable : IDisposable
         list.Tail = slot;
     }
 
-    /// <summary>Takes a job out of a list. The caller saves it.</summary>
+    /// <summary>Removes a job from a list. The caller must save <paramref name="job"/>.</summary>
     public void Unlink(ref JobList list, ref JobRecord job)
     {
         long previous = job.Previous;
@@ -214,7 +227,7 @@ internal sealed class JobTable : IDisposable
 
     private BlobRef PlaceOf(long slot)
     {
-        if (!_places.TryGet(slot, out BlobRef place)) Invariant.Broken("a job that is worked on has a record");
+        if (!_places.TryGet(slot, out BlobRef place)) Invariant.Broken("the accessed job slot has a record");
         return place;
     }
 }

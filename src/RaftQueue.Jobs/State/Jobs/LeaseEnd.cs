@@ -1,6 +1,8 @@
 namespace RaftQueue.Jobs.State;
 
-/// <summary>How a job's last lease ended, so that a repeat of the same verb can be answered.</summary>
+/// <summary>
+/// How a job's last lease ended. It is stored so that a repeated call can be recognized and given the same response.
+/// </summary>
 internal enum LeaseEnd : byte
 {
     None = 0,

@@ -4,7 +4,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.State;
 
-/// <summary>What few jobs have, as one blob: its fields one behind the other, nil where there is none. Spans point into what was read.</summary>
+/// <summary>
+/// The optional job fields that few jobs have. They are stored consecutively in one blob, with nil for an absent field. The spans
+/// point into the buffer from which the fields were read.
+/// </summary>
 internal ref struct RareFields
 {
     public long? ExpireAfterMs;
@@ -19,14 +22,18 @@ internal ref struct RareFields
     public ReadOnlySpan<byte> UniqueKey;
     public long? TimeoutMs;
 
-    /// <summary>The recurring schedule that made the job, and for which of its times, Unix ms.</summary>
+    /// <summary>
+    /// The name of the recurring schedule that created the job. <c>ScheduledForMs</c> is the fire time in Unix milliseconds.
+    /// </summary>
     public ReadOnlySpan<byte> Schedule;
     public long ScheduledForMs;
 
-    /// <summary>The job that died and went on as this one.</summary>
+    /// <summary>The job from which this job was moved.</summary>
     public JobReference Origin;
 
-    /// <summary>The job as which this one went on when it died; only its queue while it is on its way to another shard.</summary>
+    /// <summary>
+    /// The job that this job became when it was moved. While a move to another shard is in flight, only the queue is set.
+    /// </summary>
     public JobReference MovedTo;
 
     /// <summary>For a dead letter, see <see cref="Commands.DeadLetterCommand.DiedIn"/>. Stored only with <see cref="Origin"/>.</summary>
@@ -86,7 +93,7 @@ internal ref struct RareFields
             && (reader.IsAtEnd || reader.TryReadBinaryOrNil(out fields.DependsOn))
             && (reader.IsAtEnd || reader.TryReadRaw(out fields.Limits))
             && reader.IsAtEnd;
-        Invariant.That(isWhole, "a job's rare fields fill their blob");
+        Invariant.That(isWhole, "a job's rare fields decode to the end of their blob");
         return fields;
     }
 }

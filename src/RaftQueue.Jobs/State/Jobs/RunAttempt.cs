@@ -1,6 +1,8 @@
 namespace RaftQueue.Jobs.State;
 
-/// <summary>One remembered attempt; its strings are in the buffer of the <see cref="RunData"/> that holds it.</summary>
+/// <summary>
+/// One entry of a job's attempt history. Its strings are stored in the buffer of the owning <see cref="RunData"/>.
+/// </summary>
 internal struct RunAttempt
 {
     public uint Number;

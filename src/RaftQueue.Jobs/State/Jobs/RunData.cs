@@ -4,17 +4,17 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// What a job has from its first lease or its end on: when it started and finished, progress, result, the last attempts. One
-/// instance is used for one job at a time: <see cref="Load"/>, change, <see cref="Save"/>.
+/// The data that a job gains when it is first leased or finishes: start and finish times, progress, result and the most recent
+/// attempts. An instance edits one job at a time: call <see cref="Load"/>, modify it, then call <see cref="Save"/>.
 /// </summary>
 /// <remarks>
-/// A job that is scheduled again and again has all ten attempts, so they are stored small, as <see cref="VarInt"/>s: times as what
-/// they differ by from the one before, and a worker only where it is another than that of the attempt before.
+/// A job that is rescheduled repeatedly has the full history of ten attempts, so attempts are stored compactly as
+/// <see cref="VarInt"/>s: times are delta-encoded, and the worker is stored only if it differs from the previous attempt's.
 /// </remarks>
 internal sealed class RunData(BlobStore blobs)
 {
     private const int HeaderBytes = 1 + (5 * VarInt.MaxBytes);
-    private const byte HasLeaseKey = 1 << 7; // beside the number of attempts
+    private const byte HasLeaseKey = 1 << 7; // shares a byte with the attempt count
     private const int AttemptBytes = 1 + (5 * VarInt.MaxBytes);
     private const ulong SameWorker = 0;
     private const int FirstBytes = 1024;
@@ -26,13 +26,13 @@ internal sealed class RunData(BlobStore blobs)
     private ByteRange _progress;
     private ByteRange _result;
 
-    /// <summary>Of the last attempt, Unix ms; 0 when none was made.</summary>
+    /// <summary>The start of the last attempt in Unix milliseconds, or 0 if there was none.</summary>
     public long StartedAt { get; private set; }
 
-    /// <summary>Unix ms; 0 while not finished.</summary>
+    /// <summary>The finish time in Unix milliseconds, or 0 if the job has not finished.</summary>
     public long FinishedAt { get; set; }
 
-    /// <summary>The slot of the idempotency key that it is leased under; 0 for none.</summary>
+    /// <summary>The slot of the current lease's idempotency key, or 0 if there is none.</summary>
     public long LeaseKey { get; private set; }
 
     public int AttemptCount { get; private set; }
@@ -41,7 +41,9 @@ internal sealed class RunData(BlobStore blobs)
 
     public ReadOnlySpan<byte> Result => Bytes(_result);
 
-    /// <summary>Of the last remembered attempt that failed; empty once one succeeded after it.</summary>
+    /// <summary>
+    /// The error of the most recent failed attempt in the history, or empty if a later attempt succeeded or was rescheduled.
+    /// </summary>
     public ReadOnlySpan<byte> LastError
     {
         get
@@ -56,15 +58,15 @@ internal sealed class RunData(BlobStore blobs)
         }
     }
 
-    /// <summary>Of the last attempt; empty when none was made.</summary>
+    /// <summary>The worker of the last attempt, or empty if there was none.</summary>
     public ReadOnlySpan<byte> LastWorker => AttemptCount == 0 ? default : Bytes(_attempts[AttemptCount - 1].Worker);
 
-    /// <summary>Oldest first.</summary>
+    /// <summary>Returns an attempt from the history, in which index 0 is the oldest.</summary>
     public ref readonly RunAttempt Attempt(int index) => ref _attempts[index];
 
     public ReadOnlySpan<byte> Bytes(ByteRange range) => _bytes.AsSpan(range.Start, range.Length);
 
-    /// <summary>Reads the blob; none stands for nothing yet.</summary>
+    /// <summary>Loads run data from a blob. Without a blob, the data is reset to empty.</summary>
     public void Load(BlobRef blob)
     {
         _used = 0;
@@ -82,14 +84,16 @@ internal sealed class RunData(BlobStore blobs)
         Decode();
     }
 
-    /// <summary>Lets go of what a long result needed. The next job is to be loaded first.</summary>
+    /// <summary>
+    /// Shrinks buffers that have grown for a long result. <see cref="Load"/> must be called before the next use.
+    /// </summary>
     public void Trim()
     {
         _encoded.Trim();
         if (_bytes.Length > KeptBytes) _bytes = new byte[FirstBytes];
     }
 
-    /// <summary>A new attempt starts, leased under an idempotency key or 0.</summary>
+    /// <summary>Starts a new attempt. <paramref name="leaseKey"/> is the slot of the lease's idempotency key, or 0.</summary>
     public void Begin(uint number, ReadOnlySpan<byte> worker, long now, long leaseKey)
     {
         if (AttemptCount == _attempts.Length)
@@ -105,32 +109,32 @@ internal sealed class RunData(BlobStore blobs)
         _progress = default;
     }
 
-    /// <summary>The running attempt ends.</summary>
+    /// <summary>Ends the running attempt.</summary>
     public void End(AttemptOutcome outcome, ReadOnlySpan<byte> error, long now)
     {
-        Invariant.That(AttemptCount > 0, "an attempt that ends was begun");
+        Invariant.That(AttemptCount > 0, "an attempt has started before it ends");
         ByteRange kept = Keep(error);
         ref RunAttempt attempt = ref _attempts[AttemptCount - 1];
-        Invariant.That(attempt.Outcome == AttemptOutcome.Running, "an attempt ends once");
+        Invariant.That(attempt.Outcome == AttemptOutcome.Running, "an attempt ends only once");
         attempt.Outcome = outcome;
         attempt.EndedAt = now;
         attempt.Error = kept;
         LeaseKey = 0;
     }
 
-    /// <summary>The last attempt, which had ended, goes on.</summary>
+    /// <summary>Reopens the last attempt after it has ended.</summary>
     public void Resume()
     {
-        Invariant.That(AttemptCount > 0, "an attempt that goes on was begun");
+        Invariant.That(AttemptCount > 0, "an attempt has started before it is resumed");
         ref RunAttempt attempt = ref _attempts[AttemptCount - 1];
-        Invariant.That(attempt.Outcome != AttemptOutcome.Running, "only an attempt that ended can go on again");
+        Invariant.That(attempt.Outcome != AttemptOutcome.Running, "only an attempt that has ended is resumed");
         attempt.Outcome = AttemptOutcome.Running;
         attempt.EndedAt = 0;
         attempt.Error = default;
         FinishedAt = 0;
     }
 
-    /// <summary>The job begins anew as another one, and only its attempts are remembered.</summary>
+    /// <summary>Clears everything but the attempt history, because the job restarts as a new job.</summary>
     public void BeginAnew()
     {
         StartedAt = 0;
@@ -143,7 +147,7 @@ internal sealed class RunData(BlobStore blobs)
 
     public void SetResult(ReadOnlySpan<byte> result) => _result = Keep(result);
 
-    /// <summary>Writes a new blob, in a district, in place of <paramref name="old"/>, which is freed.</summary>
+    /// <summary>Writes the data to a new blob in the given district and frees <paramref name="old"/>.</summary>
     public BlobRef Save(BlobRef old, int district = 0)
     {
         ReadOnlySpan<byte> encoded = Encode();
@@ -179,7 +183,7 @@ internal sealed class RunData(BlobStore blobs)
 
         _progress = Next(ref at, progress);
         _result = Next(ref at, result);
-        Invariant.That(at == _used, "a job's run data fill their blob");
+        Invariant.That(at == _used, "a job's run data decodes to the end of its blob");
     }
 
     private ReadOnlySpan<byte> Encode()
@@ -199,7 +203,7 @@ internal sealed class RunData(BlobStore blobs)
         for (int i = 0; i < AttemptCount; i++)
         {
             ref readonly RunAttempt attempt = ref _attempts[i];
-            Invariant.That(attempt.StartedAt >= before, "attempts follow each other in time");
+            Invariant.That(attempt.StartedAt >= before, "attempts are in chronological order");
             bytes[at++] = (byte)attempt.Outcome;
             VarInt.Write(bytes, ref at, attempt.Number);
             VarInt.Write(bytes, ref at, (ulong)(attempt.StartedAt - before));
@@ -216,11 +220,11 @@ internal sealed class RunData(BlobStore blobs)
         return bytes[..at];
     }
 
-    /// <summary>0 stands for no end yet.</summary>
+    /// <summary>Encodes an end time relative to its start. The value 0 means that there is no end yet.</summary>
     private static ulong EndFrom(long start, long end)
     {
         if (end == 0) return 0;
-        Invariant.That(end >= start, "an end is not before its beginning");
+        Invariant.That(end >= start, "an end time is not before its start time");
         return (ulong)(end - start) + 1;
     }
 

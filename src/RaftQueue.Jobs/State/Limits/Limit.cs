@@ -2,10 +2,16 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>What a named limit allows: <c>[ concurrency|nil, rate|nil, isOfCluster ]</c>, the rate as a map (see <see cref="RateLimit.TryRead"/>).</summary>
-/// <param name="Concurrency">Jobs that run at one time, 0 or more; null for any number.</param>
-/// <param name="Rate">Jobs that start in a span; null for any number.</param>
-/// <param name="IsOfCluster">It holds over all shards (<c>scope: cluster</c>): the one that its name falls to counts, and others ask it for a place before a job starts.</param>
+/// <summary>
+/// The setting of a named limit, encoded as <c>[ concurrency|nil, rate|nil, isOfCluster ]</c> with the rate as a map (see
+/// <see cref="RateLimit.TryRead"/>).
+/// </summary>
+/// <param name="Concurrency">The maximum number of concurrently running jobs (0 or more), or null for no limit.</param>
+/// <param name="Rate">The maximum rate of job starts, or null for no limit.</param>
+/// <param name="IsOfCluster">
+/// Whether the limit applies across all shards (<c>scope: cluster</c>). The shard that its name hashes to then counts the
+/// permits, and other shards request a permit from it before a job starts.
+/// </param>
 public sealed record Limit(long? Concurrency, RateLimit? Rate, bool IsOfCluster = false)
 {
     private const int FieldCount = 3;
@@ -19,7 +25,7 @@ public sealed record Limit(long? Concurrency, RateLimit? Rate, bool IsOfCluster 
         writer.WriteBool(IsOfCluster);
     }
 
-    /// <summary>False when it is no such array, or a value is out of its bounds.</summary>
+    /// <summary>Reads an encoded limit. Returns false if the array is malformed or a value is out of range.</summary>
     public static bool TryRead(scoped ref MessagePackReader reader, out Limit limit)
     {
         RateLimit? rate = null;

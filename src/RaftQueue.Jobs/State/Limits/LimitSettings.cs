@@ -5,14 +5,18 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.State;
 
-/// <summary>The named limits that were set, by name; in memory as well. A name that ends in <c>*</c> holds for all that begin so.</summary>
+/// <summary>
+/// The settings of the named limits, stored in pages and indexed by name in memory. A name that ends in <c>*</c> applies to all
+/// names with that prefix.
+/// </summary>
 internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs)
 {
     private const byte Wildcard = (byte)'*';
 
-    private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, sizeof(ulong)); // a blob each: [ name, limit ]
+    // each record references a blob: [ name, limit ]
+    private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, sizeof(ulong));
     private readonly SortedList<byte[], Setting> _byName = new(Comparer<byte[]>.Create((one, other) => one.AsSpan().SequenceCompareTo(other)));
-    private readonly List<int> _prefixLengths = []; // of those that end in *, the longest first
+    private readonly List<int> _prefixLengths = []; // of the wildcard names, longest first
 
     public int Count => _byName.Count;
 
@@ -24,17 +28,20 @@ internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs
             blobs.Read(_slab.Read<BlobRef>(slot), encoded);
             var reader = new MessagePackReader(encoded);
             bool isRead = reader.TryReadString(out ReadOnlySpan<byte> name) & Limit.TryRead(ref reader, out Limit limit);
-            Invariant.That(isRead, "a limit that was set can be read");
+            Invariant.That(isRead, "a stored limit can be decoded");
             _byName.Add(name.ToArray(), new Setting(slot, limit));
         }
 
         NotePrefixes();
     }
 
-    /// <summary>What was set under exactly this name; null for nothing.</summary>
+    /// <summary>Returns the setting for exactly this name, or null.</summary>
     public Limit? Get(ReadOnlySpan<byte> name) => _byName.TryGetValue(name.ToArray(), out Setting? setting) ? setting.Limit : null;
 
-    /// <summary>What holds for a job that names it: its own setting, else that of the longest beginning. Null: nothing limits it.</summary>
+    /// <summary>
+    /// Returns the setting that applies to a name: its own, otherwise that of the longest matching prefix. Returns null if the
+    /// name is unlimited.
+    /// </summary>
     public Limit? For(ReadOnlySpan<byte> name)
     {
         if (_byName.Count == 0) return null;
@@ -47,7 +54,7 @@ internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs
         return null;
     }
 
-    /// <summary>Up to <paramref name="limit"/> names behind this one, in ordinal order.</summary>
+    /// <summary>Returns up to <paramref name="limit"/> names that sort after <paramref name="name"/>, in ordinal order.</summary>
     public IEnumerable<byte[]> After(byte[] name, int limit) =>
         _byName.Keys.SkipWhile(one => one.AsSpan().SequenceCompareTo(name) <= 0).Take(limit);
 
@@ -65,7 +72,7 @@ internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs
         NotePrefixes();
     }
 
-    /// <summary>False when there is none.</summary>
+    /// <summary>Removes a setting. Returns false if it does not exist.</summary>
     public bool Remove(ReadOnlySpan<byte> name)
     {
         if (!_byName.Remove(name.ToArray(), out Setting? setting)) return false;

@@ -15,11 +15,11 @@ internal struct LimitUse
     /// <summary>Leased jobs of this shard that need the limit, whether or not the name has a setting.</summary>
     public long Running;
 
-    /// <summary>What starts took of the rate and had not come back at <see cref="DebtAt"/>, as <see cref="RateLimit"/> counts it.</summary>
+    /// <summary>The token bucket's debt at <see cref="DebtAt"/> (see <see cref="RateLimit"/>).</summary>
     public long Debt;
     public long DebtAt;
 
-    /// <summary>When jobs started (<see cref="StartHistory"/>); none where no rate was set.</summary>
+    /// <summary>The <see cref="StartHistory"/> of the limit's jobs. It exists only if a rate was set.</summary>
     public BlobRef Starts;
 
     /// <summary>Home shard: permits that other shards hold.</summary>
@@ -35,7 +35,7 @@ internal struct LimitUse
     public long BorrowedAt;
 
     /// <summary>
-    /// Other shards: borrowed permits that no job has used. Never more than those that running jobs leave over.
+    /// Other shards: borrowed permits that no job has used. Never exceeds the borrowed permits minus the running jobs.
     /// </summary>
     public long Spare;
 
@@ -45,11 +45,11 @@ internal struct LimitUse
     /// <summary>Other shards: the number of spare permits that the next report should aim for.</summary>
     public long Wanted;
 
-    /// <summary>Other shards: permits requested and not yet received, and when the request was made or last answered.</summary>
+    /// <summary>Other shards: permits requested and not yet received, and the time of the request or its last response.</summary>
     public long Requested;
     public long RequestedAt;
 
-    /// <summary>Where permits were offered last, so that all get their turn.</summary>
+    /// <summary>The queue or shard that was offered permits last, for round-robin fairness.</summary>
     public long LastOffered;
 
     /// <summary>When the limit's timer fires; 0 for none.</summary>

@@ -17,7 +17,7 @@ namespace RaftQueue.Jobs.State;
 /// </summary>
 internal sealed partial class LimitUses
 {
-    private const long FirstShard = 1L << 40; // above all pages
+    private const long FirstShard = 1L << 40; // greater than any page number
 
     /// <summary>
     /// Spare permits are returned after this time. A lease request waits no longer for the home shard's response.
@@ -32,17 +32,20 @@ internal sealed partial class LimitUses
     /// <summary>A request for permits that has had no response for this long is repeated.</summary>
     private const long LostMs = 60_000;
 
-    /// <summary>How long the home shard's own workers have to take a permit before another shard gets it.</summary>
+    /// <summary>How long the home shard's own workers have to acquire a permit before it is lent to another shard.</summary>
     private const long OwnTurnMs = 20;
 
-    /// <summary>A shard borrows ahead as many permits of a rate as it used within this time, to cover the round trip.</summary>
+    /// <summary>A shard prefetches as many rate permits as it used within this time, to cover the round trip.</summary>
     private const long PrefetchMs = 100;
 
-    /// <summary>The limit holds over all shards, and another shard is its home.</summary>
+    /// <summary>Returns whether the limit is cluster-wide and its home is another shard.</summary>
     public bool LivesElsewhere(ReadOnlySpan<byte> name) =>
         state.Limits.For(name) is { IsOfCluster: true } && state.Settings.Shards > 1 && !state.IsOwn(name);
 
-    /// <summary>A worker could start this many jobs if the home shard lent the permits. Does nothing for other limits.</summary>
+    /// <summary>
+    /// Requests permits from the home shard because a worker could start this many jobs. Does nothing unless the limit's home is
+    /// another shard.
+    /// </summary>
     public void Request(ReadOnlySpan<byte> name, long permits, long now)
     {
         if (!LivesElsewhere(name)) return;
@@ -61,7 +64,7 @@ internal sealed partial class LimitUses
         TryFind(limit, out long slot) && _slab.Read<LimitUse>(slot) is { AwaitsResponse: true } use
         && now < use.RequestedAt + UnusedMs;
 
-    /// <summary>Applies a message of another shard.</summary>
+    /// <summary>Applies a message from another shard.</summary>
     public void Receive(scoped in LimitPlaceCommand message, long now)
     {
         long limit = state.NumberOf(message.Name);
@@ -87,7 +90,7 @@ internal sealed partial class LimitUses
 
     private void TakeReport(long limit, long slot, scoped in LimitPlaceCommand report, long now)
     {
-        // A report can arrive twice if the cluster was down for longer than messages are remembered.
+        // A report can arrive twice if the cluster was down for longer than duplicate messages are detected.
         LimitUse use = _slab.Read<LimitUse>(slot);
         use.Lent = Math.Max(0, use.Lent - report.Unused - report.Released);
         use.Unreported = Math.Max(0, use.Unreported - report.Unused - report.Started);
@@ -107,7 +110,7 @@ internal sealed partial class LimitUses
             return;
         }
 
-        // A new request always gets a response at once, because a lease request with waitMs 0 may be waiting for it.
+        // A new request always gets an immediate response, because a lease request with waitMs 0 may be waiting for it.
         Lend(slot, report.Name, request, Holds(limit) ? 0 : Math.Max(0, FreePermits(report.Name, now)), now);
     }
 
@@ -127,7 +130,7 @@ internal sealed partial class LimitUses
         LookAgain(request.Time, slot, now);
     }
 
-    /// <summary>Sends the home shard one message with all that has changed, if anything has.</summary>
+    /// <summary>Reports all pending changes, if there are any, to the home shard in one message.</summary>
     private void ReportToHome(ref LimitUse use, ReadOnlySpan<byte> name, bool holdsJobs, long now)
     {
         var report = new LimitPlaceCommand
@@ -161,7 +164,9 @@ internal sealed partial class LimitUses
         return use.Claim != default && IsFirstOfSeveral(use.Claim, name) ? 2 * UnusedMs : UnusedMs;
     }
 
-    /// <summary>A lease request has seen the spare permits. Those that it leaves are returned after the usual time.</summary>
+    /// <summary>
+    /// Records that a lease request has seen the spare permits. Those that it leaves unused are returned after the usual time.
+    /// </summary>
     private static void NoteWorker(ref LimitUse use, long now)
     {
         if (use is { AwaitsWorker: true, Spare: > 0 }) (use.BorrowedAt, use.AwaitsWorker) = (now, false);
@@ -202,7 +207,10 @@ internal sealed partial class LimitUses
         use.Started += used;
     }
 
-    /// <summary>A single start prefetches nothing, so that a slow worker does not keep permits from other shards.</summary>
+    /// <summary>
+    /// Returns how many permits to prefetch. A single start prefetches nothing, so that a slow worker does not withhold permits
+    /// from other shards.
+    /// </summary>
     private long PermitsToPrefetch(in LimitUse use, Limit allowed, long now) =>
         Math.Min(StartsSince(use, now - PrefetchMs) - 1, allowed.Concurrency / 2 ?? long.MaxValue);
 

@@ -5,21 +5,21 @@ using RaftQueue.Pages;
 
 namespace RaftQueue.Jobs.State;
 
-/// <summary>How much of each named limit is taken, and the queues in which it holds jobs back.</summary>
+/// <summary>Tracks the usage of each named limit, and the queues in which it holds jobs back.</summary>
 internal sealed partial class LimitUses(ShardState state, int header, BlobStore blobs)
 {
     private static readonly byte[] NoStarts = new byte[Unsafe.SizeOf<StartHistory>()];
 
     private readonly RecordSlab _slab = new(state.Pages, PageNumber.Root, header, Unsafe.SizeOf<LimitUse>());
 
-    // (limit, 0, slot); (limit, a queue's page, 1 for the whole queue or 0 for some of its lines) where it holds jobs back;
-    // and (limit, another shard, how many permits that shard has requested).
+    // The index has three kinds of entries: (limit, 0, slot) for the limit's record; (limit, queue page, 1 for the whole queue or
+    // 0 for some of its wait lists) for a queue in which it holds jobs back; and (limit, another shard, the number of permits
+    // that shard has requested).
     private readonly OrderedTree _index = new(state.Pages, PageNumber.Root, header + RecordSlab.HeaderSize);
 
-    /// <summary>How many more jobs may start now; zero or less for none.</summary>
-    /// <param name="name">The limit's name.</param>
-    /// <param name="now">Unix ms.</param>
-    /// <param name="sequence">The job that asks, which may use a permit that is reserved for it; 0 for any job.</param>
+    /// <summary>Returns how many more jobs may start now; zero or less means none.</summary>
+    /// <param name="now">The current time in Unix milliseconds.</param>
+    /// <param name="sequence">The requesting job, which may use a permit that is reserved for it, or 0 for any job.</param>
     public long FreePermits(ReadOnlySpan<byte> name, long now, ulong sequence = 0)
     {
         if (state.Limits.For(name) is not { } allowed) return long.MaxValue;
@@ -54,13 +54,12 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
             || (rate.PerMs > durationMs && use is { Spare: 0, Requested: > 0 } && now >= use.RequestedAt + durationMs);
     }
 
-    /// <summary>Leased jobs of this shard that need the limit.</summary>
+    /// <summary>Returns the number of leased jobs of this shard that need the limit.</summary>
     public long Running(long limit) => TryFind(limit, out long slot) ? _slab.Read<LimitUse>(slot).Running : 0;
 
-    /// <summary>A job starts, and holds a permit from now on.</summary>
-    /// <param name="name">The limit's name.</param>
-    /// <param name="now">Unix ms.</param>
-    /// <param name="backlog">Ready jobs that may follow.</param>
+    /// <summary>Acquires a permit for a job that starts.</summary>
+    /// <param name="now">The current time in Unix milliseconds.</param>
+    /// <param name="backlog">The number of ready jobs that may follow.</param>
     public void Start(ReadOnlySpan<byte> name, long now, long backlog)
     {
         if (state.Limits.For(name) is { Rate: { } rate } allowed)
@@ -84,7 +83,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         long slot = FindOrCreate(limit, name);
         LimitUse use = _slab.Read<LimitUse>(slot);
         use.Running += jobs;
-        Primitives.Invariant.That(use.Running >= 0, "a permit is released once");
+        Primitives.Invariant.That(use.Running >= 0, "a permit is released only once");
         if (jobs > 0) NoteWorker(ref use, now);
         UseSpares(ref use);
         _slab.Write(slot, use);
@@ -92,7 +91,9 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         else if (jobs < 0) SetTimerOrForget(limit, slot, now);
     }
 
-    /// <summary>The limit holds jobs of this queue back, and none of them is open that could take what becomes free.</summary>
+    /// <summary>
+    /// Registers the queue as waiting for the limit, because it has no open wait list that would pick up a freed permit.
+    /// </summary>
     public void Hold(ReadOnlySpan<byte> name, PageNumber queue, long now, bool isWholeQueue = false)
     {
         long limit = state.NumberOf(name);
@@ -126,7 +127,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     }
 
     /// <summary>
-    /// A setting has changed: held jobs are looked at again, and claims end until a lease request finds them still justified.
+    /// Re-evaluates all held jobs after a setting has changed. Claims are dropped until a lease request renews them.
     /// </summary>
     public void LookAtAll(long now)
     {
@@ -181,7 +182,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         return offer with { Queue = new PageNumber((uint)waiting.Sequence), IsWholeQueue = waiting.Value == 1 };
     }
 
-    /// <summary>The record as one job sees it: without a claim that has lapsed or is the job's own.</summary>
+    /// <summary>Returns the record as seen by one job, which ignores a claim that has lapsed or is the job's own.</summary>
     private LimitUse Read(ReadOnlySpan<byte> name, long now, ulong sequence)
     {
         if (!TryFind(state.NumberOf(name), out long slot)) return default;
@@ -206,7 +207,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
 
     private bool Holds(long limit) => TryFindWaiting(limit, 0, out _);
 
-    /// <summary>The next queue or shard that waits for a permit.</summary>
+    /// <summary>Finds the next queue or shard that is waiting for a permit.</summary>
     private bool TryFindWaiting(long limit, long after, out TreeEntry waiting) =>
         _index.TryNext(new TreeEntry(limit, after, TreeEntry.MaxValue), out waiting) && waiting.Time == limit;
 
@@ -234,9 +235,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         _slab.Free(slot);
     }
 
-    /// <summary>
-    /// Sets the timer for the next change that time alone brings, or frees a record that no longer affects any job.
-    /// </summary>
+    /// <summary>Sets the timer for the next time-based change, or frees the record if it no longer affects any job.</summary>
     private void SetTimerOrForget(long limit, long slot, long now)
     {
         LimitUse use = _slab.Read<LimitUse>(slot);
@@ -249,14 +248,14 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         if (rate is not null && holds) AwaitPermits(limit, slot, rate, use.Claim.ReservesStart ? 2 : 1, now);
         if (holds || use is not { Running: 0, Lent: 0, Unreported: 0, Borrowed: 0 }) return;
 
-        // Starts within the last span of the rate still count.
+        // Starts within the rate's last interval still count.
         long until = rate is not null && !use.Starts.IsNone ? FewerFrom(use, 1, rate.PerMs) : 0;
         if (until > now) LookAgain(limit, slot, until);
         else if (_slab.Read<LimitUse>(slot).TimerAt == 0) Free(limit, slot, use);
     }
 
     /// <summary>
-    /// Sets the timer for when the rate has this many permits, unless it has them now or time alone cannot bring them.
+    /// Sets the timer for when the rate has this many permits, unless it already has them or waiting alone cannot provide them.
     /// </summary>
     private void AwaitPermits(long limit, long slot, RateLimit rate, long permits, long now)
     {
@@ -289,7 +288,9 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     private long PermitsLeft(in LimitUse use, RateLimit rate, long now) =>
         Math.Min(rate.Permits - use.Unreported - StartsSince(use, now - rate.PerMs), rate.Available(DebtOf(use, rate, now)));
 
-    /// <summary>Of an earlier, longer rate no more is left than this one can owe.</summary>
+    /// <summary>
+    /// Returns the current debt. Debt left from an earlier, longer rate is capped at the maximum for this rate.
+    /// </summary>
     private static long DebtOf(in LimitUse use, RateLimit rate, long now) =>
         rate.DebtAfter(Math.Min(use.Debt, rate.Burst * rate.PerMs), now - use.DebtAt);
 
@@ -303,7 +304,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     {
         if (use.Starts.IsNone) use.Starts = blobs.Write(NoStarts);
         using RecordHandle history = blobs.Pin(use.Starts, PageIntent.Write);
-        // Lent permits already lose a round trip in each span, so a finer history has to lose less.
+        // Lent permits already lose a round trip per interval, so cluster-wide limits use finer buckets, which lose less.
         int groups = allowed.IsOfCluster ? 2 * StartHistory.GroupsOfSpan : StartHistory.GroupsOfSpan;
         MemoryMarshal.AsRef<StartHistory>(history.Bytes).Add(now, allowed.Rate!.PerMs, starts, groups);
     }
@@ -323,8 +324,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
 
     /// <summary>The jobs that may be able to start after a limit's timer has fired.</summary>
     /// <param name="Limit">The limit's number.</param>
-    /// <param name="ReservedFor">The slot of the job for which a permit is reserved; 0 for none.</param>
-    /// <param name="Queue">The queue that is offered a free permit; the default value for none.</param>
-    /// <param name="IsWholeQueue">The limit held the whole queue, not some of its lines.</param>
+    /// <param name="ReservedFor">The slot of the job for which a permit is reserved, or 0.</param>
+    /// <param name="Queue">The queue that is offered a free permit, or the default value.</param>
+    /// <param name="IsWholeQueue">Whether the limit held the whole queue rather than some of its wait lists.</param>
     public readonly record struct Offer(long Limit, long ReservedFor, PageNumber Queue = default, bool IsWholeQueue = false);
 }

@@ -5,9 +5,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// The jobs that one running operation has yet to process, in enqueue order. This temporary index takes the place of a permanent
-/// one, which would cost bytes for every job. It also records jobs that must not be selected later, because they changed during
-/// the scan.
+/// The jobs that one running operation has yet to process, in enqueue order. This temporary index avoids a permanent one, which
+/// would cost space for every job. It also records jobs that must not be selected later, because they changed during the scan.
 /// </summary>
 internal sealed class JobSelection(PageStore pages, PageNumber headerPage)
 {

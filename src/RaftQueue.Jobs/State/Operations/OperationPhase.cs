@@ -1,6 +1,6 @@
 namespace RaftQueue.Jobs.State;
 
-/// <summary>How far an operation is. The numbers are stored in pages.</summary>
+/// <summary>The progress of an operation. The numbers are stored in pages.</summary>
 internal enum OperationPhase : byte
 {
     /// <summary>Collects the matching jobs in its <see cref="JobSelection"/>.</summary>

@@ -3,7 +3,7 @@ using RaftQueue.Jobs.Structures;
 
 namespace RaftQueue.Jobs.State;
 
-/// <summary>A purge, redrive or bulk change, as it stands in its page (little endian).</summary>
+/// <summary>The page layout (little endian) of a purge, redrive or bulk change.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 2, Size = RecordSize)]
 internal struct OperationRecord
 {
@@ -11,7 +11,7 @@ internal struct OperationRecord
 
     public ulong Number;
 
-    /// <summary>The newest job when it was accepted: later ones are not touched.</summary>
+    /// <summary>The sequence of the newest job when the operation was accepted. Later jobs are not affected.</summary>
     public ulong Through;
     public long Matched;
     public long Changed;
@@ -34,7 +34,7 @@ internal struct OperationRecord
     /// <summary>Slot of the running operation that has the next turn, 0 for none.</summary>
     public UInt48 Next;
 
-    /// <summary>Done: when it is forgotten. 0 until then.</summary>
+    /// <summary>When the finished operation's record is removed, or 0 while it is running.</summary>
     public UInt48 ForgetAt;
 
     /// <summary>The target queue of a move or nil, followed by an encoded <see cref="JobFilter"/>. Freed at the end.</summary>
@@ -49,20 +49,22 @@ internal struct OperationRecord
     /// <summary>The part of that queue that is being scanned.</summary>
     public OperationStage Stage;
 
-    /// <summary>The place in this stage is known: see <see cref="AfterSequence"/> and <see cref="Cursor"/>.</summary>
+    /// <summary>
+    /// Whether the scan has a position in this stage (see <see cref="AfterSequence"/> and <see cref="Cursor"/>).
+    /// </summary>
     public bool HasBegun;
 
-    /// <summary>In a tree: the last job that was looked at.</summary>
+    /// <summary>When scanning a tree, the time of the last job examined.</summary>
     public UInt48 AfterTime;
     public ulong AfterSequence;
 
-    /// <summary>In a list: the job that is looked at next, 0 at the end.</summary>
+    /// <summary>When scanning a list, the slot of the next job to examine, or 0 at the end.</summary>
     public UInt48 Cursor;
 
     /// <summary>How many jobs have entered a state in the operation's queues since its last turn.</summary>
     public int Arrivals;
 
-    /// <summary>In a tree: behind the last job that was looked at.</summary>
+    /// <summary>When scanning a tree, the position just after the last job examined.</summary>
     public readonly TreeEntry Place => new(AfterTime, (long)AfterSequence, TreeEntry.MaxValue);
 
     /// <summary>

@@ -5,21 +5,21 @@ namespace RaftQueue.Jobs.State;
 /// </summary>
 internal enum OperationStage : byte
 {
-    /// <summary>Jobs that wait for others.</summary>
+    /// <summary>Jobs that are blocked on their dependencies.</summary>
     Dependent = 0,
     Scheduled = 1,
     Retries = 2,
 
-    /// <summary>Ready jobs that were handed back.</summary>
+    /// <summary>Ready jobs that were released by a worker.</summary>
     Returned = 3,
 
-    /// <summary>Jobs that wait for a place in their group.</summary>
+    /// <summary>Jobs that are waiting for a slot in their group.</summary>
     Blocked = 4,
 
     /// <summary>Ready jobs that have named limits.</summary>
     Limited = 5,
 
-    /// <summary>The other ready jobs of priority 0; those of the higher priorities follow.</summary>
+    /// <summary>The remaining ready jobs of priority 0. The stages for higher priorities follow.</summary>
     Ready = 6,
     Dead = Ready + QueueState.Priorities,
     Finished,
@@ -28,6 +28,6 @@ internal enum OperationStage : byte
 
 internal static class OperationStages
 {
-    /// <summary>Its jobs stand in a tree of their queue, else in a list.</summary>
+    /// <summary>Returns whether the stage's jobs are stored in a tree rather than a list.</summary>
     public static bool IsInTree(this OperationStage stage) => stage is >= OperationStage.Scheduled and <= OperationStage.Limited;
 }

@@ -17,7 +17,7 @@ namespace RaftQueue.Jobs.State;
 /// </remarks>
 internal sealed class Operations
 {
-    // Behind the header of the slab.
+    // These fields follow the slab's header.
     private const int FirstField = RecordSlab.HeaderSize;
     private const int NumberField = FirstField + sizeof(long);
 
@@ -30,7 +30,7 @@ internal sealed class Operations
 
     public Operations(ShardState state, int header)
     {
-        Invariant.That(Unsafe.SizeOf<OperationRecord>() == OperationRecord.RecordSize, "an operation's record has its size");
+        Invariant.That(Unsafe.SizeOf<OperationRecord>() == OperationRecord.RecordSize, "OperationRecord has its declared size");
         _state = state;
         _header = header;
         _slab = new RecordSlab(state.Pages, PageNumber.Root, header, OperationRecord.RecordSize);
@@ -55,10 +55,10 @@ internal sealed class Operations
 
     public int RunningCount => _running.Count;
 
-    /// <summary>No further operation can be accepted: too many are running, or too many finished ones are kept.</summary>
+    /// <summary>Whether no further operation can be accepted, because too many are running or retained.</summary>
     public bool IsFull => _running.Count >= JobLimits.MaxRunningOperations || _slab.Count >= _state.Settings.MaxOperations;
 
-    /// <summary>So many numbers were given out elsewhere.</summary>
+    /// <summary>Skips operation numbers that may have been issued elsewhere.</summary>
     public void SkipNumbers(ulong count)
     {
         _number += count;
@@ -76,7 +76,7 @@ internal sealed class Operations
         return new OperationId(record.Number, _state.Shard, slot);
     }
 
-    /// <summary>Between entries. False when there is none of this id, whatever it says.</summary>
+    /// <summary>Looks up an operation by an untrusted id. Must be called between entries.</summary>
     public bool TryFind(in OperationId id, out OperationRecord operation)
     {
         operation = default;
@@ -117,7 +117,7 @@ internal sealed class Operations
         }
     }
 
-    /// <summary>A job has entered a state, possibly ahead of a scan's cursor.</summary>
+    /// <summary>Counts a job that has entered a state, possibly ahead of a scan's cursor.</summary>
     public void CountArrival(uint queue)
     {
         foreach (RunningOperation operation in _running)
@@ -127,7 +127,9 @@ internal sealed class Operations
         }
     }
 
-    /// <summary>A job leaves a list: a scan whose cursor points to the job continues with its successor.</summary>
+    /// <summary>
+    /// Must be called before a job leaves a list, so that a scan whose cursor points to the job continues with its successor.
+    /// </summary>
     public void BeforeUnlink(long slot, long next)
     {
         foreach (RunningOperation operation in _running)
@@ -182,8 +184,8 @@ internal sealed class Operations
     }
 
     /// <summary>
-    /// Marks the operation as done. A cancel keeps its place among the running operations for as long as an earlier retry or
-    /// redrive needs its filter (<see cref="IsOverruled"/>).
+    /// Marks the operation as done. A cancel remains among the running operations for as long as an earlier retry or redrive
+    /// needs its filter (see <see cref="IsOverruled"/>).
     /// </summary>
     public void End(RunningOperation operation)
     {
@@ -191,7 +193,7 @@ internal sealed class Operations
         foreach (RunningOperation done in _running.FindAll(IsUnneeded)) Retire(done);
     }
 
-    /// <summary>Forgets one that is done and takes its timer back.</summary>
+    /// <summary>Removes a finished operation and its timer.</summary>
     public void Forget(long slot)
     {
         OperationRecord operation = _slab.Read<OperationRecord>(slot);
@@ -199,7 +201,7 @@ internal sealed class Operations
         _slab.Free(slot);
     }
 
-    /// <summary>Writes what changed to the pages.</summary>
+    /// <summary>Writes the changes to the pages.</summary>
     public void Flush()
     {
         if (!_dirty && !AnyRuns) return;

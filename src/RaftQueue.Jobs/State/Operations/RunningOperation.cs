@@ -16,7 +16,7 @@ internal sealed class RunningOperation
     {
         var reader = new MessagePackReader(arguments);
         Invariant.That(
-            reader.TryReadStringOrNil(out ReadOnlySpan<byte> target), "the target of an accepted operation can be read");
+            reader.TryReadStringOrNil(out ReadOnlySpan<byte> target), "the target of an accepted operation can be decoded");
         _filter = arguments[reader.Position..].ToArray();
         Slot = slot;
         Record = record;
@@ -34,7 +34,7 @@ internal sealed class RunningOperation
     /// <summary>The caller's filter, narrowed to the states that the action applies to. Decoded on every call.</summary>
     public JobFilter ReadFilter()
     {
-        Invariant.That(JobFilter.TryRead(_filter, out JobFilter filter), "the filter of an accepted operation can be read");
+        Invariant.That(JobFilter.TryRead(_filter, out JobFilter filter), "the filter of an accepted operation can be decoded");
         return filter;
     }
 

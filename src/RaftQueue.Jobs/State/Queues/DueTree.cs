@@ -4,22 +4,24 @@ using RaftQueue.Pages;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// Jobs of one queue that wait for a time, by (time, sequence). The first of them stands in the shard's
-/// <see cref="Timers"/>.
+/// The jobs of one queue that are waiting for their due time, ordered by (time, sequence). Only the first has a timer in the
+/// shard's <see cref="Timers"/>.
 /// </summary>
 internal sealed class DueTree(LsmTree tree, PageNumber queue, bool isRetry)
 {
-    private TreeEntry _head; // the first entry, which has a timer; without a sequence there is none
+    private TreeEntry _head; // the first entry, which has the timer; its sequence is 0 if the tree is empty
 
     public void Load() => tree.TryFirst(out _head);
 
-    /// <summary>To be read only: what changes it moves the head.</summary>
+    /// <summary>The underlying tree. Callers must not modify it, because that would bypass the head's timer.</summary>
     public LsmTree Entries => tree;
 
-    /// <summary>Whether a job's time has come that is not ready yet.</summary>
+    /// <summary>Returns whether a job is due but has not become ready yet.</summary>
     public bool HasDue(long now) => _head.Sequence != 0 && _head.Time <= now;
 
-    /// <summary>The job waits for one time only. For <paramref name="isLarge"/> see <see cref="LsmTree.Insert"/>.</summary>
+    /// <summary>
+    /// Adds a job that is not in the tree yet. For <paramref name="isLarge"/>, see <see cref="LsmTree.Insert"/>.
+    /// </summary>
     public void Insert(Timers timers, long time, ulong sequence, long slot, bool isLarge)
     {
         var entry = new TreeEntry(time, (long)sequence, slot);
@@ -30,7 +32,7 @@ internal sealed class DueTree(LsmTree tree, PageNumber queue, bool isRetry)
     public void Remove(Timers timers, long time, ulong sequence, long slot)
     {
         var entry = new TreeEntry(time, (long)sequence, slot);
-        Primitives.Invariant.That(tree.Remove(entry), "a job that waits is in its tree");
+        Primitives.Invariant.That(tree.Remove(entry), "a scheduled job is in its due tree");
         if (entry != _head) return;
         tree.TryFirst(out TreeEntry next);
         MoveHead(timers, next);

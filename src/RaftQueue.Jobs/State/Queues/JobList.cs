@@ -1,6 +1,6 @@
 namespace RaftQueue.Jobs.State;
 
-/// <summary>Ends of a list that runs through job records; slots, 0 when empty.</summary>
+/// <summary>The head and tail slots of a linked list of job records. Both are 0 if the list is empty.</summary>
 internal struct JobList
 {
     public long Head;

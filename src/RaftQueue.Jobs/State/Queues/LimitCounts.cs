@@ -70,7 +70,7 @@ internal sealed class LimitCounts(PageStore pages, PageNumber queue, int headerO
     private long Add(long limit, Field field, long jobs)
     {
         long before = Get(limit, field);
-        Invariant.That(before + jobs >= 0, "a job is subtracted from the count of a limit once");
+        Invariant.That(before + jobs >= 0, "a limit's job count is never negative");
         if (before + jobs != 0) _values.Insert(EntryOf(limit, field, before + jobs));
         if (before != 0) _values.Remove(EntryOf(limit, field, before));
         return before + jobs;

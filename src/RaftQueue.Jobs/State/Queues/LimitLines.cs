@@ -5,10 +5,11 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// Ready jobs of one queue that have limits. Those with the same limits stand in one line, of which only the first can be next. A line is open, or held by a
-/// limit that has no room: so no request goes by those that may not start, however many they are.
+/// The ready jobs of one queue that have named limits. Jobs with the same set of limits share a wait list, of which only the head
+/// can be leased next. A wait list is either open or held by an exhausted limit, so a lease request never scans jobs that cannot
+/// start, however many there are.
 /// </summary>
-/// <remarks>Lines and limits are known by 48 bits of a hash. Should two ever share them, their jobs wait as if they were one.</remarks>
+/// <remarks>Wait lists and limits are identified by a 48-bit hash. If two collide, their jobs wait as if they were one.</remarks>
 internal sealed class LimitLines(PageStore pages, PageNumber queue, int headerOffset)
 {
     public const int HeaderSize = NumbersField + NumbersSize;
@@ -17,15 +18,18 @@ internal sealed class LimitLines(PageStore pages, PageNumber queue, int headerOf
     private const int NumbersField = CountsField + LimitCounts.HeaderSize;
     private const int NumbersSize = 4 * sizeof(long);
 
-    // The parts of the tree that is ordered by delivery.
+    // The partitions of the tree that is sorted in delivery order.
     private const long AllJobs = 0;
     private const long AllHeads = 1;
     private const long HeadsWithSeveralLimits = 2;
 
-    private readonly OrderedTree _lines = new(pages, queue, headerOffset); // (line, order, slot), all jobs
-    private readonly OrderedTree _open = new(pages, queue, headerOffset + OrderedTree.HeaderSize); // (0, order, slot), the first of each open line
-    private readonly OrderedTree _held = new(pages, queue, headerOffset + (2 * OrderedTree.HeaderSize)); // (limit, order, slot), that of each held one
-    private readonly OrderedTree _ordered = new(pages, queue, headerOffset + (3 * OrderedTree.HeaderSize)); // (part, order, slot)
+    private readonly OrderedTree _lines = new(pages, queue, headerOffset); // (wait list, order, slot) for every job
+    // (0, order, slot) for the head of each open wait list
+    private readonly OrderedTree _open = new(pages, queue, headerOffset + OrderedTree.HeaderSize);
+    // (limit, order, slot) for the head of each held wait list
+    private readonly OrderedTree _held = new(pages, queue, headerOffset + (2 * OrderedTree.HeaderSize));
+    // (partition, order, slot)
+    private readonly OrderedTree _ordered = new(pages, queue, headerOffset + (3 * OrderedTree.HeaderSize));
     private readonly PageHeader _numbers = new(pages, queue, headerOffset + NumbersField, NumbersSize);
 
     public LimitCounts Counts { get; } = new(pages, queue, headerOffset + CountsField);
@@ -50,17 +54,17 @@ internal sealed class LimitLines(PageStore pages, PageNumber queue, int headerOf
 
     public void Add(in TreeEntry job)
     {
-        Invariant.That(_lines.Insert(job), "a job stands in its line once");
+        Invariant.That(_lines.Insert(job), "a job is added to its wait list only once");
         _ordered.Insert(job with { Time = AllJobs });
     }
 
     public void Remove(in TreeEntry job)
     {
-        Invariant.That(_lines.Remove(job), "a ready job with limits stands in its line");
+        Invariant.That(_lines.Remove(job), "a ready job with limits is in its wait list");
         _ordered.Remove(job with { Time = AllJobs });
     }
 
-    /// <summary>The job has become the first of its line.</summary>
+    /// <summary>Records that the job has become the head of its wait list.</summary>
     public void AddHead(in TreeEntry job, bool hasSeveralLimits)
     {
         _ordered.Insert(job with { Time = AllHeads });
@@ -73,18 +77,18 @@ internal sealed class LimitLines(PageStore pages, PageNumber queue, int headerOf
         _ordered.Remove(job with { Time = HeadsWithSeveralLimits });
     }
 
-    /// <summary>The slots of the first jobs of the lines, in delivery order.</summary>
+    /// <summary>Returns the slots of the wait lists' heads, in delivery order.</summary>
     public IEnumerable<long> Heads(bool withSeveralLimits)
     {
         var last = new TreeEntry(withSeveralLimits ? HeadsWithSeveralLimits : AllHeads, 0, 0);
         for (; _ordered.TryNext(last, out TreeEntry next) && next.Time == last.Time; last = next) yield return next.Value;
     }
 
-    /// <summary>The first job of any line with at least this order.</summary>
+    /// <summary>Finds the first job, across all wait lists, whose sort key is at least <paramref name="order"/>.</summary>
     public bool TryFirstFrom(long order, out TreeEntry job) =>
         _ordered.TryNext(new TreeEntry(AllJobs, order, 0), out job) && job.Time == AllJobs;
 
-    /// <summary>The numbers of the limits that hold lines.</summary>
+    /// <summary>Returns the numbers of the limits that hold wait lists.</summary>
     public IEnumerable<long> HoldingLimits()
     {
         for (TreeEntry last = default; _held.TryNext(last, out TreeEntry row); last = row with { Sequence = TreeEntry.MaxSequence })
@@ -95,20 +99,20 @@ internal sealed class LimitLines(PageStore pages, PageNumber queue, int headerOf
 
     public bool TryFirst(long line, out TreeEntry first) => _lines.TryNext(new TreeEntry(line, 0, 0), out first) && first.Time == line;
 
-    /// <summary>The next job, by line, behind an entry that need not be there any more.</summary>
+    /// <summary>Finds the next job, ordered by wait list, after an entry that need not exist any more.</summary>
     public bool TryNext(in TreeEntry after, out TreeEntry next) => _lines.TryNext(after, out next);
 
     public void Open(in TreeEntry first) => _open.Insert(first with { Time = 0 });
 
     public void Hold(long limit, in TreeEntry first) => _held.Insert(first with { Time = limit });
 
-    /// <summary>The line is not open any more. False when it was not.</summary>
+    /// <summary>Removes a wait list from the open set. Returns false if it was not open.</summary>
     public bool Close(in TreeEntry first) => _open.Remove(first with { Time = 0 });
 
-    /// <summary>This limit does not hold the line any more. False when it did not.</summary>
+    /// <summary>Removes a limit's hold on a wait list. Returns false if the limit did not hold it.</summary>
     public bool LetGo(long limit, in TreeEntry first) => _held.Remove(first with { Time = limit });
 
-    /// <summary>The first job of the open lines that is next; its time means nothing.</summary>
+    /// <summary>Finds the next job to deliver among the heads of the open wait lists. The entry's time is unused.</summary>
     public bool TryFirstOpen(out TreeEntry first) => _open.TryFirst(out first);
 
     public bool TryFirstHeld(long limit, out TreeEntry first) => _held.TryNext(new TreeEntry(limit, 0, 0), out first) && first.Time == limit;

@@ -5,7 +5,9 @@ using RaftQueue.Jobs.Views;
 
 namespace RaftQueue.Jobs.State;
 
-/// <summary>What a queue's page holds behind the headers of its trees (little endian). A new field comes last.</summary>
+/// <summary>
+/// The layout (little endian) of the queue's fields, which follow the tree headers in its page. New fields must be appended.
+/// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
 internal struct QueueRecord
 {
@@ -14,7 +16,7 @@ internal struct QueueRecord
     public long SucceededTotal;
     public long FailedTotal;
 
-    /// <summary>Ready jobs that were never handed back, by priority.</summary>
+    /// <summary>The ready jobs that were never released by a worker, by priority.</summary>
     public ReadyLists Ready;
 
     /// <summary>Succeeded and cancelled jobs in the order in which they finished.</summary>
@@ -23,39 +25,42 @@ internal struct QueueRecord
     /// <summary>Dead jobs in the order in which they died.</summary>
     public JobList Dead;
 
-    /// <summary>The encoded map; none when nothing was ever set.</summary>
+    /// <summary>The encoded settings map, or none if nothing is set.</summary>
     public BlobRef Settings;
 
-    /// <summary>Unique keys of jobs that are forgotten already.</summary>
+    /// <summary>The number of unique keys that are held by jobs that have already been removed.</summary>
     public long HeldKeys;
 
-    /// <summary>A timer stands for forgetting what is above <c>keepFinished</c>.</summary>
+    /// <summary>Whether a timer is set to evict the jobs that exceed <c>keepFinished</c>.</summary>
     public bool Trimming;
 
-    /// <summary>No job is leased.</summary>
+    /// <summary>Whether leasing is paused.</summary>
     public bool Paused;
 
-    /// <summary>What leases took of the queue's <c>rate</c> and had not come back at <see cref="DebtAt"/>, as <see cref="RateLimit"/> counts it.</summary>
+    /// <summary>The debt of the queue's <c>rate</c> token bucket at <see cref="DebtAt"/> (see <see cref="RateLimit"/>).</summary>
     public long Debt;
     public long DebtAt;
 
-    /// <summary>When the next permit comes: a timer stands for it. 0 while one is left.</summary>
+    /// <summary>The time of the timer for the next rate permit, or 0 while a permit is available.</summary>
     public long PermitAt;
 
-    /// <summary>The turn that a job got last that waits for a place in its group.</summary>
+    /// <summary>The last turn number assigned to a job in a wait list.</summary>
     public long LastTurn;
 
-    /// <summary>Groups have more places than before: a timer stands for letting jobs in, behind the group with this number.</summary>
+    /// <summary>
+    /// Whether a timer is admitting blocked jobs after the group concurrency was raised. <c>AdmittedThrough</c> is the number of
+    /// the last group that it has completed.
+    /// </summary>
     public bool LettingIn;
     public long LetInThrough;
 
     /// <summary>Leased jobs in the order in which they were leased.</summary>
     public JobList Leased;
 
-    /// <summary>Blocked jobs that wait for others.</summary>
+    /// <summary>Jobs that are blocked on their dependencies.</summary>
     public JobList Dependent;
 
-    /// <summary>Ready jobs with named limits.</summary>
+    /// <summary>The number of ready jobs with named limits.</summary>
     public long ReadyLimited;
 
     [InlineArray(QueueState.Priorities)]

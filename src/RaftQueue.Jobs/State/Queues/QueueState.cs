@@ -6,8 +6,8 @@ using RaftQueue.Pages;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// One queue. What changes is worked on here and written to the queue's page at the end of each entry
-/// (<see cref="Save"/>); the trees keep themselves in that page.
+/// The state of one queue. Its fields are modified in memory and written to the queue's page at the end of each entry (see
+/// <see cref="Save"/>). The trees maintain their own headers in that page.
 /// </summary>
 internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber page, byte[] name)
 {
@@ -23,23 +23,23 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     private static readonly int LimitedField = StartsField - LimitLines.HeaderSize;
 
     private QueueSettings? _settings;
-    private Groups? _groups; // few queues have any
-    private LimitLines? _limited; // likewise
+    private Groups? _groups; // created lazily, because few queues have groups
+    private LimitLines? _limited; // also created lazily
 
     public PageNumber Page { get; } = page;
 
-    /// <summary>Empty when the queue is deleted.</summary>
+    /// <summary>The queue's name, or empty if the queue has been deleted.</summary>
     public byte[] Name { get; private set; } = name;
 
     public bool IsDeleted => Name.Length == 0;
 
-    /// <summary>Jobs that wait for a time somebody gave, by that time.</summary>
+    /// <summary>Jobs that are waiting for an explicit due time, ordered by that time.</summary>
     public DueTree Scheduled { get; } = new(new LsmTree(pages, page, ScheduledField), page, isRetry: false);
 
-    /// <summary>Jobs that wait for another attempt.</summary>
+    /// <summary>Jobs that are waiting for a retry.</summary>
     public DueTree Retries { get; } = new(new LsmTree(pages, page, RetriesField), page, isRetry: true);
 
-    /// <summary>Ready jobs that were handed back.</summary>
+    /// <summary>Ready jobs that were released by a worker.</summary>
     public ReturnedJobs Returned { get; } = new(pages, page, ReturnedField);
 
     public Groups Groups => _groups ??= new Groups(pages, Page, GroupsField);
@@ -49,36 +49,40 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     /// <summary>Whether <c>defaults.limits</c> is set.</summary>
     public bool HasLimits => Settings.Defaults.Limits.Length > 0;
 
-    /// <summary>Whoever changes it says so (<see cref="QueueTable.MarkDirty"/>).</summary>
+    /// <summary>The queue's stored fields. Call <see cref="QueueTable.MarkDirty"/> after changing them.</summary>
     public QueueRecord Record;
 
-    /// <summary>Jobs were enqueued or it is deleted, no job is left, and nothing else is to be remembered of it.</summary>
+    /// <summary>Whether the queue can be removed: it has been used or deleted, and has no jobs or other state left.</summary>
     public bool IsUsedUp =>
         Record is { HeldKeys: 0, Settings.IsNone: true, Trimming: false, Paused: false, LettingIn: false } && (Record.EnqueuedTotal > 0 || IsDeleted) && !HasJobs;
 
-    /// <summary>Parsed when they are first needed, and again when others needed the memory since.</summary>
+    /// <summary>
+    /// The queue's settings. They are parsed on first use, and again after they have been evicted from the cache.
+    /// </summary>
     public QueueSettings Settings => _settings ??= table.ParseSettings(this);
 
-    /// <summary>Whether this holds what its page does; before that only <see cref="Page"/> and <see cref="Name"/> mean something.</summary>
+    /// <summary>
+    /// Whether the queue's page has been read. Until then, only <see cref="Page"/> and <see cref="Name"/> are valid.
+    /// </summary>
     public bool IsLoaded { get; private set; }
 
-    /// <summary>Where it stands in the directory of queues.</summary>
+    /// <summary>The queue's slot in the queue directory.</summary>
     public long DirectorySlot { get; init; }
 
-    /// <summary>Is in the list of queues to be saved.</summary>
+    /// <summary>Whether the queue is in the list of queues to be saved.</summary>
     public bool Dirty { get; set; }
 
-    /// <summary>The output, and its generation, that already names it among the wakes.</summary>
+    /// <summary>The output, and its generation, in which this queue was last woken. It prevents duplicate wakeups.</summary>
     public (ApplyOutput? Output, ulong Generation) WokenIn { get; set; }
 
     public ref long Count(JobState state) => ref Record.Counts[(int)state];
 
     public ref JobList Ready(int priority) => ref Record.Ready[priority];
 
-    /// <summary>The slot of the ready job of this priority that is delivered next, 0 when there is none.</summary>
+    /// <summary>Returns the slot of the next ready job of this priority, or 0 if there is none.</summary>
     public long NextReady(int priority) => Returned.First(priority) is not 0 and long returned ? returned : Ready(priority).Head;
 
-    /// <summary>The slot of the ready job that is delivered next, 0 when there is none.</summary>
+    /// <summary>Returns the slot of the next ready job, or 0 if there is none.</summary>
     public long NextReady()
     {
         long next = 0;
@@ -87,10 +91,10 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
         return next;
     }
 
-    /// <summary>Scheduled jobs that wait for another attempt.</summary>
+    /// <summary>The number of scheduled jobs that are waiting for a retry.</summary>
     public long Retrying => Retries.Entries.Count;
 
-    /// <summary>Ready jobs, without those that limits hold back where they hold back all that have any.</summary>
+    /// <summary>The number of ready jobs. Jobs with limits are excluded if all their wait lists are held.</summary>
     public long Deliverable => Count(JobState.Ready) - (Record.ReadyLimited > 0 && !Limited.AnyOpen ? Record.ReadyLimited : 0);
 
     public long KeptFinished => Count(JobState.Succeeded) + Count(JobState.Cancelled);
@@ -99,7 +103,7 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
 
     private bool HasJobs => ((ReadOnlySpan<long>)Record.Counts).ContainsAnyExcept(0L);
 
-    /// <summary>The first job behind a place in the tree of a stage.</summary>
+    /// <summary>Finds the first job after a position in the tree of a stage.</summary>
     public bool TryNext(OperationStage stage, in TreeEntry after, out TreeEntry next) => stage switch
     {
         OperationStage.Scheduled => Scheduled.Entries.TryNext(after, out next),
@@ -109,7 +113,7 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
         _ => Groups.TryNext(after, out next),
     };
 
-    /// <summary>The list of a stage that has no tree.</summary>
+    /// <summary>Returns the list of a stage that has no tree.</summary>
     public ref JobList ListOf(OperationStage stage)
     {
         if (stage == OperationStage.Dead) return ref Record.Dead;
@@ -119,7 +123,7 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
         return ref Ready(stage - OperationStage.Ready);
     }
 
-    /// <summary>A job starts. When jobs did stays in the page.</summary>
+    /// <summary>Records a job start in the history that is stored in the queue's page.</summary>
     public void NoteStart(long nowMs)
     {
         long? spanMs = Settings.Rate?.PerMs;

@@ -5,20 +5,22 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// All queues of the shard, by name and by page. Which queues exist and their order by name depend on the pages alone; a queue's
-/// own page is read when the queue is first used, and its settings when they are.
+/// The queues of the shard, indexed by name and by page. The set of queues and their order depend only on the pages. A queue's
+/// own page and its settings are each read on first use.
 /// </summary>
-/// <param name="pages">Where the state lives.</param>
 /// <param name="directory">
-/// A record for each queue: the number of its page (4 bytes, of which the highest bit says that the queue lets enqueues wait for room), the length of
-/// its name (1), the name and zeros. A deleted queue has no name.
+/// One record per queue: its page number (4 bytes, whose highest bit is set if enqueues wait when the queue is full), the length
+/// of its name (1 byte) and the zero-padded name. A deleted queue has no name.
 /// </param>
-/// <param name="blobs">For settings.</param>
+/// <param name="blobs">Stores the queues' settings.</param>
 internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStore blobs)
 {
     public const int DirectoryRecordSize = NameField + QueueName.MaxLength;
 
-    /// <summary>What a queue takes of memory beside its page and its name, in objects and in the indexes here (measured by a test).</summary>
+    /// <summary>
+    /// The managed memory that a queue uses for objects and index entries, excluding its page and name. A test measures this
+    /// value.
+    /// </summary>
     internal const int BytesPerQueue = 1_056;
 
     private const uint LetsWaitBit = 1u << 31;
@@ -32,14 +34,14 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     private readonly Dictionary<uint, QueueState> _byPage = [];
     private readonly List<QueueState> _sorted = [];
     private readonly List<QueueState> _dirty = [];
-    private readonly Queue<(QueueState Queue, int Bytes)> _parsed = new(); // whose settings are in memory, oldest first
+    private readonly Queue<(QueueState Queue, int Bytes)> _parsed = new(); // queues whose settings are cached, oldest first
     private long _parsedBytes;
-    private long _bytes; // of all queues, without their settings
-    private volatile HashSet<byte[]>? _lettingWait; // replaced, never changed; null while it would be empty
+    private long _bytes; // memory used by all queues, excluding their settings
+    private volatile HashSet<byte[]>? _lettingWait; // copy-on-write; null if empty
 
     public int Count => _sorted.Count;
 
-    /// <summary>The queue at a place in the ordinal order of the names.</summary>
+    /// <summary>Gets the queue at an index in the ordinal order of the names.</summary>
     public QueueState this[int place] => Loaded(_sorted[place]);
 
     /// <summary>Reads the names of all queues.</summary>
@@ -61,7 +63,9 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     public QueueState? Find(ReadOnlySpan<byte> name) =>
         _byName.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out QueueState? queue) ? Loaded(queue) : null;
 
-    /// <summary>Whether the queue's settings say so. Any thread.</summary>
+    /// <summary>
+    /// Returns whether the queue is configured to let enqueues wait when it is full. Safe to call from any thread.
+    /// </summary>
     public bool LetsWait(ReadOnlySpan<byte> name) => _lettingWait?.GetAlternateLookup<ReadOnlySpan<byte>>().Contains(name) == true;
 
     public QueueState At(uint page) => Loaded(_byPage[page]);
@@ -78,7 +82,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     /// <summary>The next slot of the directory that holds a queue; 0 if there is none.</summary>
     public long NextDirectorySlot(long after) => directory.NextAllocated(after);
 
-    /// <summary>A new queue with nothing in it; there is none of that name.</summary>
+    /// <summary>Creates an empty queue under an unused name.</summary>
     public QueueState Create(ReadOnlySpan<byte> name)
     {
         PageNumber page = pages.Allocate();
@@ -96,7 +100,9 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         return Loaded(queue);
     }
 
-    /// <summary>The queue is deleted: nobody finds it by name, and another may take that. It is removed when it is over.</summary>
+    /// <summary>
+    /// Marks the queue as deleted, which frees its name for reuse. The queue itself is removed once it is empty.
+    /// </summary>
     public void ForgetName(QueueState queue)
     {
         using (RecordHandle record = directory.Pin(queue.DirectorySlot, PageIntent.Write)) record.Bytes[LengthField..].Clear();
@@ -112,7 +118,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         _dirty.Add(queue);
     }
 
-    /// <summary>Between two commands: lets go of settings beyond their bound.</summary>
+    /// <summary>Evicts cached settings that exceed the memory budget. Must be called between commands.</summary>
     public void TrimSettings()
     {
         while (_parsedBytes > MostParsedBytes)
@@ -123,7 +129,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         }
     }
 
-    /// <summary>Removes the queues that changed and are <paramref name="over"/>.</summary>
+    /// <summary>Removes the changed queues that satisfy <paramref name="over"/>.</summary>
     public void RemoveThose(Predicate<QueueState> over)
     {
         for (int i = _dirty.Count - 1; i >= 0; i--)
@@ -134,7 +140,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         }
     }
 
-    /// <summary>Writes what changed to the pages.</summary>
+    /// <summary>Writes the changes to the pages.</summary>
     public void Flush()
     {
         foreach (QueueState queue in _dirty)
@@ -146,7 +152,10 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         _dirty.Clear();
     }
 
-    /// <summary>Replaces the settings by an encoded map that <see cref="QueueSettings.TryParse"/> took; empty for none.</summary>
+    /// <summary>
+    /// Replaces the settings with an encoded map that <see cref="QueueSettings.TryParse"/> has accepted. An empty span clears
+    /// them.
+    /// </summary>
     public void SetSettings(QueueState queue, ReadOnlySpan<byte> map)
     {
         if (!queue.Record.Settings.IsNone) blobs.Free(queue.Record.Settings);
@@ -160,7 +169,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         NoteLetsWait(queue.Name, letsWait);
     }
 
-    /// <summary>The encoded map, empty when nothing was ever set.</summary>
+    /// <summary>Returns the encoded settings map, or an empty array if nothing is set.</summary>
     public byte[] ReadSettings(QueueState queue)
     {
         if (queue.Record.Settings.IsNone) return [];
@@ -169,7 +178,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         return map;
     }
 
-    /// <summary>The place of the first name behind this one in the ordinal order of the names.</summary>
+    /// <summary>Returns the index of the first name that sorts after <paramref name="name"/> in ordinal order.</summary>
     public int IndexAfter(ReadOnlySpan<byte> name)
     {
         int low = 0;
@@ -184,12 +193,14 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         return low;
     }
 
-    /// <summary>For <see cref="QueueState.Settings"/>, which keeps them for a while.</summary>
+    /// <summary>
+    /// Parses the settings that <see cref="QueueState.Settings"/> caches, and counts them toward the memory budget.
+    /// </summary>
     public QueueSettings ParseSettings(QueueState queue)
     {
         if (queue.Record.Settings.IsNone) return QueueSettings.None;
         byte[] map = ReadSettings(queue);
-        Invariant.That(QueueSettings.TryParse(map, out QueueSettings settings), "stored settings can be read");
+        Invariant.That(QueueSettings.TryParse(map, out QueueSettings settings), "stored queue settings can be parsed");
         _parsed.Enqueue((queue, settings.MemoryBytes));
         _parsedBytes += settings.MemoryBytes;
         return settings;
@@ -222,7 +233,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
 
     private void Remove(QueueState queue)
     {
-        Invariant.That(queue.Record.Settings.IsNone, "a queue with settings stays");
+        Invariant.That(queue.Record.Settings.IsNone, "a queue with settings is never removed");
         directory.Free(queue.DirectorySlot);
         if (!queue.IsDeleted) RemoveName(queue);
         _byPage.Remove(queue.Page.Value);
@@ -237,7 +248,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         CountBytes(-queue.Name.Length);
     }
 
-    /// <summary>By content, so that a part of a command can be looked up.</summary>
+    /// <summary>Compares names by content, so that a span of a command can be used as the lookup key.</summary>
     private sealed class NameComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
     {
         public bool Equals(byte[]? one, byte[]? other) => one.AsSpan().SequenceEqual(other);

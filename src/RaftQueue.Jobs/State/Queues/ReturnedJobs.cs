@@ -5,12 +5,12 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// Ready jobs of one queue that were leased and handed back. They are delivered before the others of their priority, in the order in which
-/// they first stood: by the time of becoming due, then by enqueue, in whatever order they come back.
+/// The ready jobs of one queue that were leased and then released. They are delivered before the other jobs of their priority, in
+/// their original order (by due time, then by enqueue order), regardless of the order of release.
 /// </summary>
 internal sealed class ReturnedJobs(PageStore pages, PageNumber queue, int headerOffset)
 {
-    // A key's time: 0 for the highest priority, then the time of becoming due. 44 bits of it reach until the year 2527.
+    // A key's time holds the inverted priority (0 for the highest), then the due time. Its 44 bits last until the year 2527.
     private const int DueBits = 44;
     private const long LatestDue = (1L << DueBits) - 1;
 
@@ -22,17 +22,17 @@ internal sealed class ReturnedJobs(PageStore pages, PageNumber queue, int header
 
     public void Add(in JobRecord job, long slot)
     {
-        Invariant.That(_tree.Insert(EntryOf(job, slot)), "a job comes back once");
+        Invariant.That(_tree.Insert(EntryOf(job, slot)), "a returned job is added only once");
         Count++;
     }
 
     public void Remove(in JobRecord job, long slot)
     {
-        Invariant.That(_tree.Remove(EntryOf(job, slot)), "a job that came back is among the returned ones");
+        Invariant.That(_tree.Remove(EntryOf(job, slot)), "a job flagged as returned is in the tree of returned jobs");
         Count--;
     }
 
-    /// <summary>The slot of the first one of this priority, 0 when there is none.</summary>
+    /// <summary>Returns the slot of the first job of this priority, or 0 if there is none.</summary>
     public long First(int priority)
     {
         if (Count == 0) return 0;
@@ -41,7 +41,7 @@ internal sealed class ReturnedJobs(PageStore pages, PageNumber queue, int header
         return isThere ? first.Value : 0;
     }
 
-    /// <summary>The next one in the order of delivery behind an entry that need not be there any more.</summary>
+    /// <summary>Finds the next job in delivery order after an entry that need not exist any more.</summary>
     public bool TryNext(in TreeEntry after, out TreeEntry next) => _tree.TryNext(after, out next);
 
     private static TreeEntry EntryOf(in JobRecord job, long slot) => new(TimeOf(job.Priority, job.RunAt), (long)job.Sequence, slot);

@@ -4,26 +4,30 @@ using System.Runtime.InteropServices;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// When jobs of a queue started, kept whether it has a <c>rate</c> or not, so that a limit that is set or changed counts what was before. A fixed
-/// number of groups, each of which counts as if all of it had started with its last job. Within the span of the limit a group is as long as a
-/// sixteenth of it, and what is older is joined to ever longer ones.
+/// A histogram of when a queue's jobs started. It is kept even if the queue has no <c>rate</c>, so that a new or changed limit
+/// counts earlier starts. It has a fixed number of buckets, and all starts in a bucket count as if they happened with the last
+/// one. Within the limit's interval a bucket covers a sixteenth of the interval; older buckets are merged into increasingly long
+/// ones.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
 internal struct StartHistory
 {
     private const int MostGroups = 64;
 
-    /// <summary>At most so much of a rate is lost because a group leaves the span as one.</summary>
+    /// <summary>
+    /// The number of buckets per interval. A bucket leaves the interval as a whole, so at most one bucket's share of the rate is
+    /// lost.
+    /// </summary>
     public const int GroupsOfSpan = 16;
 
-    /// <summary>Where the queue has no rate.</summary>
+    /// <summary>The interval to use if the queue has no rate.</summary>
     private const long UsualSpanMs = 16_000;
 
-    /// <summary>The oldest first.</summary>
+    /// <summary>The buckets, oldest first.</summary>
     private GroupList _groups;
     private int _count;
 
-    /// <summary>Jobs start; <paramref name="spanMs"/> is the queue's <c>perMs</c>.</summary>
+    /// <summary>Records job starts. <paramref name="spanMs"/> is the <c>perMs</c> of the queue's rate.</summary>
     public void Add(long nowMs, long? spanMs, long starts = 1, int groupsOfSpan = GroupsOfSpan)
     {
         long span = spanMs ?? UsualSpanMs;
@@ -38,7 +42,7 @@ internal struct StartHistory
         _groups[_count - 1].Starts += starts;
     }
 
-    /// <summary>At least as many as started then or later.</summary>
+    /// <summary>Returns an upper bound for the number of jobs that started at or after <paramref name="fromMs"/>.</summary>
     public readonly long Since(long fromMs)
     {
         long starts = 0;
@@ -46,7 +50,10 @@ internal struct StartHistory
         return starts;
     }
 
-    /// <summary>From when on fewer than so many jobs started in the last <paramref name="spanMs"/>, if no other does.</summary>
+    /// <summary>
+    /// Returns the time from which fewer than <paramref name="starts"/> jobs will have started in the last
+    /// <paramref name="spanMs"/>, assuming that no more jobs start.
+    /// </summary>
     public readonly long FewerFrom(long starts, long spanMs)
     {
         int i = _count;
@@ -55,8 +62,8 @@ internal struct StartHistory
     }
 
     /// <summary>
-    /// Of neighbours those whose distance is the smallest part of their age; within the span only such as are together no longer than a group. So there
-    /// are always two.
+    /// Merges the two adjacent buckets whose distance is smallest relative to their age. Within the interval, only buckets at
+    /// most one bucket length apart are eligible. Such a pair always exists.
     /// </summary>
     private void JoinTwo(long nowMs, long spanMs, long length)
     {

@@ -5,20 +5,20 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// All timers of the shard in one tree, by (time, kind, sequence). Those that an entry of the log sets and takes back enter and leave the tree together: jobs
-/// that are leased or finished at one time have their timers side by side.
+/// All timers of the shard, in one tree ordered by (time, kind, sequence). The insertions and removals of a log entry are applied
+/// as a batch, because jobs that are leased or finished together have adjacent timers.
 /// </summary>
 internal sealed class Timers(OrderedTree tree)
 {
     private const int KindShift = 52;
     private const long SequenceMask = (1L << KindShift) - 1;
 
-    /// <summary>Timers of this time do not fire: each stands for something that waits to be delivered to another shard.</summary>
+    /// <summary>Timers with this time never fire. Each marks something that is waiting for delivery to another shard.</summary>
     public const long Never = TreeEntry.MaxTime;
 
     private static readonly TreeEntry BeforeMessages = Entry(TimerKind.Message, Never, 0, 0);
 
-    // Not in the tree yet, and still in it.
+    // Pending insertions and removals that have not been applied to the tree yet.
     private readonly List<TreeEntry> _set = [];
     private readonly List<TreeEntry> _takenBack = [];
     private long _earliestSet = long.MaxValue;
@@ -26,10 +26,10 @@ internal sealed class Timers(OrderedTree tree)
     /// <summary>The number of messages in the outbox.</summary>
     public long MessageCount { get; private set; }
 
-    /// <summary>Unix ms; <see cref="long.MaxValue"/> when there is none.</summary>
+    /// <summary>The time of the earliest timer in Unix milliseconds, or <c>long.MaxValue</c> if there is none.</summary>
     public long NextMs => Tree.TryFirst(out TreeEntry first) && first.Time != Never ? first.Time : long.MaxValue;
 
-    /// <summary>With all that was set and taken back.</summary>
+    /// <summary>The tree, after applying all pending changes.</summary>
     private OrderedTree Tree
     {
         get
@@ -52,10 +52,10 @@ internal sealed class Timers(OrderedTree tree)
         if (kind == TimerKind.Message) MessageCount--;
     }
 
-    /// <summary>Takes back a timer that was copied.</summary>
+    /// <summary>Removes a timer by its tree entry.</summary>
     public void Remove(in TreeEntry entry) => _takenBack.Add(entry);
 
-    /// <summary>To be called before an entry of the log ends.</summary>
+    /// <summary>Applies the pending changes to the tree. Must be called before a log entry ends.</summary>
     public void Flush()
     {
         if (_set.Count == 0 && _takenBack.Count == 0) return;
@@ -79,7 +79,7 @@ internal sealed class Timers(OrderedTree tree)
         }
     }
 
-    /// <summary>A timer that was set and taken back, or taken back and set again, stays as it was.</summary>
+    /// <summary>Cancels out timers that were both inserted and removed, in either order.</summary>
     private void LeaveOutCommon()
     {
         int set = 0;
@@ -108,7 +108,7 @@ internal sealed class Timers(OrderedTree tree)
         _takenBack.RemoveRange(takenBack - common, common);
     }
 
-    /// <summary>The state was opened.</summary>
+    /// <summary>Initializes <see cref="MessageCount"/> after the state has been opened.</summary>
     public void CountMessages()
     {
         for (TreeEntry last = default; TryNextMessage(ref last);) MessageCount++;
@@ -124,24 +124,24 @@ internal sealed class Timers(OrderedTree tree)
         return Tree.TryNext(key, out TreeEntry found) && found.Sequence == key.Sequence;
     }
 
-    /// <summary>The earliest behind another one, which need not be there.</summary>
+    /// <summary>Finds the earliest timer after an entry that need not exist.</summary>
     public bool TryNext(in TreeEntry after, out TreeEntry entry) => Tree.TryNext(after, out entry);
 
-    /// <summary>The earliest, when it is due.</summary>
+    /// <summary>Finds the earliest timer if it is due.</summary>
     public bool TryDue(long now, out TimerKind kind, out TreeEntry entry)
     {
         kind = TimerKind.None;
-        // Mostly none is, and then what waits for the tree waits on.
+        // Usually no timer is due, in which case the pending changes need not be flushed.
         if (_earliestSet > now && !(tree.TryFirst(out entry) && entry.Time <= now)) return false;
         if (!(Tree.TryFirst(out entry) && entry.Time <= now)) return false;
         kind = KindOf(entry);
         return true;
     }
 
-    /// <summary>The earliest that are due; returns how many.</summary>
+    /// <summary>Copies the earliest due timers and returns their number.</summary>
     public int CopyDue(long now, Span<TreeEntry> into) => Tree.CopyThrough(now, into);
 
-    /// <summary>What a timer that was copied is for.</summary>
+    /// <summary>Returns the kind of a timer's tree entry.</summary>
     public static TimerKind KindOf(in TreeEntry entry) => (TimerKind)(entry.Sequence >> KindShift);
 
     private static TreeEntry Entry(TimerKind kind, long time, ulong sequence, long value)

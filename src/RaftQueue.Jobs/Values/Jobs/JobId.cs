@@ -6,12 +6,12 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Names a job for ever: the shard's enqueue sequence (never used twice), the shard, and the record's place in it. The text
-/// is 26 digits of base32hex and sorts like the sequence. A slot that now holds another sequence means: not found.
+/// The permanent id of a job: its enqueue sequence, which the shard never reuses, the shard, and the slot of its record. The text
+/// is 26 base32hex digits and sorts by sequence. If the slot now holds a different sequence, the job no longer exists.
 /// </summary>
 public readonly record struct JobId(ulong Sequence, ShardId Shard, long Slot)
 {
-    /// <summary>Bytes of the text.</summary>
+    /// <summary>The length of the text in bytes.</summary>
     public const int TextLength = 26;
 
     /// <summary>The largest slot: 48 bits.</summary>
@@ -24,7 +24,9 @@ public readonly record struct JobId(ulong Sequence, ShardId Shard, long Slot)
     /// <summary>Writes the text into the first <see cref="TextLength"/> bytes.</summary>
     public void Format(Span<byte> destination) => Base32Hex.Write(Packed, destination[..TextLength]);
 
-    /// <summary>False for anything that <see cref="Format"/> and <see cref="ToUuid"/> do not write.</summary>
+    /// <summary>
+    /// Parses an id. Returns false for any text that neither <see cref="Format"/> nor <see cref="ToUuid"/> would produce.
+    /// </summary>
     public static bool TryParse(ReadOnlySpan<byte> utf8, out JobId id)
     {
         id = default;
@@ -54,7 +56,7 @@ public readonly record struct JobId(ulong Sequence, ShardId Shard, long Slot)
         return Encoding.ASCII.GetString(text);
     }
 
-    /// <summary>The id in the form of a UUID, for clients that take no other.</summary>
+    /// <summary>Formats the id as a UUID, for clients that require one.</summary>
     public string ToUuid()
     {
         Span<byte> bytes = stackalloc byte[UuidBytes];

@@ -1,13 +1,19 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>What of a job is shown beside its short fields. The rest is not copied, and a payload that is left out is not read.</summary>
+/// <summary>
+/// The optional parts of a job that a view includes in addition to its small fields. Omitted parts are not copied, and an omitted
+/// payload is not even read.
+/// </summary>
 [Flags]
 public enum JobParts : byte
 {
     None = 0,
     Payload = 1,
 
-    /// <summary>The first <see cref="JobLimits.PayloadStartBytes"/> of the payload; makes no difference to <see cref="Payload"/>.</summary>
+    /// <summary>
+    /// The first <see cref="JobLimits.PayloadStartBytes"/> bytes of the payload. It has no effect together with
+    /// <see cref="Payload"/>.
+    /// </summary>
     PayloadStart = 2,
     TagsAndHeaders = 4,
     Result = 8,
@@ -15,7 +21,7 @@ public enum JobParts : byte
     Error = 32,
     Attempts = 64,
 
-    /// <summary>What the job waits or waited for, with results, and what waits for it.</summary>
+    /// <summary>The job's dependencies with their results, and its dependents.</summary>
     Dependencies = 128,
     Run = Result | Progress | Error | Attempts,
     All = Payload | TagsAndHeaders | Run | Dependencies,

@@ -1,6 +1,6 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>The names of <see cref="JobReason"/> in the HTTP interface.</summary>
+/// <summary>The names of <see cref="JobReason"/> values in the HTTP API.</summary>
 public static class JobReasons
 {
     public static string Text(this JobReason reason) => reason switch

@@ -1,24 +1,31 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>Where a job stands; docs/architecture.md has the ways from one to the next. The numbers stand in logs, pages and results.</summary>
+/// <summary>
+/// The state of a job; docs/architecture.md lists the transitions. The numbers are stored in logs, pages and results.
+/// </summary>
 public enum JobState : byte
 {
-    /// <summary>It waits for its time: it is due later, or tried again after a failed attempt.</summary>
+    /// <summary>The job is waiting for its due time, because it was delayed or will be retried after a failed attempt.</summary>
     Scheduled = 0,
 
-    /// <summary>A worker can have it.</summary>
+    /// <summary>The job is available to workers.</summary>
     Ready = 1,
 
-    /// <summary>A worker has it, until its lease ends.</summary>
+    /// <summary>A worker holds the job until its lease ends.</summary>
     Leased = 2,
 
-    /// <summary>Done. It is kept for a while.</summary>
+    /// <summary>The job completed successfully. It is kept until its retention ends.</summary>
     Succeeded = 3,
 
-    /// <summary>Given up, for a <see cref="JobReason"/>. It is kept for a while, and can be tried again by hand.</summary>
+    /// <summary>
+    /// The job failed permanently for a <see cref="JobReason"/>. It is kept until its retention ends, and can be retried
+    /// manually.
+    /// </summary>
     Dead = 4,
 
-    /// <summary>Not wanted any more, or gone on in a dead letter queue. It is kept for a while.</summary>
+    /// <summary>
+    /// The job was cancelled or moved to another queue, such as a dead letter queue. It is kept until its retention ends.
+    /// </summary>
     Cancelled = 5,
 
     /// <summary>The job waits for its dependencies, or is due and waits for earlier jobs of its group.</summary>

@@ -1,15 +1,15 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>What is common to several states.</summary>
+/// <summary>Helpers for <see cref="JobState"/>.</summary>
 public static class JobStates
 {
-    /// <summary>How many states there are, and so how many counters a queue has.</summary>
+    /// <summary>The number of states, which is also the number of counters per queue.</summary>
     public const int Count = 7;
 
-    /// <summary>Nothing happens to it any more unless somebody asks for it.</summary>
+    /// <summary>Returns whether the state is final, so that the job does not run again without an explicit request.</summary>
     public static bool IsFinished(this JobState state) => state is JobState.Succeeded or JobState.Dead or JobState.Cancelled;
 
-    /// <summary>The name in the HTTP interface.</summary>
+    /// <summary>Returns the state's name in the HTTP API.</summary>
     public static string Text(this JobState state) => state switch
     {
         JobState.Scheduled => "scheduled",

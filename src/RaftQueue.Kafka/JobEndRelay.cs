@@ -7,37 +7,41 @@ using RaftQueue.Output;
 namespace RaftQueue.Kafka;
 
 /// <summary>
-/// Writes each job that has ended to a topic, at least once. It follows the cluster's events; where some were missed it goes through all ended jobs that
-/// the cluster still keeps.
+/// Publishes every finished job to a Kafka topic, at least once. It follows the cluster's event stream and, after a gap in the
+/// stream, republishes all finished jobs that the cluster still retains.
 /// </summary>
-/// <param name="client">Waits for a cluster that is away.</param>
-/// <param name="topic">Where the jobs go.</param>
-/// <param name="queues">Only their jobs; none for those of all queues.</param>
-/// <param name="withPayload">Whether the records have the jobs' payloads.</param>
+/// <param name="client">A client that retries while the cluster is unavailable.</param>
+/// <param name="topic">The destination topic.</param>
+/// <param name="queues">The queues whose jobs are published, or empty for all queues.</param>
+/// <param name="withPayload">Whether records include the jobs' payloads.</param>
 internal sealed class JobEndRelay(RaftQueueClient client, KafkaTopic topic, IReadOnlyList<string> queues, bool withPayload)
 {
     private const int MostOfABatch = 100;
     private const int MostReadsAtOnce = 16;
-    private const int MostWaitingEvents = 1_000_000; // a long list of jobs must not lead to the next gap
+    private const int MostWaitingEvents = 1_000_000; // large enough that a long catch-up does not cause another gap
     private const int PositionEveryMs = 1_000;
 
-    /// <summary>Lets the events of a moment share one position.</summary>
+    /// <summary>
+    /// The pause between partial batches, which lets events that arrive close together share one position record.
+    /// </summary>
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Until it is cancelled.</summary>
-    /// <exception cref="RaftQueueException">The cluster refuses this client.</exception>
-    /// <exception cref="Confluent.Kafka.KafkaException">Kafka refuses the records.</exception>
+    /// <summary>Runs until cancelled.</summary>
+    /// <exception cref="RaftQueueException">The cluster rejects this client.</exception>
+    /// <exception cref="Confluent.Kafka.KafkaException">Kafka rejects the records.</exception>
     public async Task RunAsync(CancellationToken cancel)
     {
         ClusterInfo cluster = await client.GetClusterAsync(cancel);
-        string relay = string.Join('/', queues.Order(StringComparer.Ordinal).Prepend(cluster.ClusterId)); // with other queues it has to begin anew
+        // a different set of queues must start from the beginning
+        string relay = string.Join('/', queues.Order(StringComparer.Ordinal).Prepend(cluster.ClusterId));
         (string Event, DateTimeOffset At)? saved = await topic.FindPositionAsync(relay, cancel);
 
-        // Behind the beginning of each shard's log: the first event is a gap, unless the cluster remembers all that ever happened.
+        // The default position is the start of each shard's log, so the first event is a gap unless the cluster still has all its
+        // events.
         string after = saved?.Event ?? string.Join('-', cluster.Shards.Select(_ => "0"));
         topic.SavePosition(relay, after, saved?.At ?? DateTimeOffset.UtcNow);
-        topic.Confirm(cancel); // shows that the topic is there, before jobs are sent in vain
-        Colored.WriteError(saved is { } known ? $"goes on behind {Times.Text(known.At)}." : "no earlier position: begins with the jobs that the cluster still keeps.");
+        topic.Confirm(cancel); // verifies that the topic exists before any jobs are sent
+        Colored.WriteError(saved is { } known ? $"resuming after {Times.Text(known.At)}." : "no earlier position: starting with the jobs that the cluster still retains.");
 
         DateTimeOffset? knownUntil = saved?.At;
         Channel<JobEvent> events = Channel.CreateBounded<JobEvent>(MostWaitingEvents);
@@ -58,7 +62,7 @@ internal sealed class JobEndRelay(RaftQueueClient client, KafkaTopic topic, IRea
     private bool IsWanted(JobEvent happened) =>
         happened.To is JobState.Succeeded or JobState.Dead or JobState.Cancelled && (queues.Count == 0 || queues.Contains(happened.Queue, StringComparer.Ordinal));
 
-    /// <summary>What ends it ends the reader, too.</summary>
+    /// <summary>Copies the event stream to the channel. An exception is passed on to the channel's reader.</summary>
     private async Task FollowAsync(string after, ChannelWriter<JobEvent> into, CancellationToken cancel)
     {
         try
@@ -66,7 +70,7 @@ internal sealed class JobEndRelay(RaftQueueClient client, KafkaTopic topic, IRea
             long position = 0;
             await foreach (JobEvent happened in client.WatchAsync(after: after, cancel: cancel))
             {
-                // Of the events that are not wanted one a second is enough to save how far they have come.
+                // Irrelevant events only advance the saved position, so one per second is enough.
                 if (!happened.IsGap && !IsWanted(happened) && Environment.TickCount64 - position < PositionEveryMs) continue;
                 position = Environment.TickCount64;
                 await into.WriteAsync(happened, cancel);
@@ -96,14 +100,14 @@ internal sealed class JobEndRelay(RaftQueueClient client, KafkaTopic topic, IRea
         }
         catch (RaftQueueException exception) when (exception.Code == "job_not_found")
         {
-            // The cluster has forgotten it already, but it has ended.
+            // The job has already been removed, so the record is built from the event.
         }
 
         return JobRecord.Of(ended);
     }
 
-    /// <param name="knownUntil">When the last event happened before those that were missed; null when none is known.</param>
-    /// <param name="cancel">Gives it up.</param>
+    /// <summary>Publishes all finished jobs that the cluster still retains.</summary>
+    /// <param name="knownUntil">The time of the last event before the gap, or null if it is unknown.</param>
     private async Task SendKeptJobsAsync(DateTimeOffset? knownUntil, CancellationToken cancel)
     {
         DateTimeOffset now = DateTimeOffset.UtcNow;
@@ -128,7 +132,7 @@ internal sealed class JobEndRelay(RaftQueueClient client, KafkaTopic topic, IRea
         }
 
         Colored.WriteError(knownUntil is { } since
-            ? $"events from {Times.Text(since)} to {Times.Text(now)} were missed. All {sent} ended jobs that the cluster keeps were sent, {missed} of them from that time; those that it no longer keeps are missing."
-            : $"{sent} jobs that ended before {Times.Text(now)} were sent; those that the cluster no longer keeps are missing.");
+            ? $"events from {Times.Text(since)} to {Times.Text(now)} were missed. Sent all {sent} finished jobs that the cluster retains, {missed} of them from that period. Jobs that are no longer retained are missing."
+            : $"{sent} jobs that finished before {Times.Text(now)} were sent. Jobs that the cluster no longer retains are missing.");
     }
 }

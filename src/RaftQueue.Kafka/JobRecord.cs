@@ -6,29 +6,31 @@ using RaftQueue.Commands;
 
 namespace RaftQueue.Kafka;
 
-/// <summary>A job that has ended, as a record of Kafka.</summary>
+/// <summary>The Kafka record for a finished job.</summary>
 /// <param name="Job">The job's id.</param>
-/// <param name="Queue">Its queue.</param>
-/// <param name="State">How it ended: <c>succeeded</c>, <c>dead</c> or <c>cancelled</c>.</param>
-/// <param name="Version">The job's version; null where only the event is known.</param>
-/// <param name="Value">The job as JSON, with its members as the server wrote them.</param>
+/// <param name="Queue">The job's queue.</param>
+/// <param name="State">The final state: <c>succeeded</c>, <c>dead</c> or <c>cancelled</c>.</param>
+/// <param name="Version">The job's version, or null if only the event is known.</param>
+/// <param name="Value">The job as JSON, with its properties exactly as the server wrote them.</param>
 internal sealed record JobRecord(string Job, string Queue, string State, string? Version, byte[] Value)
 {
-    private const int MaxDepth = 1000; // of what the cluster has taken
+    private const int MaxDepth = 1000; // the deepest JSON that the cluster may have accepted
 
-    /// <summary>Jobs of one queue differ in it, and all records of a job are in one partition, in order.</summary>
+    /// <summary>
+    /// The record key. It spreads a queue's jobs across partitions, and keeps all records of one job in order in one partition.
+    /// </summary>
     public string Key => $"{Queue}/{Job}";
 
     public static JobRecord Of(JsonElement job, bool withPayload) =>
         Of(job, member => withPayload || member is not ("payload" or "payloadBase64"));
 
-    /// <summary>What the event tells, for a job that is not (any more) as it says.</summary>
+    /// <summary>Builds a record from the event alone, for a job that has been removed or has changed state since.</summary>
     public static JobRecord Of(JobEvent ended) =>
         Of(JsonSerializer.SerializeToElement(new { id = ended.Job, queue = ended.Queue, state = StateOf(ended), finishedAt = Times.Text(ended.At) }), static _ => true);
 
     public static string StateOf(JobEvent ended) => ended.To!.Value.ToString().ToLowerInvariant();
 
-    /// <summary>The same end without the job's content.</summary>
+    /// <summary>Returns the same record without the job's content.</summary>
     public JobRecord Shortened()
     {
         using JsonDocument job = JsonDocument.Parse(Value, new JsonDocumentOptions { MaxDepth = MaxDepth });

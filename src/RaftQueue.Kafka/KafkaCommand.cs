@@ -6,33 +6,36 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Kafka;
 
-/// <summary>The command `raftqueue-kafka`: parses, runs, and turns what happened into an exit code and one line.</summary>
+/// <summary>
+/// The <c>raftqueue-kafka</c> command. It parses the arguments, runs the relay, and reports a failure as an exit code and a
+/// one-line message.
+/// </summary>
 internal static class KafkaCommand
 {
     private static readonly TimeSpan ForEver = TimeSpan.FromDays(100_000);
 
-    private static readonly Argument<string> Address = new("TOPIC") { Description = "Where the jobs go: kafka://HOST[:PORT][,HOST…]/TOPIC." };
+    private static readonly Argument<string> Address = new("TOPIC") { Description = "The destination topic: kafka://HOST[:PORT][,HOST…]/TOPIC." };
 
-    private static readonly Option<string[]> Queues = new("--queue") { Description = "Only jobs of this queue; can be given several times.", HelpName = "NAME" };
+    private static readonly Option<string[]> Queues = new("--queue") { Description = "Publish only jobs of this queue. May be repeated.", HelpName = "NAME" };
 
-    private static readonly Option<bool> Payload = new("--payload") { Description = "With the jobs' payloads." };
+    private static readonly Option<bool> Payload = new("--payload") { Description = "Include the jobs' payloads." };
 
     private static readonly Option<string?> Positions = new("--position-topic")
     {
-        Description = "The topic that says how far the jobs are there. Default: TOPIC-position. Several relays into one topic need one each.",
+        Description = "The topic that stores the relay's position. Default: TOPIC-position. Relays that publish to the same topic each need their own.",
         HelpName = "NAME",
     };
 
     private static readonly Option<string?> Settings = new("--kafka-settings")
     {
-        Description = "A file with settings of librdkafka, a NAME=VALUE a line, such as those for TLS and passwords.",
+        Description = "A file of librdkafka settings, such as TLS options and passwords, with one NAME=VALUE per line.",
         HelpName = "FILE",
     };
 
     public static async Task<int> RunAsync(string[] args)
     {
         var cluster = new ClientSettings();
-        var root = new RootCommand("Writes each job that has ended to a topic of Kafka, at least once, until Ctrl-C.") { Address, Queues, Payload, Positions, Settings };
+        var root = new RootCommand("Publishes every finished job to a Kafka topic, at least once. Runs until Ctrl-C.") { Address, Queues, Payload, Positions, Settings };
         cluster.AddServersTo(root);
         root.SetAction((parsed, _) => RelayAsync(cluster, parsed));
         ParseResult parsed = root.Parse(args);
@@ -67,7 +70,7 @@ internal static class KafkaCommand
             Token = cluster.Token(parsed),
             CertificateAuthorities = cluster.Authorities(parsed),
             RetryFor = ForEver,
-            OnNoAnswer = error => outage.Tell(error?.Message ?? "no answer yet"),
+            OnNoAnswer = error => outage.Tell(error?.Message ?? "no response yet"),
             OnAnswerAtLast = outage.End,
         });
         using KafkaTopic topic = Open(parsed);
@@ -78,13 +81,14 @@ internal static class KafkaCommand
         }
         catch (OperationCanceledException) when (signals.Stop.IsCancellationRequested)
         {
-            // What was not confirmed is sent again by the next run.
+            // The next run sends any unconfirmed records again.
         }
 
         return ExitCode.Done;
     }
 
-    /// <exception cref="UsageException">An address or a setting makes no sense.</exception>
+    /// <summary>Creates the producer for the topic.</summary>
+    /// <exception cref="UsageException">The address or a setting is invalid.</exception>
     private static KafkaTopic Open(ParseResult parsed)
     {
         KafkaAddress address = KafkaAddress.Parse(parsed.GetValue(Address)!);
@@ -95,7 +99,7 @@ internal static class KafkaCommand
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or InvalidOperationException or ArgumentException)
         {
-            throw new UsageException($"--kafka-settings is \"{file}\", which cannot be used: {exception.Message}");
+            throw new UsageException($"cannot use the --kafka-settings file \"{file}\": {exception.Message}");
         }
     }
 

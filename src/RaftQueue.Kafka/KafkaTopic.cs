@@ -6,7 +6,8 @@ using RaftQueue.Output;
 namespace RaftQueue.Kafka;
 
 /// <summary>
-/// The topic with the ended jobs, and beside it one whose last record says up to which event they are there. Its methods are not thread-safe.
+/// Writes to the topic for finished jobs, and to a second topic whose last record stores the event position up to which jobs have
+/// been published. Not thread-safe.
 /// </summary>
 internal sealed class KafkaTopic : IDisposable
 {
@@ -22,10 +23,10 @@ internal sealed class KafkaTopic : IDisposable
     private volatile Error? _refusal;
     private volatile string? _met;
 
-    /// <param name="address">Where the topic is.</param>
-    /// <param name="positions">The other topic's name.</param>
-    /// <param name="settings">More of librdkafka's settings, by name.</param>
-    /// <exception cref="InvalidOperationException">There is no such setting, or no such value of it.</exception>
+    /// <summary>Creates the producer.</summary>
+    /// <param name="positions">The name of the position topic.</param>
+    /// <param name="settings">Additional librdkafka settings, by name.</param>
+    /// <exception cref="InvalidOperationException">A setting is unknown or has an invalid value.</exception>
     public KafkaTopic(KafkaAddress address, string positions, IDictionary<string, string> settings)
     {
         _topic = address.Topic;
@@ -33,28 +34,33 @@ internal sealed class KafkaTopic : IDisposable
         _settings = new ClientConfig(settings) { BootstrapServers = address.Brokers };
         var config = new ProducerConfig(_settings)
         {
-            // With several requests under way one that is refused can change the order under a key, or be taken for stored.
+            // With several requests in flight, a rejected request could reorder the records of a key or be mistaken for stored.
             EnableIdempotence = true,
             MaxInFlight = 1,
-            MessageTimeoutMs = 0, // for ever: a broker that is away is waited for
+            MessageTimeoutMs = 0, // no timeout, so that the producer waits for an unavailable broker
         };
-        config.Partitioner ??= Confluent.Kafka.Partitioner.Murmur2Random; // as Java's clients do
-        config.MessageMaxBytes ??= 100_000_000; // a job's payload and result may have 1 MiB each, and more by the cluster's settings
-        config.BatchSize ??= 100_000; // a broker refuses all of a batch that is too large for it
+        config.Partitioner ??= Confluent.Kafka.Partitioner.Murmur2Random; // matches the Java client
+        // a job's payload and result may each be 1 MiB, or more if the cluster is configured for it
+        config.MessageMaxBytes ??= 100_000_000;
+        config.BatchSize ??= 100_000; // a broker rejects an oversized batch as a whole
         _producer = new ProducerBuilder<string, byte[]>(config).SetErrorHandler(Remember).SetLogHandler(Ignore).Build();
     }
 
     public void Dispose()
     {
-        _producer.Flush(Patience); // the last position, for instance
+        _producer.Flush(Patience); // flushes, for example, the last position
         _producer.Dispose();
     }
 
-    /// <summary>Reads what <see cref="SavePosition"/> has saved last. Null when there is none, or another relay's.</summary>
-    /// <exception cref="KafkaException">The topic may not be read.</exception>
+    /// <summary>
+    /// Reads the position that <see cref="SavePosition"/> saved last. Returns null if there is none or it belongs to another
+    /// relay.
+    /// </summary>
+    /// <exception cref="KafkaException">The position topic cannot be read.</exception>
     public async Task<(string Event, DateTimeOffset At)?> FindPositionAsync(string relay, CancellationToken cancel)
     {
-        var config = new ConsumerConfig(_settings) { GroupId = "raftqueue-kafka", EnableAutoCommit = false }; // the group is only a formality: it is never joined
+        // the client requires a group id, but the group is never joined
+        var config = new ConsumerConfig(_settings) { GroupId = "raftqueue-kafka", EnableAutoCommit = false };
         using IConsumer<string, byte[]> consumer = new ConsumerBuilder<string, byte[]>(config).SetErrorHandler(Remember).SetLogHandler(Ignore).Build();
         while (true)
         {
@@ -72,7 +78,10 @@ internal sealed class KafkaTopic : IDisposable
         }
     }
 
-    /// <summary>Saves up to which event, and which time, all ended jobs are confirmed. It need not arrive: then some of them come again.</summary>
+    /// <summary>
+    /// Saves the event and time up to which all finished jobs are confirmed. If this record is lost, some jobs are published
+    /// again.
+    /// </summary>
     public void SavePosition(string relay, string afterEvent, DateTimeOffset at) =>
         Produce(_positions, new Message<string, byte[]> { Key = relay, Value = Encoding.UTF8.GetBytes(afterEvent), Timestamp = new Timestamp(at) }, record: null);
 
@@ -83,8 +92,11 @@ internal sealed class KafkaTopic : IDisposable
         Produce(new TopicPartition(_topic, Partition.Any), new Message<string, byte[]> { Key = record.Key, Value = record.Value, Headers = headers }, record);
     }
 
-    /// <summary>Waits until all that was sent is stored, for as long as that takes. A job that is too large for the topic is stored without its content.</summary>
-    /// <exception cref="KafkaException">Something was refused for another reason.</exception>
+    /// <summary>
+    /// Waits, without a timeout, until all sent records are stored. A job that is too large for the topic is stored without its
+    /// content.
+    /// </summary>
+    /// <exception cref="KafkaException">A record was rejected for another reason.</exception>
     public void Confirm(CancellationToken cancel)
     {
         Flush(cancel);
@@ -92,7 +104,7 @@ internal sealed class KafkaTopic : IDisposable
         _tooLarge.Clear();
         foreach (JobRecord record in tooLarge)
         {
-            Colored.WriteError($"job {record.Job} of queue {record.Queue} is too large for the topic, and is there without its content.");
+            Colored.WriteError($"job {record.Job} of queue {record.Queue} is too large for the topic and is published without its content.");
             Send(record.Shortened());
         }
 
@@ -105,7 +117,7 @@ internal sealed class KafkaTopic : IDisposable
         while (Volatile.Read(ref _unconfirmed) > 0)
         {
             if (_producer.Flush(Patience) == 0) continue;
-            _outage.Tell(_met ?? "no answer yet");
+            _outage.Tell(_met ?? "no response yet");
             cancel.ThrowIfCancellationRequested();
         }
 
@@ -149,14 +161,16 @@ internal sealed class KafkaTopic : IDisposable
         }
     }
 
-    /// <summary>That all brokers are down says less than why the last one is.</summary>
+    /// <summary>
+    /// Records the last error, except for "all brokers are down", which is less informative than the preceding error.
+    /// </summary>
     private void Remember(IClient client, Error error)
     {
         if (error.Code != ErrorCode.Local_AllBrokersDown) _met = error.Reason;
-        if (error.IsFatal) _refusal ??= error; // all that waits is refused next, without the reason
+        if (error.IsFatal) _refusal ??= error; // pending records fail next, but without this reason
     }
 
-    /// <summary>What matters of the log comes as an error, too.</summary>
+    /// <summary>Discards librdkafka's log, because everything relevant is also reported as an error.</summary>
     private static void Ignore(IClient client, LogMessage message)
     {
     }

@@ -1,6 +1,6 @@
 namespace RaftQueue.MessagePack;
 
-/// <summary>First bytes of the format: github.com/msgpack/msgpack/blob/master/spec.md.</summary>
+/// <summary>The format bytes defined by github.com/msgpack/msgpack/blob/master/spec.md.</summary>
 internal static class MessagePackCode
 {
     public const byte PositiveFixIntMax = 0x7f;

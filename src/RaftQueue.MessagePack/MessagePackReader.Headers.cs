@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace RaftQueue.MessagePack;
 
-/// <summary>The part that knows first bytes and lengths.</summary>
+/// <summary>Decodes format bytes and lengths.</summary>
 public ref partial struct MessagePackReader
 {
     private static MessagePackType TypeOf(byte code) => code switch
@@ -57,8 +57,8 @@ public ref partial struct MessagePackReader
     }
 
     /// <summary>
-    /// Measures the next value: bytes of its header, bytes of content that follow in one piece, and values nested in it (a map's
-    /// pairs count twice). True only if the content is all there and there is at least a byte for every nested value.
+    /// Measures the next value: the size of its header, the size of its contiguous content, and the number of nested values (two
+    /// per map pair). Returns true only if the content is complete and at least one byte remains for each nested value.
     /// </summary>
     private readonly bool TryPeekHeader(out int size, out int content, out long children)
     {
@@ -117,7 +117,9 @@ public ref partial struct MessagePackReader
         return true;
     }
 
-    /// <summary>The length behind the first byte: one, two or four bytes for width class 0, 1 or 2.</summary>
+    /// <summary>
+    /// Reads the length that follows the format byte. It takes one, two or four bytes for width class 0, 1 or 2.
+    /// </summary>
     private static bool TryPeekLength(ReadOnlySpan<byte> rest, int widthClass, out long length, out int size)
     {
         size = 1 + (1 << widthClass);

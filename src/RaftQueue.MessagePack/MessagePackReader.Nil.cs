@@ -1,9 +1,9 @@
 namespace RaftQueue.MessagePack;
 
-/// <summary>Values that may be nil, which stands for "not given".</summary>
+/// <summary>Reads optional values, for which nil means "not set".</summary>
 public ref partial struct MessagePackReader
 {
-    /// <summary>Null for nil.</summary>
+    /// <summary>Reads a signed integer, or null for nil.</summary>
     public bool TryReadInt64OrNil(out long? value)
     {
         value = null;
@@ -13,7 +13,7 @@ public ref partial struct MessagePackReader
         return true;
     }
 
-    /// <summary>Null for nil.</summary>
+    /// <summary>Reads an unsigned integer, or null for nil.</summary>
     public bool TryReadUInt64OrNil(out ulong? value)
     {
         value = null;
@@ -23,7 +23,7 @@ public ref partial struct MessagePackReader
         return true;
     }
 
-    /// <summary>Null for nil.</summary>
+    /// <summary>Reads a Boolean, or null for nil.</summary>
     public bool TryReadBoolOrNil(out bool? value)
     {
         value = null;
@@ -33,14 +33,14 @@ public ref partial struct MessagePackReader
         return true;
     }
 
-    /// <summary>An empty span for nil.</summary>
+    /// <summary>Reads a string, or an empty span for nil.</summary>
     public bool TryReadStringOrNil(out ReadOnlySpan<byte> utf8)
     {
         utf8 = default;
         return TryReadNil() || TryReadString(out utf8);
     }
 
-    /// <summary>An empty span for nil.</summary>
+    /// <summary>Reads a binary value, or an empty span for nil.</summary>
     public bool TryReadBinaryOrNil(out ReadOnlySpan<byte> bytes)
     {
         bytes = default;

@@ -4,34 +4,34 @@ using System.Text.Unicode;
 namespace RaftQueue.MessagePack;
 
 /// <summary>
-/// Reads MessagePack values from a span that nobody vouches for. Every method returns false when the next value is of another
-/// type, out of range, truncated or no MessagePack at all, and then has not moved. No method throws, allocates (except
-/// <see cref="TryReadText"/>) or looks beyond the span; the cost is linear in the bytes passed over. All encodings of a value
-/// are accepted, not only the smallest.
+/// Reads MessagePack values from untrusted input. Every method returns false, without advancing, if the next value has another
+/// type, is out of range, is truncated or is not valid MessagePack. No method throws, allocates (except
+/// <see cref="TryReadText"/>) or reads beyond the span, and the cost is linear in the bytes consumed. Every valid encoding of a
+/// value is accepted, not only the shortest.
 /// </summary>
 public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
 {
-    /// <summary>Arrays and maps nested deeper than this are not skipped: <see cref="TrySkip"/> returns false.</summary>
+    /// <summary>The maximum nesting depth of arrays and maps that <see cref="TrySkip"/> accepts.</summary>
     public const int MaxDepth = 64;
 
     private readonly ReadOnlySpan<byte> _data = data;
     private int _position;
 
-    /// <summary>Bytes passed over so far.</summary>
+    /// <summary>The number of bytes consumed so far.</summary>
     public readonly int Position => _position;
 
-    /// <summary>Bytes from here to the end.</summary>
+    /// <summary>The number of unread bytes.</summary>
     public readonly int Remaining => _data.Length - _position;
 
     public readonly bool IsAtEnd => _position == _data.Length;
 
-    /// <summary>What stands next; the value itself may still turn out truncated.</summary>
+    /// <summary>The type of the next value, which may still turn out to be truncated.</summary>
     public readonly MessagePackType NextType => IsAtEnd ? MessagePackType.End : TypeOf(_data[_position]);
 
-    /// <summary>The first byte of the next value; at the end one that begins no value.</summary>
+    /// <summary>The format byte of the next value or, at the end of the input, a byte that starts no valid value.</summary>
     private readonly byte NextCode => (uint)_position < (uint)_data.Length ? _data[_position] : MessagePackCode.NeverUsed;
 
-    /// <summary>Passes over a nil if one stands next.</summary>
+    /// <summary>Consumes the next value if it is nil.</summary>
     public bool TryReadNil()
     {
         if (NextCode != MessagePackCode.Nil) return false;
@@ -47,10 +47,10 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
         return true;
     }
 
-    /// <summary>False also for an integer above <see cref="long.MaxValue"/>.</summary>
+    /// <summary>Reads a signed integer. Returns false if it exceeds <c>long.MaxValue</c>.</summary>
     public bool TryReadInt64(out long value)
     {
-        // Most numbers are short. This much is inlined into callers, and the rest is not.
+        // Most integers fit in one byte, so only this fast path is inlined into callers.
         if (NextCode > MessagePackCode.PositiveFixIntMax) return TryReadLongInt64(out value);
         value = _data[_position++];
         return true;
@@ -69,7 +69,7 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
         return false;
     }
 
-    /// <summary>False also for a negative integer.</summary>
+    /// <summary>Reads an unsigned integer. Returns false if it is negative.</summary>
     public bool TryReadUInt64(out ulong value)
     {
         if (TryPeekInteger(out value, out bool negative, out int size) && !negative)
@@ -82,7 +82,7 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
         return false;
     }
 
-    /// <summary>False also for an integer that does not fit.</summary>
+    /// <summary>Reads an integer. Returns false if it does not fit in 32 bits.</summary>
     public bool TryReadInt32(out int value)
     {
         int start = _position;
@@ -97,7 +97,7 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
         return false;
     }
 
-    /// <summary>A float of either size. Integers are not converted.</summary>
+    /// <summary>Reads a 32-bit or 64-bit float. Integers are not converted.</summary>
     public bool TryReadDouble(out double value)
     {
         value = 0;
@@ -118,7 +118,7 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
         }
     }
 
-    /// <summary>The bytes of a string, a part of the span that is read; not checked to be UTF-8.</summary>
+    /// <summary>Reads a string as a slice of the input, without validating it as UTF-8.</summary>
     public bool TryReadString(out ReadOnlySpan<byte> utf8)
     {
         int length = NextCode - MessagePackCode.FixString;
@@ -128,7 +128,7 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
         return true;
     }
 
-    /// <summary>A string as text. Allocates. False for a string that is not valid UTF-8.</summary>
+    /// <summary>Reads a string into a newly allocated <c>string</c>. Returns false if it is not valid UTF-8.</summary>
     public bool TryReadText(out string? text)
     {
         int start = _position;
@@ -144,13 +144,13 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
         return true;
     }
 
-    /// <summary>The bytes of a binary, a part of the span that is read.</summary>
+    /// <summary>Reads a binary value as a slice of the input.</summary>
     public bool TryReadBinary(out ReadOnlySpan<byte> bytes) => TryTakeContent(MessagePackType.Binary, out bytes);
 
-    /// <summary>The number of values that follow; never more than there are bytes left.</summary>
+    /// <summary>Reads the number of array elements, which never exceeds the number of remaining bytes.</summary>
     public bool TryReadArrayHeader(out int count) => TryTakeHeader(MessagePackType.Array, out count);
 
-    /// <summary>The number of pairs that follow; never more than half the bytes left.</summary>
+    /// <summary>Reads the number of map pairs, which never exceeds half the number of remaining bytes.</summary>
     public bool TryReadMapHeader(out int count)
     {
         bool taken = TryTakeHeader(MessagePackType.Map, out int values);
@@ -158,7 +158,9 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
         return taken;
     }
 
-    /// <summary>The whole next value, whatever it is, as the bytes that encode it. Same bound on depth as <see cref="TrySkip"/>.</summary>
+    /// <summary>
+    /// Reads the encoded bytes of the next value, of any type. The depth limit of <see cref="TrySkip"/> applies.
+    /// </summary>
     public bool TryReadRaw(out ReadOnlySpan<byte> encoded)
     {
         int start = _position;
@@ -167,7 +169,9 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
         return taken;
     }
 
-    /// <summary>Passes over the next value with everything in it. False when it is nested deeper than <see cref="MaxDepth"/>.</summary>
+    /// <summary>
+    /// Skips the next value, including nested values. Returns false if it is nested deeper than <see cref="MaxDepth"/>.
+    /// </summary>
     public bool TrySkip()
     {
         if (TryReadNil()) return true;

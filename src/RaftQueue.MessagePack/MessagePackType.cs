@@ -1,9 +1,9 @@
 namespace RaftQueue.MessagePack;
 
-/// <summary>What kind of value stands next, whatever its size class.</summary>
+/// <summary>The type of a MessagePack value, regardless of its encoded size.</summary>
 public enum MessagePackType
 {
-    /// <summary>No byte is left.</summary>
+    /// <summary>The end of the input.</summary>
     End,
     Nil,
     Bool,

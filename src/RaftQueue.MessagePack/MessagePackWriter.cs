@@ -4,8 +4,9 @@ using System.Text;
 namespace RaftQueue.MessagePack;
 
 /// <summary>
-/// Writes MessagePack values to a buffer, each in its smallest encoding. Nothing is held back: what a call wrote is in the
-/// buffer when it returns. It does not count: an array header of n must be followed by n values, a map header by n pairs.
+/// Writes MessagePack values to a buffer, each in its shortest encoding. The writer does no buffering of its own, so the output
+/// is in the buffer when a call returns. It does not validate counts: the caller must follow an array header of n with n values,
+/// and a map header with n pairs.
 /// </summary>
 public readonly ref struct MessagePackWriter(PooledBuffer output)
 {
@@ -60,7 +61,7 @@ public readonly ref struct MessagePackWriter(PooledBuffer output)
         else WriteLength(MessagePackCode.String16, MessagePackCode.String32, utf8Bytes);
     }
 
-    /// <summary><paramref name="count"/> values follow.</summary>
+    /// <summary>Writes an array header, which must be followed by <paramref name="count"/> values.</summary>
     public void WriteArrayHeader(int count)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(count);
@@ -68,7 +69,7 @@ public readonly ref struct MessagePackWriter(PooledBuffer output)
         else WriteLength(MessagePackCode.Array16, MessagePackCode.Array32, count);
     }
 
-    /// <summary><paramref name="count"/> pairs of key and value follow.</summary>
+    /// <summary>Writes a map header, which must be followed by <paramref name="count"/> key-value pairs.</summary>
     public void WriteMapHeader(int count)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(count);
@@ -76,7 +77,7 @@ public readonly ref struct MessagePackWriter(PooledBuffer output)
         else WriteLength(MessagePackCode.Map16, MessagePackCode.Map32, count);
     }
 
-    /// <summary>Bytes as they are: values that are encoded already, or what a header announced.</summary>
+    /// <summary>Writes bytes unchanged, either already encoded values or the content that belongs to a header.</summary>
     public void WriteRaw(ReadOnlySpan<byte> encoded)
     {
         if (!encoded.IsEmpty) output.Write(encoded);
@@ -99,7 +100,7 @@ public readonly ref struct MessagePackWriter(PooledBuffer output)
         else WriteNumber(code32, length);
     }
 
-    /// <summary>A first byte and the number behind it, big endian.</summary>
+    /// <summary>Writes a format byte followed by a big-endian number.</summary>
     private void WriteNumber<T>(byte code, T value)
         where T : IBinaryInteger<T>
     {

@@ -3,28 +3,29 @@ using System.Buffers;
 namespace RaftQueue.MessagePack;
 
 /// <summary>
-/// A growing buffer on pooled arrays, those over 1 MiB aside, made to be reused: <see cref="Clear()"/> keeps the array.
-/// One owner at a time, not thread-safe. Spans and memories taken from it are valid until the next write,
-/// <see cref="Clear()"/> or <see cref="Dispose"/>.
+/// A reusable, growable buffer. Arrays of up to 1 MiB come from the shared pool, and <see cref="Clear()"/> keeps the current
+/// array. Not thread-safe. Spans and memories obtained from the buffer are valid until the next write, <see cref="Clear()"/> or
+/// <see cref="Dispose"/>.
 /// </summary>
 public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
 {
-    /// <summary>The bound of a buffer that was given none: 64 MiB.</summary>
+    /// <summary>The default size limit, 64 MiB.</summary>
     public const int DefaultMaxBytes = 64 * 1024 * 1024;
 
     private const int SmallestArray = 256;
 
     /// <summary>
-    /// Larger arrays are made anew and left to the collector: the shared pool keeps dozens of each size for every core, which for
-    /// these would be gigabytes after one burst of the largest bodies.
+    /// Larger arrays are allocated directly and left to the garbage collector. The shared pool retains dozens of arrays of each
+    /// size per core, which would amount to gigabytes after one burst of the largest request bodies.
     /// </summary>
     private const int LargestPooledArray = 1024 * 1024;
 
     private byte[] _array;
     private int _length;
 
-    /// <param name="initialBytes">Room before the first growth.</param>
-    /// <param name="maxBytes">Bound on <see cref="Length"/>.</param>
+    /// <summary>Creates an empty buffer.</summary>
+    /// <param name="initialBytes">The initial capacity.</param>
+    /// <param name="maxBytes">The upper bound for <see cref="Length"/>.</param>
     public PooledBuffer(int initialBytes = 4096, int maxBytes = DefaultMaxBytes)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(initialBytes);
@@ -33,20 +34,26 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
         _array = Rent(Math.Clamp(initialBytes, SmallestArray, Math.Max(SmallestArray, maxBytes)));
     }
 
-    /// <summary>Bound on <see cref="Length"/>; a write beyond it throws, so callers ask <see cref="HasRoomFor"/> first.</summary>
+    /// <summary>
+    /// The upper bound for <see cref="Length"/>. A write beyond it throws, so callers should check <see cref="HasRoomFor"/>
+    /// first.
+    /// </summary>
     public int MaxBytes { get; }
 
-    /// <summary>Bytes written.</summary>
+    /// <summary>The number of bytes written.</summary>
     public int Length => _length;
 
     public ReadOnlySpan<byte> WrittenSpan => _array.AsSpan(0, _length);
 
     public ReadOnlyMemory<byte> WrittenMemory => _array.AsMemory(0, _length);
 
-    /// <summary>Whether <paramref name="bytes"/> more stay within <see cref="MaxBytes"/>.</summary>
+    /// <summary>Returns whether another <paramref name="bytes"/> bytes fit within <see cref="MaxBytes"/>.</summary>
     public bool HasRoomFor(int bytes) => bytes <= MaxBytes - _length;
 
-    /// <summary>Makes room for <paramref name="bytes"/> more at once, where growing step by step would leave smaller arrays behind.</summary>
+    /// <summary>
+    /// Ensures capacity for another <paramref name="bytes"/> bytes in one step, which avoids the intermediate arrays of
+    /// incremental growth.
+    /// </summary>
     public void Reserve(int bytes)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(bytes);
@@ -54,10 +61,10 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
         if (bytes > _array.Length - _length) MoveTo(_length + bytes);
     }
 
-    /// <summary>Forgets what was written and keeps the array.</summary>
+    /// <summary>Discards the content and keeps the array.</summary>
     public void Clear() => _length = 0;
 
-    /// <summary>Forgets what was written, and gives the array back if it has more than <paramref name="keptBytes"/>.</summary>
+    /// <summary>Discards the content, and releases the array if it is larger than <paramref name="keptBytes"/>.</summary>
     public void Clear(int keptBytes)
     {
         _length = 0;
@@ -67,7 +74,8 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
     }
 
     /// <summary>
-    /// What was written, for ever; the buffer is empty afterwards. A long array goes along, unless much of it is unused; the rest is copied.
+    /// Transfers ownership of the content to the caller and empties the buffer. A large, mostly used array is handed over as is;
+    /// otherwise the content is copied.
     /// </summary>
     public ReadOnlyMemory<byte> Detach()
     {
@@ -86,7 +94,7 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
         return written;
     }
 
-    /// <summary>Takes back everything behind <paramref name="length"/>, which is at most <see cref="Length"/>.</summary>
+    /// <summary>Discards everything after <paramref name="length"/>, which must not exceed <see cref="Length"/>.</summary>
     public void Truncate(int length)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(length);
@@ -94,7 +102,7 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
         _length = length;
     }
 
-    /// <summary>Written bytes, to be filled in afterwards (a length in front of what it counts).</summary>
+    /// <summary>Returns written bytes for overwriting, for example to fill in a length prefix.</summary>
     public Span<byte> Patch(int offset, int length)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan((long)offset + length, _length, nameof(length));
@@ -118,7 +126,7 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
     {
         ArgumentOutOfRangeException.ThrowIfNegative(count);
         if (count > Math.Min(_array.Length, MaxBytes) - _length)
-            throw new InvalidOperationException("More was written than there was room for.");
+            throw new InvalidOperationException("Cannot advance past the end of the buffer.");
         _length += count;
     }
 
@@ -134,7 +142,7 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
         return _array.AsSpan(_length);
     }
 
-    /// <summary>Gives the array back. Idempotent.</summary>
+    /// <summary>Releases the array. Idempotent.</summary>
     public void Dispose()
     {
         if (IsDisposed) return;
@@ -161,7 +169,7 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
         MoveTo((int)size);
     }
 
-    private InvalidOperationException Full(int wanted) => new($"The buffer is full: {_length} + {wanted} bytes, at most {MaxBytes}.");
+    private InvalidOperationException Full(int wanted) => new($"The buffer is full: {_length} + {wanted} bytes exceeds the limit of {MaxBytes}.");
 
     private void MoveTo(int size)
     {

@@ -7,26 +7,31 @@ using RaftQueue.Client;
 namespace RaftQueue.Outbox;
 
 /// <summary>
-/// Enqueues jobs in transactions of the program's own database: a job is enqueued if and only if its transaction commits, a moment later. It writes them to a
-/// table (<see cref="OutboxSchema"/>), from which an <see cref="OutboxRelay"/> hands them to the cluster. Thread-safe.
+/// Enqueues jobs within transactions of the application's own database (the transactional outbox pattern). A job is enqueued if
+/// and only if its transaction commits, shortly after the commit. Jobs are written to a table (see <see cref="OutboxSchema"/>),
+/// from which an <see cref="OutboxRelay"/> forwards them to the cluster. Thread-safe.
 /// </summary>
-/// <param name="client">Of the cluster that the relay hands them to. Nothing is sent with it here: the cluster may be away.</param>
+/// <param name="client">
+/// A client for the cluster to which the relay forwards jobs. This class sends no requests with it, so the cluster may be
+/// unavailable.
+/// </param>
 public sealed class JobOutbox(RaftQueueClient client)
 {
     /// <summary>
-    /// Enqueues any object as JSON: <c>await outbox.EnqueueAsync(connection, transaction, "mail", new Mail("ada@example.org"))</c>. The job's
-    /// <see cref="JobSettings.Type"/> is the name of the object's type, as with <see cref="RaftQueueClient.EnqueueAsync{T}(string, T, NewJob?, CancellationToken)"/>.
+    /// Enqueues a job with any object as its JSON payload. Example: <c>await outbox.EnqueueAsync(connection, transaction, "mail",
+    /// new Mail("ada@example.org"))</c>. The job's <see cref="JobSettings.Type"/> is the name of the object's type, as with
+    /// <see cref="RaftQueueClient.EnqueueAsync{T}(string, T, NewJob?, CancellationToken)"/>.
     /// </summary>
-    /// <param name="connection">The connection that has the transaction.</param>
-    /// <param name="transaction">The transaction that changes the program's data.</param>
-    /// <param name="queue">The queue; created when it does not exist.</param>
-    /// <param name="payload">Written as <see cref="RaftQueueClientOptions.Json"/> says.</param>
-    /// <param name="options">All else that the job is to have.</param>
-    /// <param name="cancel">Ends the waiting for the database.</param>
+    /// <param name="connection">The connection on which the transaction is open.</param>
+    /// <param name="transaction">The transaction that changes the application's data.</param>
+    /// <param name="queue">The name of the queue, which is created if it does not exist.</param>
+    /// <param name="payload">The payload, which is serialized with <see cref="RaftQueueClientOptions.Json"/>.</param>
+    /// <param name="options">Additional job options.</param>
+    /// <param name="cancel">Cancels the wait for the database.</param>
     /// <exception cref="ArgumentException">
     /// <see cref="NewJob.DependsOn"/> contains a <c>#name</c> reference instead of a job id.
     /// </exception>
-    /// <exception cref="DbException">The database did not take it: roll the transaction back.</exception>
+    /// <exception cref="DbException">The database rejected the insert. Roll the transaction back.</exception>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
     public Task EnqueueAsync<T>(
         DbConnection connection, DbTransaction transaction, string queue, T payload, NewJob? options = null, CancellationToken cancel = default) =>
@@ -34,7 +39,7 @@ public sealed class JobOutbox(RaftQueueClient client)
 
     /// <summary>Enqueues a job.</summary>
     /// <inheritdoc cref="EnqueueAsync{T}(DbConnection, DbTransaction, string, T, NewJob?, CancellationToken)"/>
-    [OverloadResolutionPriority(1)] // a NewJob is never a payload
+    [OverloadResolutionPriority(1)] // ensures that a NewJob is never treated as a payload
     public async Task EnqueueAsync(DbConnection connection, DbTransaction transaction, string queue, NewJob job, CancellationToken cancel = default)
     {
         ArgumentNullException.ThrowIfNull(connection);
@@ -51,7 +56,7 @@ public sealed class JobOutbox(RaftQueueClient client)
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
     internal Task<string> ToTextAsync<T>(string queue, T payload, NewJob? options) => ToTextAsync(queue, client.ToJob(payload, options));
 
-    /// <summary>What stands in the column <c>job</c>: the job as the HTTP API takes it.</summary>
+    /// <summary>Returns the value for the <c>job</c> column, which is the job in the format of the HTTP API.</summary>
     internal async Task<string> ToTextAsync(string queue, NewJob job)
     {
         ArgumentNullException.ThrowIfNull(queue);

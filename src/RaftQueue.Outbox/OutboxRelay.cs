@@ -6,12 +6,15 @@ using RaftQueue.Client;
 namespace RaftQueue.Outbox;
 
 /// <summary>
-/// Hands the jobs of an outbox to the cluster, in the order of their rows, and deletes the rows. Each committed row becomes exactly one job, whatever is killed
-/// meanwhile. Of several relays for one outbox one works, and another takes its place when it ends.
+/// Forwards the jobs in an outbox to the cluster in row order, and then deletes the rows. Each committed row becomes exactly one
+/// job, even if any process crashes along the way. If several relays run for one outbox, one is active and another takes over
+/// when it stops.
 /// </summary>
-/// <param name="database">PostgreSQL, MariaDB or MySQL with the tables of <see cref="OutboxSchema"/>.</param>
-/// <param name="client">Of the cluster.</param>
-/// <param name="logger">Told once when the database, the cluster or a queue cannot be used, and once when it can again.</param>
+/// <param name="database">A PostgreSQL, MariaDB or MySQL database with the tables of <see cref="OutboxSchema"/>.</param>
+/// <param name="client">A client for the cluster.</param>
+/// <param name="logger">
+/// Receives one message when the database, the cluster or a queue becomes unavailable, and one when it recovers.
+/// </param>
 public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, ILogger logger)
 {
     private const int QueuesAtOnce = 8;
@@ -21,20 +24,27 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan LongPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>So that a database which hears nothing of its relay need not wait for long to let another one in.</summary>
+    /// <summary>
+    /// Bounds the time between database calls, so that the database can use a short idle timeout to detect a dead relay and admit
+    /// another.
+    /// </summary>
     private static readonly TimeSpan LongestRound = TimeSpan.FromSeconds(10);
 
-    /// <summary>A relay that is told to stop still hears what became of its requests, so that no row is left whose job is enqueued.</summary>
+    /// <summary>
+    /// How long a stopping relay waits for responses to its requests, so that it can delete the rows whose jobs were enqueued.
+    /// </summary>
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
 
     private readonly RowSender _sender = new(client);
     private readonly RelayLog _log = new(logger);
     private readonly Dictionary<string, long> _heldUntil = new(StringComparer.Ordinal);
 
-    /// <summary>Works until it is told to stop, and waits for a database or a cluster that is away.</summary>
+    /// <summary>
+    /// Runs until <paramref name="stop"/> is cancelled, retrying while the database or the cluster is unavailable.
+    /// </summary>
     public Task RunAsync(CancellationToken stop) => RunAsync(untilEmpty: false, stop);
 
-    /// <summary>Works until the outbox is empty.</summary>
+    /// <summary>Runs until the outbox is empty or <paramref name="stop"/> is cancelled.</summary>
     public Task DrainAsync(CancellationToken stop) => RunAsync(untilEmpty: true, stop);
 
     private async Task RunAsync(bool untilEmpty, CancellationToken stop)
@@ -97,7 +107,7 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
         }
     }
 
-    /// <summary>False when the cluster does not answer.</summary>
+    /// <summary>Sends the rows, grouped by queue. Returns false if the cluster is unavailable.</summary>
     private async Task<bool> SendAsync(IReadOnlyList<OutboxRow> rows, CancellationToken stop, CancellationToken abort)
     {
         using var round = CancellationTokenSource.CreateLinkedTokenSource(stop);

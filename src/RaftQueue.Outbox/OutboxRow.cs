@@ -3,17 +3,20 @@ using System.Text.Json;
 
 namespace RaftQueue.Outbox;
 
-/// <summary>A row on its way to the cluster.</summary>
+/// <summary>An outbox row that is being forwarded to the cluster.</summary>
 internal sealed class OutboxRow
 {
     /// <summary>A ref is scoped to one request, and rows share a request only by coincidence.</summary>
     public const string RefsNotAllowed =
         "A job in an outbox cannot have a ref or depend on one (#name). Use job ids in dependsOn.";
 
-    /// <summary>How deep jobs may be nested is the cluster's to say.</summary>
+    /// <summary>Deliberately generous, because the cluster enforces the actual nesting limit.</summary>
     private const int MaxDepth = 1000;
 
-    /// <summary>A relay may be away for so long between an enqueue and the deletion of its rows without making a job twice.</summary>
+    /// <summary>
+    /// The deduplication window. A relay may be down for this long between enqueuing a job and deleting its row without creating
+    /// a duplicate.
+    /// </summary>
     private static readonly TimeSpan Window = TimeSpan.FromDays(7);
 
     public OutboxRow(long id, string key, string queue, string job)
@@ -21,34 +24,36 @@ internal sealed class OutboxRow
         Id = id;
         Key = "outbox:" + key;
         Queue = queue;
-        if (queue is "" or "." or "..") Refusal = "No request can name this queue."; // such parts of an address vanish
+        // URL normalization removes these path segments
+        if (queue is "" or "." or "..") Refusal = "The queue name is invalid because it cannot be used in a URL.";
         try
         {
             Json = WithUnique(Encoding.UTF8.GetBytes(job));
         }
-        catch (Exception exception) when (exception is JsonException or InvalidOperationException) // the latter for half a surrogate pair in a name
+        // the latter is thrown for a lone surrogate in a property name
+        catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
-            Refusal = $"The job is no JSON object: {exception.Message}";
+            Refusal = $"The job is not a JSON object: {exception.Message}";
         }
     }
 
     public long Id { get; }
 
-    /// <summary>By which the cluster knows the row again when it comes twice.</summary>
+    /// <summary>The key by which the cluster deduplicates the row if it is sent twice.</summary>
     public string Key { get; }
 
     public string Queue { get; }
 
-    /// <summary>The job as it is sent.</summary>
+    /// <summary>The job's JSON as it is sent to the cluster.</summary>
     public byte[] Json { get; } = [];
 
-    /// <summary>The job has a <c>unique</c> of its own, and so cannot have the relay's.</summary>
+    /// <summary>Whether the job has its own <c>unique</c> option, in which case the relay cannot add one.</summary>
     public bool HasOwnUnique { get; private set; }
 
-    /// <summary>The job is in the cluster.</summary>
+    /// <summary>Whether the cluster has accepted the job.</summary>
     public bool IsEnqueued { get; set; }
 
-    /// <summary>Why the cluster will never take it; null while that is not known.</summary>
+    /// <summary>Why the job was permanently rejected, or null if it has not been.</summary>
     public string? Refusal { get; set; }
 
     /// <summary>
@@ -68,12 +73,13 @@ internal sealed class OutboxRow
         return false;
     }
 
-    /// <exception cref="JsonException">It is no JSON object.</exception>
+    /// <summary>Returns the job with the relay's <c>unique</c> option added, unless it has its own.</summary>
+    /// <exception cref="JsonException">The job is not a JSON object.</exception>
     private byte[] WithUnique(byte[] job)
     {
         var reader = new Utf8JsonReader(job, new JsonReaderOptions { MaxDepth = MaxDepth });
         reader.Read();
-        if (reader.TokenType != JsonTokenType.StartObject) throw new JsonException("It is another value.");
+        if (reader.TokenType != JsonTokenType.StartObject) throw new JsonException("Found another JSON type.");
         int start = (int)reader.BytesConsumed;
         bool isEmpty = true;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
@@ -84,7 +90,7 @@ internal sealed class OutboxRow
             reader.Skip();
         }
 
-        reader.Read(); // throws if something follows
+        reader.Read(); // throws if there is trailing content
         if (HasOwnUnique) return job;
         string unique = $$"""{"unique":{"key":{{JsonSerializer.Serialize(Key)}},"until":"window","windowMs":{{Window.TotalMilliseconds}}}{{(isEmpty ? "" : ",")}}""";
         return [.. Encoding.UTF8.GetBytes(unique), .. job.AsSpan(start)];

@@ -1,12 +1,12 @@
 namespace RaftQueue.Outbox;
 
 /// <summary>
-/// The tables, as SQL for a migration: <c>raftqueue_outbox</c> holds the jobs that the relay has not handed over yet, <c>raftqueue_outbox_failed</c> those that
-/// the cluster refused, with the reason.
+/// The SQL that creates the outbox tables, for use in a migration. <c>raftqueue_outbox</c> holds the jobs that the relay has not
+/// forwarded yet, and <c>raftqueue_outbox_failed</c> holds the jobs that the cluster rejected, with the reason.
 /// </summary>
 public static class OutboxSchema
 {
-    /// <summary>For PostgreSQL 13 and later.</summary>
+    /// <summary>The schema for PostgreSQL 13 and later.</summary>
     public const string PostgreSql = """
         create table raftqueue_outbox (
           id bigint generated always as identity primary key,
@@ -25,7 +25,7 @@ public static class OutboxSchema
         );
         """;
 
-    /// <summary>For MariaDB 10.6 and MySQL 8.0.16, and later.</summary>
+    /// <summary>The schema for MariaDB 10.6 and later, and for MySQL 8.0.16 and later.</summary>
     public const string MySql = """
         create table raftqueue_outbox (
           id bigint not null auto_increment primary key,

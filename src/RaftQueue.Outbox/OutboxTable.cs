@@ -4,16 +4,17 @@ using System.Globalization;
 namespace RaftQueue.Outbox;
 
 /// <summary>
-/// The outbox over one connection, for a relay. No transaction is open while the cluster is asked: a row that is read again is known to the cluster by its key.
+/// A relay's access to the outbox table over one connection. No transaction is open during requests to the cluster, because the
+/// cluster deduplicates a row that is sent again by its key.
 /// </summary>
 internal sealed class OutboxTable : IAsyncDisposable
 {
     private const int MostRows = 500;
-    private const int MostLetters = 2 << 20; // up to 6 MiB; a request may have 8
+    private const int MostLetters = 2 << 20; // at most 6 MiB of UTF-8; the request limit is 8 MiB
 
     /// <summary>
-    /// One relay at a time keeps others from doing the same work; nothing depends on it. The server gives the lock free when it has heard nothing for two minutes,
-    /// as of a relay whose machine is gone.
+    /// The lock only keeps other relays from duplicating work; correctness does not depend on it. The server releases it after
+    /// two idle minutes, for example if the relay's machine has failed.
     /// </summary>
     private const string LockPostgreSql = """
         select set_config(name, '120000', false) from pg_settings where name = 'idle_session_timeout';
@@ -27,10 +28,9 @@ internal sealed class OutboxTable : IAsyncDisposable
 
     private OutboxTable(DbConnection connection) => _connection = connection;
 
-    /// <summary>The database's name.</summary>
     public string Database => _connection.Database;
 
-    /// <summary>The last read has left rows behind.</summary>
+    /// <summary>Whether the last read may have left rows unread.</summary>
     public bool HasMore { get; private set; }
 
     public static async Task<OutboxTable> OpenAsync(DbDataSource database, CancellationToken cancel) =>
@@ -38,7 +38,7 @@ internal sealed class OutboxTable : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _connection.DisposeAsync();
 
-    /// <summary>False while another relay has the lock. It lasts as long as the connection.</summary>
+    /// <summary>Acquires the relay lock for the lifetime of the connection. Returns false if another relay holds it.</summary>
     public async Task<bool> TryLockAsync(CancellationToken cancel)
     {
         await using DbCommand version = Command("select version()");
@@ -49,7 +49,7 @@ internal sealed class OutboxTable : IAsyncDisposable
         return await reader.ReadAsync(cancel).ConfigureAwait(false) && Convert.ToInt64(reader.GetValue(0), CultureInfo.InvariantCulture) == 1;
     }
 
-    /// <summary>How long the oldest row has been there; zero when there is none.</summary>
+    /// <summary>Returns the age of the oldest row, or zero if the outbox is empty.</summary>
     public async Task<TimeSpan> GetLagAsync(CancellationToken cancel)
     {
         await using DbCommand command = Command("select current_timestamp(6), created_at from raftqueue_outbox order by id limit 1");
@@ -57,9 +57,8 @@ internal sealed class OutboxTable : IAsyncDisposable
         return await reader.ReadAsync(cancel).ConfigureAwait(false) ? reader.GetDateTime(0) - reader.GetDateTime(1) : TimeSpan.Zero;
     }
 
-    /// <summary>The oldest rows, as many as a request can hold.</summary>
-    /// <param name="without">Queues that take no jobs at the moment.</param>
-    /// <param name="cancel">Ends the waiting.</param>
+    /// <summary>Reads the oldest rows, as many as fit in one request.</summary>
+    /// <param name="without">Queues to skip because they currently accept no jobs.</param>
     public async Task<IReadOnlyList<OutboxRow>> ReadAsync(IReadOnlyCollection<string> without, CancellationToken cancel)
     {
         await using DbCommand command = Command("");
@@ -78,11 +77,15 @@ internal sealed class OutboxTable : IAsyncDisposable
         }
 
         HasMore = letters >= MostLetters || rows.Count == _most;
-        _most = letters >= MostLetters ? rows.Count : Math.Min(MostRows, _most * 2); // else each read would bring large jobs again that it cannot use yet
+        // otherwise every read would fetch large jobs that do not fit yet
+        _most = letters >= MostLetters ? rows.Count : Math.Min(MostRows, _most * 2);
         return rows;
     }
 
-    /// <summary>Deletes rows by their ids alone: where a range is searched, MariaDB waits for whoever has just written to it.</summary>
+    /// <summary>
+    /// Deletes rows by their exact ids, because a range scan makes MariaDB wait for transactions that have just written to the
+    /// range.
+    /// </summary>
     public async Task DeleteAsync(IEnumerable<OutboxRow> rows)
     {
         string ids = string.Join(',', rows.Select(row => row.Id));
@@ -91,7 +94,7 @@ internal sealed class OutboxTable : IAsyncDisposable
         await command.ExecuteNonQueryAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Moves a row to the table of those that failed, with its <see cref="OutboxRow.Refusal"/>.</summary>
+    /// <summary>Moves a row to the table of failed jobs, together with its <see cref="OutboxRow.Refusal"/>.</summary>
     public async Task SetAsideAsync(OutboxRow row)
     {
         await using DbTransaction transaction = await _connection.BeginTransactionAsync().ConfigureAwait(false);

@@ -7,19 +7,20 @@ using RaftQueue.Outbox;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Registers an outbox.</summary>
+/// <summary>Extension methods that register the outbox with dependency injection.</summary>
 public static class RaftQueueOutboxServices
 {
     /// <summary>
-    /// Registers a <see cref="JobOutbox"/>, and runs an <see cref="OutboxRelay"/> beside the program. Needs
-    /// <see cref="RaftQueueServices.AddRaftQueue(IServiceCollection, string[])"/> as well.
+    /// Registers a <see cref="JobOutbox"/> and runs an <see cref="OutboxRelay"/> as a hosted service. Requires
+    /// <see cref="RaftQueueServices.AddRaftQueue(IServiceCollection, string[])"/>.
     /// </summary>
-    /// <param name="services">The program's services.</param>
+    /// <param name="services">The application's service collection.</param>
     /// <param name="database">
-    /// Where the outbox is: <c>_ => NpgsqlDataSource.Create("Host=…")</c> or <c>_ => new MySqlDataSource("Server=…")</c>. Absent: the program's
-    /// <see cref="DbDataSource"/>, as <c>AddNpgsqlDataSource</c> and <c>AddMySqlDataSource</c> register one.
+    /// Returns the database that contains the outbox, for example <c>_ => NpgsqlDataSource.Create("Host=…")</c> or <c>_ => new
+    /// MySqlDataSource("Server=…")</c>. The default is the application's <see cref="DbDataSource"/>, as registered by
+    /// <c>AddNpgsqlDataSource</c> or <c>AddMySqlDataSource</c>.
     /// </param>
-    /// <param name="relay">False where something else runs it, such as <c>raftqueue relay</c>.</param>
+    /// <param name="relay">Pass false if the relay runs elsewhere, for example as <c>raftqueue relay</c>.</param>
     public static IServiceCollection AddRaftQueueOutbox(this IServiceCollection services, Func<IServiceProvider, DbDataSource>? database = null, bool relay = true)
     {
         services.AddLogging();

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace RaftQueue.Outbox;
 
-/// <summary>Runs a relay for as long as the program runs.</summary>
+/// <summary>Runs a relay for the lifetime of the application.</summary>
 internal sealed class RelayService(OutboxRelay relay, ILogger logger) : BackgroundService
 {
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(30);
@@ -18,8 +18,8 @@ internal sealed class RelayService(OutboxRelay relay, ILogger logger) : Backgrou
             }
             catch (Exception exception)
             {
-                // An exception in a hosted service would end the program.
-                logger.LogError(exception, "The relay of the outbox has failed, and begins again in half a minute");
+                // An unhandled exception in a hosted service would stop the application.
+                logger.LogError(exception, "The outbox relay failed and will restart in 30 seconds");
                 await Task.Delay(PauseAfterFailure, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }

@@ -3,23 +3,24 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Outbox;
 
-/// <summary>Enqueues rows, and finds out which of them the cluster will never take.</summary>
+/// <summary>Enqueues outbox rows and identifies those that the cluster rejects permanently.</summary>
 internal sealed class RowSender(RaftQueueClient client)
 {
     /// <summary>
-    /// Enqueues rows of one queue, in their order. Returns why it had to stop before the last, if it had to: the queue is full, say, or the cluster away. The rows
-    /// tell what became of each; without <see cref="OutboxRow.IsEnqueued"/> and <see cref="OutboxRow.Refusal"/> that is open, and they are to be sent again.
+    /// Enqueues the rows of one queue in order. Returns the error that stopped it early, such as a full queue or an unavailable
+    /// cluster, or null. Each row records its own outcome; a row with neither <see cref="OutboxRow.IsEnqueued"/> nor
+    /// <see cref="OutboxRow.Refusal"/> set must be sent again.
     /// </summary>
-    /// <param name="rows">The rows.</param>
-    /// <param name="stop">Lets it begin no further request.</param>
-    /// <param name="abort">Ends the waiting for an answer.</param>
+    /// <param name="stop">Prevents further requests from starting.</param>
+    /// <param name="abort">Cancels the wait for a response.</param>
     public async Task<RaftQueueException?> TrySendAsync(IReadOnlyList<OutboxRow> rows, CancellationToken stop, CancellationToken abort)
     {
         try
         {
             for (int i = 0; i < rows.Count && !stop.IsCancellationRequested;)
             {
-                // Only without a key of the relay's own does a repeat have to be the same request: such a row goes alone.
+                // A row with its own unique option is deduplicated by an idempotency key, so a retry must be an identical
+                // request. Such a row is sent alone.
                 OutboxRow[] batch = rows[i].HasOwnUnique ? [rows[i]] : [.. rows.Skip(i).TakeWhile(row => !row.HasOwnUnique)];
                 await SendAsync(batch, abort).ConfigureAwait(false);
                 i += batch.Length;
@@ -50,7 +51,8 @@ internal sealed class RowSender(RaftQueueClient client)
                 OutboxRow[] others = [.. rows.Where(row => row.Refusal is null)];
                 if (others.Length == rows.Length)
                 {
-                    // Some of them may be taken: a batch can be too large, or larger than the room in its queue.
+                    // Split the batch, because part of it may be accepted if it was too large for a request or for the queue's
+                    // free capacity.
                     await SendAsync(rows[..(rows.Length / 2)], cancel).ConfigureAwait(false);
                     others = rows[(rows.Length / 2)..];
                 }
@@ -60,7 +62,10 @@ internal sealed class RowSender(RaftQueueClient client)
         }
     }
 
-    /// <summary>It is the fault of a row, and not of the cluster's address, the token or the moment.</summary>
+    /// <summary>
+    /// Returns whether the error is caused by a row itself, rather than by the cluster's address, the token or a temporary
+    /// condition.
+    /// </summary>
     private static bool IsForGood(RaftQueueException refusal) =>
         refusal.Code is "invalid_request" or "payload_too_large" or "job_not_found" or "unique_conflict" or "idempotency_conflict";
 

@@ -1,6 +1,6 @@
 namespace RaftQueue.Outbox.EntityFrameworkCore;
 
-/// <summary>A new row of the outbox; the database makes the other columns.</summary>
+/// <summary>A new outbox row. The database generates the remaining columns.</summary>
 internal sealed class OutboxJob
 {
     public long Id { get; set; }

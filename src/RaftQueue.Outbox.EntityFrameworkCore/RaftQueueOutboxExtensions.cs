@@ -6,14 +6,15 @@ using RaftQueue.Outbox.EntityFrameworkCore;
 
 namespace Microsoft.EntityFrameworkCore;
 
-/// <summary>Jobs that are enqueued with <c>SaveChanges</c>.</summary>
+/// <summary>Extension methods that enqueue jobs as part of an Entity Framework Core <c>SaveChanges</c> call.</summary>
 public static class RaftQueueOutboxExtensions
 {
-    private const string NeedsReflection = "Payloads are written by reflection.";
+    private const string NeedsReflection = "Payloads are serialized using reflection.";
 
     /// <summary>
-    /// Lets <see cref="EnqueueAsync{T}(JobOutbox, DbContext, string, T, NewJob?)"/> write to the outbox; call it in <c>OnModelCreating</c>. Migrations leave the table
-    /// alone: one of them runs <see cref="OutboxSchema"/> with <c>migrationBuilder.Sql</c>.
+    /// Maps the outbox table so that <see cref="EnqueueAsync{T}(JobOutbox, DbContext, string, T, NewJob?)"/> can write to it.
+    /// Call this method in <c>OnModelCreating</c>. The table is excluded from generated migrations; create it by passing the SQL
+    /// from <see cref="OutboxSchema"/> to <c>migrationBuilder.Sql</c> in a migration.
     /// </summary>
     public static ModelBuilder AddRaftQueueOutbox(this ModelBuilder model) => model.Entity<OutboxJob>(job =>
     {
@@ -24,22 +25,23 @@ public static class RaftQueueOutboxExtensions
     });
 
     /// <summary>
-    /// Adds a job to what the next <c>SaveChanges</c> of the context saves, and is enqueued if and only if that is committed:
-    /// <c>await outbox.EnqueueAsync(db, "mail", new Mail("ada@example.org"))</c>.
+    /// Adds a job to the context's pending changes. The job is enqueued if and only if the next <c>SaveChanges</c> is committed.
+    /// Example: <c>await outbox.EnqueueAsync(db, "mail", new Mail("ada@example.org"))</c>.
     /// </summary>
-    /// <param name="outbox">The program's outbox.</param>
-    /// <param name="db">A context whose model has <see cref="AddRaftQueueOutbox"/>.</param>
-    /// <param name="queue">The queue; created when it does not exist.</param>
+    /// <param name="outbox">The application's outbox.</param>
+    /// <param name="db">A context whose model calls <see cref="AddRaftQueueOutbox"/>.</param>
+    /// <param name="queue">The name of the queue, which is created if it does not exist.</param>
     /// <param name="payload">
-    /// Written now: an id that the database will give is not in it yet. Save first then, in a transaction around both.
+    /// The payload. It is serialized immediately, so it does not contain ids that the database has yet to generate. If you need
+    /// such an id, call <c>SaveChanges</c> first and wrap both saves in a transaction.
     /// </param>
-    /// <param name="options">All else that the job is to have.</param>
+    /// <param name="options">Additional job options.</param>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
     public static async Task EnqueueAsync<T>(this JobOutbox outbox, DbContext db, string queue, T payload, NewJob? options = null) =>
         db.Add(new OutboxJob { Queue = queue, Job = await outbox.ToTextAsync(queue, payload, options).ConfigureAwait(false) });
 
     /// <inheritdoc cref="EnqueueAsync{T}(JobOutbox, DbContext, string, T, NewJob?)"/>
-    [OverloadResolutionPriority(1)] // a NewJob is never a payload
+    [OverloadResolutionPriority(1)] // ensures that a NewJob is never treated as a payload
     public static async Task EnqueueAsync(this JobOutbox outbox, DbContext db, string queue, NewJob job) =>
         db.Add(new OutboxJob { Queue = queue, Job = await outbox.ToTextAsync(queue, job).ConfigureAwait(false) });
 }

@@ -1,39 +1,48 @@
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// Copies of pages on their way to the file before their memory is needed. Filled by the apply loop, written by the loop that writes
-/// ahead, taken back by the apply loop: whoever has it in hand changes it alone.
+/// A batch of page copies that are written to the file before their frames are needed. The apply loop fills the batch, the
+/// write-behind loop writes it, and the apply loop collects it. Only the loop that currently owns the batch modifies it.
 /// </summary>
 internal sealed class AheadBatch(int tag, int pages)
 {
-    /// <summary>What entries of its pages name, 1 to 7; see <see cref="PageEntries.AheadMask"/>.</summary>
+    /// <summary>
+    /// The tag, from 1 to 7, by which page entries refer to this batch (see <see cref="PageEntries.AheadMask"/>).
+    /// </summary>
     public int Tag { get; } = tag;
 
-    /// <summary>The checkpoint that was being written when it was filled: what was left to one belongs to that one.</summary>
+    /// <summary>
+    /// The checkpoint that was being written when the batch was filled. Any frames in the batch that were handed over to a
+    /// checkpoint belong to this one.
+    /// </summary>
     public FrozenPages? Frozen { get; set; }
 
-    /// <summary>Pages in it.</summary>
+    /// <summary>The number of pages in the batch.</summary>
     public int Count { get; set; }
 
     /// <summary>The frames that were copied.</summary>
     public uint[] Frames { get; } = new uint[pages];
 
-    /// <summary>Who owned them.</summary>
+    /// <summary>The owner of each frame at the time of the copy.</summary>
     public uint[] Owners { get; } = new uint[pages];
 
-    /// <summary>The copies.</summary>
+    /// <summary>The copied pages.</summary>
     public byte[] Bytes { get; } = new byte[pages * PageStore.PageSize];
 
-    /// <summary>Where they stand, the first <see cref="Placed"/> of them.</summary>
+    /// <summary>The file location of each page. Only the first <see cref="Placed"/> are valid.</summary>
     public TableEntry[] Places { get; } = new TableEntry[pages];
 
-    /// <summary>How many got a slot.</summary>
+    /// <summary>The number of pages that were assigned a slot.</summary>
     public int Placed { get; set; }
 
-    /// <summary>What got a slot is in the file; false: no space, and what the slots hold is nothing.</summary>
+    /// <summary>
+    /// Whether all pages with a slot were written. If false, the disk was full and the slots' content is undefined.
+    /// </summary>
     public bool IsFlushed { get; set; }
 
-    /// <summary>The writer is through with it. Set last by the writer, read first by the apply loop.</summary>
+    /// <summary>
+    /// Whether the writer has finished with the batch. The writer sets this last, and the apply loop reads it first.
+    /// </summary>
     public volatile bool IsWritten;
 
     public Span<byte> Copy(int index) => Bytes.AsSpan(index * PageStore.PageSize, PageStore.PageSize);

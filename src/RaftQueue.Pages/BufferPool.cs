@@ -5,25 +5,28 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// Page-sized frames of native memory, taken from the system in chunks of 2 MiB, whose addresses are kept until the end. Frames are taken
-/// and returned by the apply loop alone. Their bytes may be read from another thread through the <see cref="Chunks"/> of a
-/// moment at which they were taken: growing replaces that array and never changes or frees what an older one points to.
+/// A pool of page-sized frames of native memory. Memory is allocated in 2 MiB chunks, whose addresses stay valid until the pool
+/// is disposed.
 /// </summary>
+/// <remarks>
+/// Only the apply loop takes and returns frames. Another thread may read a frame through a <see cref="Chunks"/> array obtained
+/// while the frame was in use, because growth replaces that array and never changes or frees what an older one points to.
+/// </remarks>
 internal sealed unsafe class BufferPool : IDisposable
 {
     private const int FramesPerChunkShift = 9;
     private const uint FrameInChunkMask = (1 << FramesPerChunkShift) - 1;
     private const int FramesPerChunk = 1 << FramesPerChunkShift;
-    private const int SmallChunks = 4; // of which only what is used takes memory: a small state stays small
+    private const int SmallChunks = 4; // these do not use huge pages, so that a small state uses little memory
 
     private nint[] _chunks = [];
     private int _chunkCount;
     private readonly FrameChain _free = new();
-    private readonly FrameChain _beyond = new(); // free, and used again only when no other is
-    private ushort[] _beyondIn = [];             // how many of each chunk
+    private readonly FrameChain _beyond = new(); // free frames above the limit, reused only if no other frame is free
+    private ushort[] _beyondIn = [];             // how many of those frames each chunk has
     private uint _kept = uint.MaxValue;
-    private uint _empty;         // frames beyond whose memory is with the system
-    private bool _mayHideBeyond; // among the free
+    private uint _empty;         // frames above the limit whose memory was returned to the OS
+    private bool _mayHideBeyond; // whether _free may contain frames above the limit
     private uint _unused;
 
     ~BufferPool() => Release();
@@ -31,22 +34,22 @@ internal sealed unsafe class BufferPool : IDisposable
     /// <summary>The addresses of all chunks; see the remarks of the class.</summary>
     public nint[] Chunks => _chunks;
 
-    /// <summary>Every frame given out so far is below this.</summary>
+    /// <summary>Every frame handed out so far has a lower number than this.</summary>
     public uint Used => _unused;
 
-    /// <summary>Frames in use.</summary>
+    /// <summary>The number of frames in use.</summary>
     public long Taken => _unused - _free.Count - _beyond.Count;
 
-    /// <summary>Frames that take memory, in use or not.</summary>
+    /// <summary>The number of frames backed by physical memory, whether in use or not.</summary>
     public long Filled => _unused - _empty;
 
     /// <summary>Whether the next <see cref="Take"/> needs a new chunk.</summary>
     public bool IsExhausted => _free.Count == 0 && _beyond.Count == 0 && _unused == (uint)_chunkCount << FramesPerChunkShift;
 
-    /// <summary>Bytes taken from the system.</summary>
+    /// <summary>The number of bytes allocated from the OS.</summary>
     public long ReservedBytes => (long)_chunkCount * FramesPerChunk * PageStore.PageSize;
 
-    /// <summary>The first byte of a frame.</summary>
+    /// <summary>Returns the address of a frame.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public byte* Pointer(uint frame) => Pointer(_chunks, frame);
 
@@ -55,7 +58,7 @@ internal sealed unsafe class BufferPool : IDisposable
     public static byte* Pointer(nint[] chunks, uint frame) =>
         (byte*)chunks[frame >> FramesPerChunkShift] + ((nuint)(frame & FrameInChunkMask) * PageStore.PageSize);
 
-    /// <summary>A frame with arbitrary bytes.</summary>
+    /// <summary>Takes a frame, whose content is undefined.</summary>
     public uint Take()
     {
         while (_free.Count > 0)
@@ -71,8 +74,9 @@ internal sealed unsafe class BufferPool : IDisposable
     }
 
     /// <summary>
-    /// So many frames are enough from now on; rounded up to whole chunks. The memory of a chunk beyond them goes back to the system when all of its
-    /// frames are free: a part of it would cost the rest its large page. At a cost that grows with the free frames.
+    /// Lowers the pool's limit to <paramref name="frames"/>, rounded up to whole chunks. A chunk above the limit is returned to
+    /// the OS once all its frames are free; returning only part of it would break up its huge page. Takes time proportional to
+    /// the number of free frames.
     /// </summary>
     public void Keep(uint frames)
     {
@@ -83,11 +87,13 @@ internal sealed unsafe class BufferPool : IDisposable
         SetAsideFree();
     }
 
-    /// <summary>More frames are kept than this; what is in it should go.</summary>
+    /// <summary>Returns whether the frame is above the pool's limit, so that its page should be evicted.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool IsBeyond(uint frame) => frame >= _kept;
 
-    /// <summary>Those that were free before they were beyond, or came back in a chain.</summary>
+    /// <summary>
+    /// Sets aside the free frames above the limit that were freed before the limit was lowered, or were returned in a chain.
+    /// </summary>
     public void SetAsideFree()
     {
         if (!_mayHideBeyond || _kept >= _unused) return;
@@ -103,15 +109,15 @@ internal sealed unsafe class BufferPool : IDisposable
         _free.TakeAll(rest);
     }
 
-    /// <summary>Gives a frame back. Nobody may read or write it any more.</summary>
+    /// <summary>Returns a frame to the pool. It must not be accessed afterwards.</summary>
     public void Return(uint frame)
     {
-        Invariant.That(frame < _unused, "a frame that comes back was taken");
+        Invariant.That(frame < _unused, "a returned frame was taken from this pool");
         if (IsBeyond(frame)) SetAside(frame);
         else _free.Add(frame);
     }
 
-    /// <summary>Gives all of these back, at the same cost however many they are.</summary>
+    /// <summary>Returns all frames of the chain in constant time.</summary>
     public void Return(FrameChain frames)
     {
         _free.TakeAll(frames);
@@ -142,7 +148,9 @@ internal sealed unsafe class BufferPool : IDisposable
         return frame;
     }
 
-    /// <summary>Those of a chunk that were ever used: the last one has others, which are not used before all that are free.</summary>
+    /// <summary>
+    /// Returns how many frames of a chunk have ever been used. The rest of the last chunk is used only when no frame is free.
+    /// </summary>
     private uint FramesIn(uint chunk) => Math.Min(FramesPerChunk, _unused - (chunk << FramesPerChunkShift));
 
     private void Grow()

@@ -3,16 +3,15 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// Frames in blocks that are chained: another chain is taken over whole, at the same cost however many frames are in it. The last one in is
-/// the first one out. Not thread-safe.
+/// A stack of frames stored in linked blocks, so that another chain can be appended in constant time. Not thread-safe.
 /// </summary>
 internal sealed class FrameChain
 {
     private const int BlockFrames = 1000;
 
-    private Block? _first; // where frames are added and taken
+    private Block? _first; // the block in which frames are added and taken
     private Block? _last;
-    private Block? _spare; // so that who adds and takes at a block's edge makes no garbage
+    private Block? _spare; // avoids allocations when adds and takes alternate at a block boundary
 
     public int Count { get; private set; }
 
@@ -31,10 +30,10 @@ internal sealed class FrameChain
         Count++;
     }
 
-    /// <summary>There must be one.</summary>
+    /// <summary>Takes a frame. The chain must not be empty.</summary>
     public uint Take()
     {
-        Invariant.That(Count > 0, "a frame is taken from a chain that has one");
+        Invariant.That(Count > 0, "the chain is not empty when a frame is taken");
         while (_first!.Count == 0)
         {
             Block empty = _first;
@@ -47,7 +46,7 @@ internal sealed class FrameChain
         return _first.Frames[--_first.Count];
     }
 
-    /// <summary>All frames of the other chain are in this one, behind its own, and that one is empty.</summary>
+    /// <summary>Moves all frames of <paramref name="other"/> to the end of this chain.</summary>
     public void TakeAll(FrameChain other)
     {
         if (other._first is null) return;

@@ -3,15 +3,17 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// What changed between two freezes, taken over whole: making it costs the same however many pages changed. Made by the apply
-/// loop, then read by the checkpoint loop. A frozen page is in one of three places, and until the writer has copied it
-/// (<see cref="CopiedThrough"/>) the apply loop changes that only under <see cref="Gate"/>: in the frame its entry names; in
-/// a frame of its own, because the page was written to or freed since; or in the file, because it was evicted. Exactly one
-/// of a commit and <see cref="Abort"/> finishes it.
+/// A snapshot of the pages that changed between two freezes. The apply loop creates it in constant time, and the checkpoint loop
+/// reads it. It is finished by exactly one commit or <see cref="Abort"/>.
 /// </summary>
+/// <remarks>
+/// A frozen page is in one of three locations: in the frame that its entry names; in a frame that was handed over to the
+/// checkpoint, because the page has since been written or freed; or in the file, because it was evicted. Until the writer has
+/// copied a page (see <see cref="CopiedThrough"/>), the apply loop changes its location only while holding <see cref="Gate"/>.
+/// </remarks>
 public sealed class FrozenPages
 {
-    private readonly FrameChain _copied = new(); // frames of those that the writer has copied
+    private readonly FrameChain _copied = new(); // handed-over frames that the writer has finished copying
     private readonly PageEntries _entries;
     private readonly nint[] _chunks;
     private readonly BufferPool _pool;
@@ -35,13 +37,13 @@ public sealed class FrozenPages
 
     public CheckpointInfo Info { get; }
 
-    /// <summary>Pages changed or freed since the freeze before.</summary>
+    /// <summary>The number of pages changed or freed since the previous freeze.</summary>
     public int ChangedPages => Changed.Count + Freed.Count;
 
-    /// <summary>Pages in the whole state at the freeze.</summary>
+    /// <summary>The number of pages in the whole state at the time of the freeze.</summary>
     public int AllocatedPages { get; }
 
-    /// <summary>Changed pages that do not stand in the file yet.</summary>
+    /// <summary>The number of changed pages that are not in the file yet.</summary>
     internal int PagesToWrite
     {
         get
@@ -50,63 +52,77 @@ public sealed class FrozenPages
         }
     }
 
-    /// <summary>The table of the checkpoint that the changes are relative to; null when all pages are here.</summary>
+    /// <summary>
+    /// The page table of the checkpoint to which the changes are relative, or null if the snapshot contains all pages.
+    /// </summary>
     internal TableNode? BaseTable { get; private set; }
 
-    /// <summary>Where evicted pages stand; null when there are none.</summary>
+    /// <summary>The file that holds evicted pages, or null if there is none.</summary>
     internal CheckpointFile? File { get; }
 
-    /// <summary>What of it the store uses.</summary>
+    /// <summary>The slots of that file that the store uses.</summary>
     internal StoreSlots? Slots { get; }
 
-    /// <summary>The table after the changes, once committed.</summary>
+    /// <summary>The page table after the changes. It is set on commit.</summary>
     internal TableNode? CommittedTable { get; private set; }
 
     internal FrozenState State => _state;
 
-    /// <summary>Held for a step that changes where a frozen page is, and while the writer copies one: never across IO.</summary>
+    /// <summary>Held while a frozen page changes its location and while the writer copies a page, but never during I/O.</summary>
     internal Lock Gate { get; } = new();
 
-    /// <summary>The writer needs no page up to here any more. Set by the checkpoint loop, read by the apply loop.</summary>
+    /// <summary>
+    /// The writer no longer needs any page up to this number. Written by the checkpoint loop and read by the apply loop.
+    /// </summary>
     internal uint CopiedThrough => Volatile.Read(ref _copiedThrough);
 
-    /// <summary>Pages that existed at the freeze and had changed. Not changed any more.</summary>
+    /// <summary>The changed pages that existed at the time of the freeze. The set is immutable.</summary>
     internal PageSet Changed { get; }
 
-    /// <summary>Pages that had been freed. Not changed any more.</summary>
+    /// <summary>The pages that had been freed. The set is immutable.</summary>
     internal PageSet Freed { get; }
 
-    /// <summary>Frozen content in frames of its own that the writer has not copied yet, by page. Under <see cref="Gate"/> while open.</summary>
+    /// <summary>
+    /// The handed-over frames that the writer has not copied yet, by page. Guarded by <see cref="Gate"/> while the snapshot is
+    /// open.
+    /// </summary>
     internal PageFrames Left { get; private set; } = new();
 
-    /// <summary>Where frozen pages stand in the file. Under <see cref="Gate"/> while open.</summary>
+    /// <summary>The file locations of frozen pages. Guarded by <see cref="Gate"/> while the snapshot is open.</summary>
     internal PagePlaces Places { get; }
 
-    /// <summary>Gives the pool the frames that the writer needed and does not any more. Apply loop, at any time.</summary>
+    /// <summary>
+    /// Returns the frames that the writer no longer needs to the pool. The apply loop may call this at any time.
+    /// </summary>
     internal void ReturnCopied()
     {
-        if (_copied.Count == 0) return; // whoever misses one finds it the next time
+        if (_copied.Count == 0) return; // a frame missed by this unlocked check is returned by the next call
         lock (Gate) _pool.Return(_copied);
     }
 
-    /// <summary>What the writer of a checkpoint that was given up did not come to, handed over whole.</summary>
+    /// <summary>Detaches the handed-over frames that the writer of an aborted checkpoint did not copy.</summary>
     internal PageFrames TakeLeft()
     {
-        Invariant.That(_state == FrozenState.Aborted, "the writer needs what was left until it gives up");
+        Invariant.That(_state == FrozenState.Aborted, "handed-over frames are reclaimed only after the checkpoint is aborted");
         PageFrames left = Left;
         Left = new PageFrames();
         return left;
     }
 
-    /// <summary>Gives the checkpoint up: the next freeze contains these changes again. Safe from any one thread.</summary>
+    /// <summary>
+    /// Aborts the checkpoint, so that the next freeze includes these changes again. Any single thread may call this.
+    /// </summary>
     public void Abort()
     {
-        Invariant.That(_state == FrozenState.Open, "frozen pages are finished once");
+        Invariant.That(_state == FrozenState.Open, "a frozen snapshot is finished only once");
         BaseTable = null;
         _state = FrozenState.Aborted;
     }
 
-    /// <summary>Under <see cref="Gate"/>: whether the writer is still going to read the page from the frame its entry names.</summary>
+    /// <summary>
+    /// Returns whether the writer will still read the page from the frame that its entry names. The caller must hold
+    /// <see cref="Gate"/>.
+    /// </summary>
     internal bool NeedsFrameOf(uint page) =>
         _state == FrozenState.Open
         && page > CopiedThrough
@@ -114,11 +130,13 @@ public sealed class FrozenPages
         && Places[page].IsEmpty
         && !Left.Contains(page);
 
-    /// <summary>Under <see cref="Gate"/>: whether the writer is still going to read the page from the frame that was left to it.</summary>
+    /// <summary>
+    /// Returns whether the writer will still read the page from a handed-over frame. The caller must hold <see cref="Gate"/>.
+    /// </summary>
     internal bool NeedsLeftFrameOf(uint page) =>
         _state == FrozenState.Open && Left.Contains(page);
 
-    /// <summary>The first changed or freed page at or above <paramref name="from"/>.</summary>
+    /// <summary>Returns the first changed or freed page at or above <paramref name="from"/>.</summary>
     internal uint? NextFrom(uint from, out bool isFreed)
     {
         uint? changed = Changed.NextFrom(from);
@@ -127,14 +145,15 @@ public sealed class FrozenPages
         return isFreed ? freed : changed;
     }
 
-    /// <summary>The page's place in the file, empty while it has none.</summary>
+    /// <summary>Returns the page's location in the file, or an empty entry if it has none yet.</summary>
     internal TableEntry PlaceOf(uint page)
     {
         lock (Gate) return Places[page];
     }
 
     /// <summary>
-    /// Copies a page as it was at the freeze. False and its place when it stands in the file meanwhile. Pages only rise.
+    /// Copies a page as it was at the time of the freeze. If the page has since been written to the file, returns false and its
+    /// location instead. Pages must be requested in ascending order.
     /// </summary>
     internal unsafe bool TryCopy(uint page, Span<byte> destination, out TableEntry place)
     {
@@ -167,13 +186,13 @@ public sealed class FrozenPages
         return true;
     }
 
-    /// <summary>The writer is done with a page that needed no copy.</summary>
+    /// <summary>Advances the writer past a page that needs no copy.</summary>
     internal void Pass(uint page)
     {
         lock (Gate) Volatile.Write(ref _copiedThrough, page);
     }
 
-    /// <summary>These pages stand in the file now: they may be evicted.</summary>
+    /// <summary>Records that these pages are now in the file, so that they may be evicted.</summary>
     internal void Publish(List<(uint Page, TableEntry Place)> pages)
     {
         if (File is null) return;
@@ -187,12 +206,12 @@ public sealed class FrozenPages
         }
     }
 
-    /// <summary>The changes are durable in a checkpoint whose table is <paramref name="table"/>.</summary>
+    /// <summary>Records that the changes are durable in a checkpoint whose page table is <paramref name="table"/>.</summary>
     internal void Commit(TableNode table)
     {
-        Invariant.That(_state == FrozenState.Open, "frozen pages are finished once");
+        Invariant.That(_state == FrozenState.Open, "a frozen snapshot is finished only once");
         CommittedTable = table;
-        BaseTable = null; // whoever still holds this must not hold the old table with it
+        BaseTable = null; // a remaining reference to this snapshot must not keep the old table alive
         _state = FrozenState.Committed;
     }
 }

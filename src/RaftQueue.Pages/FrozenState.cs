@@ -1,6 +1,6 @@
 namespace RaftQueue.Pages;
 
-/// <summary>How far a <see cref="FrozenPages"/> is.</summary>
+/// <summary>The lifecycle state of a <see cref="FrozenPages"/> snapshot.</summary>
 internal enum FrozenState
 {
     Open,

@@ -5,24 +5,28 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// Memory in large pages of the processor's, where the system has them: a state of gigabytes is touched at random, and with small ones most
-/// of that time goes into finding out where each stands, and into giving it out 4 KiB at a time.
+/// Requests huge pages from the OS if it supports them. A state of several gigabytes is accessed at random, so with normal pages
+/// most of the time goes to TLB misses and to faulting memory in 4 KiB at a time.
 /// </summary>
 internal static unsafe partial class LargePages
 {
-    /// <summary>Bytes of one, where pages are 4 KiB. With another size the memory is as good as any.</summary>
+    /// <summary>
+    /// The size of a huge page on systems with 4 KiB pages. On other systems the memory simply behaves as usual.
+    /// </summary>
     public const int Size = 2 * 1024 * 1024;
 
     private const int AdviceNotNeeded = 4;   // MADV_DONTNEED
     private const int AdviceLargePages = 14; // MADV_HUGEPAGE
 
-    /// <summary>Asks for it, for a piece of memory of <see cref="Size"/> that begins at a multiple of it. Where it is refused nothing changes.</summary>
+    /// <summary>Requests a huge page for an aligned region of <see cref="Size"/> bytes. A denied request has no effect.</summary>
     public static void Ask(void* memory)
     {
         if (Platform.IsLinux) _ = Advise(memory, Size, AdviceLargePages);
     }
 
-    /// <summary>Gives the memory back that <see cref="Ask"/> was called for; it can be used again, and has arbitrary bytes then.</summary>
+    /// <summary>
+    /// Returns the physical memory of such a region to the OS. The region stays usable, but its content is undefined.
+    /// </summary>
     public static void GiveBack(void* memory)
     {
         if (Platform.IsLinux) _ = Advise(memory, Size, AdviceNotNeeded);

@@ -3,9 +3,9 @@ using System.Runtime.InteropServices;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// One 64-bit word for every page, off the managed heap: where it is and who uses it. From the low end: frame (24 bits),
-/// flags (8), the step that touched it last (8), live write pins (12), live read pins (12). Written by the apply loop alone;
-/// <see cref="FrozenPages"/> says what the checkpoint loop may read.
+/// One 64-bit word per page, in native memory, that records where the page is and how it is used. From the lowest bit: frame (24
+/// bits), flags (8), the last step that touched the page (8), active write pins (12) and active read pins (12). Only the apply
+/// loop writes entries; <see cref="FrozenPages"/> describes what the checkpoint loop may read.
 /// </summary>
 internal sealed unsafe class PageEntries : IDisposable
 {
@@ -18,18 +18,21 @@ internal sealed unsafe class PageEntries : IDisposable
     public const ulong Resident = 1UL << 25;
 
     /// <summary>
-    /// Of a page that changed since the last freeze: what it holds stands in the file as well, at its place among the evicted
-    /// pages. Of any other page it means nothing.
+    /// For a page that changed since the last freeze, its current content is also in the file, among the evicted pages. The flag
+    /// has no meaning for other pages.
     /// </summary>
     public const ulong Saved = 1UL << 26;
 
-    /// <summary>In how many steps it was used beyond the first, 0 to 3; the hand that looks for victims counts it down.</summary>
+    /// <summary>
+    /// The number of steps after the first that used the page, from 0 to 3. The eviction clock hand decrements it.
+    /// </summary>
     public const ulong UseMask = 3UL << 27;
 
     public const ulong UseOne = 1UL << 27;
 
     /// <summary>
-    /// Which <see cref="AheadBatch"/> a copy of the page is being written in; 0 for none. Gone as soon as the page changes.
+    /// The tag of the <see cref="AheadBatch"/> that is writing a copy of the page, or 0. It is cleared as soon as the page
+    /// changes.
     /// </summary>
     public const ulong AheadMask = 7UL << AheadShift;
 
@@ -42,16 +45,18 @@ internal sealed unsafe class PageEntries : IDisposable
     public const ulong Pins = ~(WritePin - 1);
     public const ulong WritePins = Pins & ~ReadPins;
 
-    private const uint LargestStep = 1 << 16; // half a MiB of zeros
+    private const uint LargestStep = 1 << 16; // 512 KiB to zero per growth step
 
     ~PageEntries() => NativeMemory.Free(Pointer);
 
-    /// <summary>The first entry.</summary>
+    /// <summary>The address of the first entry.</summary>
     public ulong* Pointer { get; private set; }
 
     public uint Capacity { get; private set; }
 
-    /// <summary>At least <paramref name="count"/> entries; new ones are zero. Moves <see cref="Pointer"/>.</summary>
+    /// <summary>
+    /// Grows the array to at least <paramref name="count"/> entries. New entries are zero, and <see cref="Pointer"/> may change.
+    /// </summary>
     public void Grow(uint count)
     {
         uint capacity = Math.Max(1024, Capacity);

@@ -1,16 +1,16 @@
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// Frames by page, in blocks of 256 pages made on first use: whatever it holds, no step costs more than a block, and it can be
-/// taken apart piece by piece. Not thread-safe.
+/// A map from pages to frames, stored in lazily allocated blocks of 256 pages. No operation costs more than one block, and the
+/// map can be drained incrementally. Not thread-safe.
 /// </summary>
 internal sealed class PageFrames
 {
     private const int BlockShift = 8;
     private const int BlockPages = 1 << BlockShift;
 
-    private uint[]?[] _blocks = []; // a frame plus one; 0 is none
-    private uint _takenThrough;     // there is nothing in the blocks below
+    private uint[]?[] _blocks = []; // the frame number plus one, or 0 for none
+    private uint _takenThrough;     // all blocks below this index are empty
 
     public int Count { get; private set; }
 
@@ -24,7 +24,7 @@ internal sealed class PageFrames
         return held != 0;
     }
 
-    /// <summary>Adds a page that is not there.</summary>
+    /// <summary>Adds a page that is not in the map.</summary>
     public void Add(uint page, uint frame)
     {
         uint block = page >> BlockShift;
@@ -33,7 +33,7 @@ internal sealed class PageFrames
         Count++;
     }
 
-    /// <summary>False when it was not there.</summary>
+    /// <summary>Removes a page. Returns false if it was not in the map.</summary>
     public bool Remove(uint page)
     {
         if (!Contains(page)) return false;
@@ -43,8 +43,8 @@ internal sealed class PageFrames
     }
 
     /// <summary>
-    /// Takes out what the next blocks hold, until <paramref name="atLeast"/> frames are in <paramref name="into"/> or so many pages
-    /// were looked at, and a block more at most.
+    /// Drains whole blocks into <paramref name="into"/> until it holds <paramref name="atLeast"/> frames or that many pages have
+    /// been examined, overshooting by at most one block.
     /// </summary>
     public void TakeSome(int atLeast, List<uint> into)
     {

@@ -4,11 +4,14 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// A page held in memory until <see cref="Dispose"/>; spans taken from it must not outlive it, because the page may move
-/// to another frame afterwards. A page may be pinned several times at once, except that it is not pinned for writing
-/// while only handles with <see cref="PageIntent.Read"/> are alive (they could go on seeing the bytes before the write:
-/// a broken invariant). Reading under a live write handle is allowed and sees the writes.
+/// A page that is pinned in memory until <see cref="Dispose"/> is called. Its spans must not be used afterwards, because the page
+/// may move to another frame.
 /// </summary>
+/// <remarks>
+/// A page may be pinned several times concurrently, but must not be pinned for writing while only <see cref="PageIntent.Read"/>
+/// handles are active, because they could keep seeing the old bytes. Reading while a write handle is active is allowed and sees
+/// the writes.
+/// </remarks>
 public unsafe ref struct PageHandle
 {
     private readonly byte* _bytes;
@@ -27,13 +30,15 @@ public unsafe ref struct PageHandle
         _check = check;
     }
 
-    /// <summary>Which page this is.</summary>
+    /// <summary>The page's number.</summary>
     public readonly PageNumber Page => new(_page);
 
-    /// <summary>The page's 4,096 bytes, to read.</summary>
+    /// <summary>The page's 4,096 bytes, for reading.</summary>
     public readonly ReadOnlySpan<byte> Read => new(_bytes, PageStore.PageSize);
 
-    /// <summary>The page's 4,096 bytes, to change. Under <see cref="PageIntent.Read"/> this is a broken invariant.</summary>
+    /// <summary>
+    /// The page's 4,096 bytes, for writing. Using this with <see cref="PageIntent.Read"/> violates an invariant.
+    /// </summary>
     public readonly Span<byte> Write
     {
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -45,8 +50,8 @@ public unsafe ref struct PageHandle
     }
 
     /// <summary>
-    /// The page's 4,096 bytes for code that serves both intents. Writing under <see cref="PageIntent.Read"/> is a bug that
-    /// only <see cref="PageStoreOptions.CheckReads"/> finds: prefer <see cref="Read"/> and <see cref="Write"/>.
+    /// The page's 4,096 bytes, for code that handles both intents. Writing with <see cref="PageIntent.Read"/> is a bug that only
+    /// <see cref="PageStoreOptions.CheckReads"/> detects, so prefer <see cref="Read"/> and <see cref="Write"/>.
     /// </summary>
     public readonly Span<byte> Bytes => new(_bytes, PageStore.PageSize);
 

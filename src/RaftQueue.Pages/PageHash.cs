@@ -5,22 +5,22 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// A 64-bit hash that finds accidental differences between pages; it resists nobody who looks for collisions. Four lanes
-/// of add, rotate and multiply (each step a bijection of the lane), joined by a finalizer.
+/// A non-cryptographic 64-bit hash that detects accidental differences between pages. It runs four lanes of add, rotate and
+/// multiply (each step is a bijection of its lane) and combines them in a finalizer.
 /// </summary>
 internal static class PageHash
 {
     private const ulong First = 0x9FB21C651E98DF25;
     private const ulong Second = 0xD6E8FEB86659FD93;
 
-    /// <summary>The hash of one page; never zero, which stands for no page.</summary>
+    /// <summary>Returns the hash of a page. It is never zero, because zero means no page.</summary>
     public static ulong OfPage(ReadOnlySpan<byte> page)
     {
-        Invariant.That(page.Length == PageStore.PageSize, "a page is hashed whole");
+        Invariant.That(page.Length == PageStore.PageSize, "the hashed span is exactly one page");
         return Of(MemoryMarshal.Cast<byte, ulong>(page), 0);
     }
 
-    /// <summary>The hash of a multiple of four words; never zero. The words are taken as little endian.</summary>
+    /// <summary>Returns the nonzero hash of little-endian words, whose number must be a multiple of four.</summary>
     public static ulong Of(ReadOnlySpan<ulong> words, ulong seed)
     {
         ulong a = seed + First, b = seed ^ Second, c = seed - First, d = ~seed;

@@ -3,9 +3,9 @@ namespace RaftQueue.Pages;
 /// <summary>What the holder of a <see cref="PageHandle"/> will do with the page.</summary>
 public enum PageIntent
 {
-    /// <summary>Only reads.</summary>
+    /// <summary>The holder only reads the page.</summary>
     Read,
 
-    /// <summary>May change any byte: the page becomes part of the next checkpoint.</summary>
+    /// <summary>The holder may change any byte, so the page becomes part of the next checkpoint.</summary>
     Write,
 }

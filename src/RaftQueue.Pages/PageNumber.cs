@@ -8,10 +8,9 @@ public readonly record struct PageNumber(uint Value)
     /// <summary>No page.</summary>
     public static PageNumber Null => default;
 
-    /// <summary>The page that <see cref="PageStore.Create"/> makes and that is never freed.</summary>
+    /// <summary>The page that <see cref="PageStore.Create"/> allocates. It is never freed.</summary>
     public static PageNumber Root => new(1);
 
-    /// <summary>Whether this is no page.</summary>
     public bool IsNull => Value == 0;
 
     public override string ToString() => Value.ToString(CultureInfo.InvariantCulture);

@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// A set of small numbers as a bitmap with summaries: each level's bit tells that the word below it is not zero, so that
-/// the lowest member at or above a number is found in a few steps however sparse the set is. Not thread-safe.
+/// A set of small integers, stored as a hierarchical bitmap. A bit on an upper level means that the corresponding word below is
+/// nonzero, so the next member is found in a few steps however sparse the set is. Not thread-safe.
 /// </summary>
 internal sealed class PageSet
 {
@@ -20,10 +20,10 @@ internal sealed class PageSet
         return word < (uint)_levels[0].Length && (_levels[0][word] >> (int)(value & 63) & 1) != 0;
     }
 
-    /// <summary>False when it was there already.</summary>
+    /// <summary>Adds a value. Returns false if it was already in the set.</summary>
     public bool Add(uint value)
     {
-        Invariant.That(value < 1u << (6 * LevelCount), "a page number is within the largest store");
+        Invariant.That(value < 1u << (6 * LevelCount), "a page number is below the maximum store size");
         if (Contains(value)) return false;
         Count++;
         for (int level = 0; level < LevelCount; level++)
@@ -40,7 +40,7 @@ internal sealed class PageSet
         return true;
     }
 
-    /// <summary>False when it was not there.</summary>
+    /// <summary>Removes a value. Returns false if it was not in the set.</summary>
     public bool Remove(uint value)
     {
         if (!Contains(value)) return false;
@@ -57,7 +57,7 @@ internal sealed class PageSet
         return true;
     }
 
-    /// <summary>The lowest member at or above <paramref name="from"/>, or null.</summary>
+    /// <summary>Returns the lowest member at or above <paramref name="from"/>, or null.</summary>
     public uint? NextFrom(uint from)
     {
         uint value = from;

@@ -3,30 +3,31 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
 
-// Which pages are in memory. A hand goes round the frames (the CLOCK algorithm, with counts: GCLOCK, Smith 1978) and evicts
-// those that no step used since it came by. Pins within one step count once (correlated references, as in LRU-K and 2Q), so
-// that a page that only a listing touches goes at the hand's first visit, and those that every step touches stay. A page
-// that is the same as in the file is only forgotten; one that changed is written to a free slot first, on this loop: whoever
-// changes pages faster than they can be written waits for that, a batch at a time, and memory stays bounded.
+// Page eviction. A clock hand sweeps the frames (CLOCK with reference counts: GCLOCK, Smith 1978) and evicts pages that no step
+// has used since its last pass. Pins within one step count once (correlated references, as in LRU-K and 2Q), so a page that only
+// a listing touched is evicted on the first pass, while pages that every step touches stay. A clean page is simply dropped. A
+// dirty page is first written to a free slot on this loop, so a workload that dirties pages faster than they can be written
+// waits, one batch at a time, and memory stays bounded.
 public sealed unsafe partial class PageStore
 {
-    private const uint LeftOwner = 1u << 31;   // the frame holds what a checkpoint still has to copy
+    private const uint LeftOwner = 1u << 31;   // the frame was handed over to a checkpoint that has yet to copy it
     private const uint QueuedOwner = 1u << 30; // the frame is a victim that is being written
     private const uint OwnerPage = QueuedOwner - 1;
     private const int MaxBatch = 64;
-    private const uint WindowFrames = 1024; // of these the least used are evicted
+    private const uint WindowFrames = 1024; // eviction picks the least used pages within a window of this size
     private const int MaxWindows = 4;
-    private const int SweepRounds = 5;      // counts go up to 3: the fourth round meets zeros, the fifth whoever was used meanwhile
-    private const int UnsyncedBatches = 16;  // times what is written between two fsyncs
-    private const int PrefetchShare = 8;    // of memory, at most
-    private const int SpareShare = 16;      // of memory, that is kept though it is beyond the bound
+    // counts reach 3, so round four finds zeros, and round five finds pages used in the meantime
+    private const int SweepRounds = 5;
+    private const int UnsyncedBatches = 16;  // a multiple of the amount written between two fsyncs
+    private const int PrefetchShare = 8;    // prefetching uses at most this fraction (1/n) of memory
+    private const int SpareShare = 16;      // this fraction (1/n) of memory is retained above the limit
 
-    /// <summary>The most pages that are asked of the disk before the first of them is pinned.</summary>
+    /// <summary>The maximum number of pages that are prefetched before the first of them is pinned.</summary>
     public const int MostPrefetched = 256;
 
     private readonly List<uint> _victims = []; // frames to be written
     private AheadBatch? _ownBatch;
-    private uint[] _owners = new uint[1024];   // by frame: the page in it and the flags above; 0 is a free frame
+    private uint[] _owners = new uint[1024];   // per frame: its page and the flags above, or 0 if the frame is free
     private ulong _step = 1UL << PageEntries.StepShift;
     private uint _hand;
     private int _limit = int.MaxValue;
@@ -39,32 +40,40 @@ public sealed unsafe partial class PageStore
     private int _mostVisits;
 
     /// <summary>
-    /// Bytes of memory that are taken at most for each page of the state, in memory or not: by the store, the newest checkpoint's table,
-    /// and a checkpoint being written, also when every page changed before it and again since (measured by a test; at rest about 25). An older
-    /// checkpoint that a peer still reads has beside it what its table does not share, up to 16 bytes a page.
+    /// An upper bound on the bookkeeping memory per state page, resident or not. It covers the store, the newest checkpoint's
+    /// table and a checkpoint in progress, even if every page changed both before and after the freeze. A test measures this
+    /// value; at rest it is about 25. An older checkpoint that a peer is still reading adds up to 16 bytes per page for the parts
+    /// of its table that are not shared.
     /// </summary>
     public const int TableBytesPerPage = 80;
 
     /// <summary>
-    /// The same for the file's bookkeeping: of three slots a bit each in a dozen maps, and as much again while maps are made anew and the old ones
-    /// are not collected yet.
+    /// The same bound for the file's slot maps: one bit for each of three slots in a dozen maps, doubled to cover old maps that
+    /// have been replaced but not yet garbage collected.
     /// </summary>
     private const int MapBytesPerPage = 12;
 
-    /// <summary>No space could be had for a changed page that should leave: memory is above its bound until there is.</summary>
+    /// <summary>
+    /// Whether a dirty page could not be evicted because the disk is full. Memory exceeds its limit until space is available.
+    /// </summary>
     public bool IsShortOfSpace { get; private set; }
 
-    /// <summary>See <see cref="CheckpointFile.WantsTending"/>; only once pages were evicted to the file, or when that is short of space.</summary>
+    /// <summary>
+    /// See <see cref="CheckpointFile.WantsTending"/>. It applies only once pages have been evicted to the file, or if the file is
+    /// low on space.
+    /// </summary>
     public bool WantsTending => _file is { WantsTending: true } file && (_evictionWrites > 0 || file.IsShort);
 
     /// <summary>See <see cref="CheckpointFile.IsShort"/>.</summary>
     public bool HasNoReserve => _file is { IsShort: true };
 
-    /// <summary>What the store did and holds.</summary>
+    /// <summary>The store's current statistics.</summary>
     public PageCounters Counters =>
         new(AllocatedPages, _pool.Taken, DirtyPages, _coldReads, _prefetches, _evictions, _evictionWrites, _evictionWaits, _longestEviction);
 
-    /// <summary>What the owner of the state keeps of it in other memory: the pages get so much less.</summary>
+    /// <summary>
+    /// The memory that the state's owner uses outside of pages. It is subtracted from the memory available for pages.
+    /// </summary>
     public long BesideBytes
     {
         get;
@@ -75,25 +84,26 @@ public sealed unsafe partial class PageStore
         }
     }
 
-    /// <summary>The most frames that one search for victims looked at.</summary>
+    /// <summary>The largest number of frames examined by a single search for victims.</summary>
     internal int MostVisits => _mostVisits;
 
-    /// <summary>An entry or a read begins: what it touches again and again counts as used once.</summary>
+    /// <summary>Starts a step (an entry or a read). Repeated accesses to a page within one step count as one use.</summary>
     public void BeginStep() => _step = (_step + (1UL << PageEntries.StepShift)) & PageEntries.StepMask;
 
     /// <summary>
-    /// Whether memory grew by half of what it may while the disk takes nothing: who applies an entry now may not come to its end.
+    /// Whether the disk is full and memory has used half of its allowed overshoot, so that an entry applied now might not
+    /// complete.
     /// </summary>
     public bool IsOutOfSpace => IsShortOfSpace && _pool.Taken >= (long)_limit + (_options.OvershootPages / 2);
 
-    /// <summary>Tries once more to come back under the bound, when there was no space.</summary>
+    /// <summary>Tries again to get under the memory limit after the disk was full.</summary>
     public void MakeRoomAgain()
     {
         if (_pool.Taken >= _limit) TryMakeRoom();
         else IsShortOfSpace = _aheadFailed = false;
     }
 
-    /// <summary>See <see cref="CheckpointFile.Tend"/>. Any thread.</summary>
+    /// <summary>See <see cref="CheckpointFile.Tend"/>. Safe to call from any thread.</summary>
     public bool TendFile() => _file?.Tend() ?? true;
 
     private ulong UsedAgain(ulong entry)
@@ -102,7 +112,9 @@ public sealed unsafe partial class PageStore
         return (entry & ~PageEntries.StepMask) | _step;
     }
 
-    /// <summary>As the state grows, what is known of each page takes from the pages' memory.</summary>
+    /// <summary>
+    /// Recomputes the frame limit. Per-page bookkeeping grows with the state and reduces the memory available for pages.
+    /// </summary>
     private void SetLimit()
     {
         if (_options.MaxResidentPages == 0) return;
@@ -119,7 +131,7 @@ public sealed unsafe partial class PageStore
         if (_pool.Taken >= Math.Min(_aheadFrom, _limit)) HaveRoomMade();
         uint frame = _pool.Take();
         if (frame >= (uint)_owners.Length) Array.Resize(ref _owners, _owners.Length * 2);
-        _owners[frame] = 0; // what came back from a checkpoint still names its page
+        _owners[frame] = 0; // a frame returned by a checkpoint still names its old page
         return frame;
     }
 
@@ -137,7 +149,7 @@ public sealed unsafe partial class PageStore
         _pool.Return(frame);
     }
 
-    /// <summary>Reads a page that exists into memory and returns its entry, which the caller changes on and stores.</summary>
+    /// <summary>Reads an allocated page into memory and returns its entry, which the caller updates and stores.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private ulong BringIn(uint page)
     {
@@ -157,7 +169,7 @@ public sealed unsafe partial class PageStore
         return Admit(page, frame);
     }
 
-    /// <summary>The frame holds the page from now on.</summary>
+    /// <summary>Records that the frame now holds the page.</summary>
     private ulong Admit(uint page, uint frame)
     {
         _coldReads++;
@@ -168,12 +180,12 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Those of the pages that exist are about to be pinned: what the operating system has in memory is read, else the disk may begin. Their
-    /// reads then wait for the disk together. No page changes.
+    /// Prepares pages that are about to be pinned; unallocated ones are ignored. Pages in the OS page cache are read immediately,
+    /// and reads for the others are started so that their latencies overlap. No page is modified.
     /// </summary>
     public void Prefetch(ReadOnlySpan<PageNumber> pages)
     {
-        // Each look at an entry or a table misses the processor's caches. Where none depends on the one before they miss together.
+        // Each entry or table lookup is a CPU cache miss. Doing the independent lookups first lets those misses overlap.
         foreach (PageNumber page in pages)
         {
             if (IsAway(page.Value)) PlaceOf(page.Value);
@@ -205,12 +217,12 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// How many pages that are to be used together are worth a <see cref="Prefetch"/> before the first is pinned: a small part of memory.
-    /// 0 when all pages are in memory.
+    /// The number of pages that are worth passing to <see cref="Prefetch"/> before the first is pinned. It is a small fraction of
+    /// memory, or 0 if all pages are in memory.
     /// </summary>
     public int PrefetchDepth => _pool.Taken < AllocatedPages ? Math.Min(MostPrefetched, _limit / PrefetchShare) : 0;
 
-    /// <summary>Where a page that is not in memory stands.</summary>
+    /// <summary>Returns the file location of a page that is not in memory.</summary>
     private TableEntry PlaceOf(uint page)
     {
         TableEntry place;
@@ -221,24 +233,25 @@ public sealed unsafe partial class PageStore
         return place;
     }
 
-    /// <summary>The page changes: what was written of it is worth nothing.</summary>
+    /// <summary>Discards the saved copy of a page that is about to change.</summary>
     private void ForgetSaved(uint page)
     {
         TableEntry place = _saved.Remove(page);
-        Invariant.That(!place.IsEmpty, "a saved page has a place");
+        Invariant.That(!place.IsEmpty, "a saved page has a file location");
         _file!.Slots.Release(_slots, place.Slot, SlotUse.Evicted);
     }
 
     /// <summary>
-    /// Evicts a batch. When nothing can be (frames pinned, or copied by the checkpoint's writer and not in the file yet) memory
-    /// grows beyond its bound by little; while the disk is full, up to <see cref="PageStoreOptions.OvershootPages"/>.
+    /// Evicts a batch of pages. If none can be evicted, because frames are pinned or have been copied by the checkpoint writer
+    /// but not written yet, memory exceeds its limit slightly. While the disk is full, it may exceed the limit by up to
+    /// <see cref="PageStoreOptions.OvershootPages"/>.
     /// </summary>
     private void MakeRoom()
     {
         TryMakeRoom();
         if (_pool.Taken < (long)_limit + _options.OvershootPages) return;
         throw new StateSpaceException(
-            $"{_pool.Taken} pages of state are in memory, which has room for {_limit}, and the disk takes no more");
+            $"{_pool.Taken} state pages are in memory, the limit is {_limit}, and the disk is too full to evict any");
     }
 
     private void TryMakeRoom()
@@ -254,7 +267,10 @@ public sealed unsafe partial class PageStore
         if (_options.Microseconds is { } clock) _longestEviction = Math.Max(_longestEviction, clock() - begin);
     }
 
-    /// <summary>Frees frames, or finds victims that must be written, so many together as far as so many windows have them.</summary>
+    /// <summary>
+    /// Frees frames or queues dirty victims, until there are <paramref name="wanted"/> in total or <paramref name="windows"/>
+    /// windows have been swept.
+    /// </summary>
     private void FindVictims(int wanted, int windows)
     {
         int gone = 0;
@@ -264,8 +280,9 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// The hand goes over the next frames until so many are free or victims, again and again if need be: then what was used least
-    /// among these goes, however often it was, and no search is longer because memory is large. Returns how many are free.
+    /// Sweeps the next window of frames, repeatedly if necessary, until enough frames are free or queued as victims. This evicts
+    /// the least used pages of the window however hot they are, so the cost of a search does not grow with memory size. Returns
+    /// the number of freed frames.
     /// </summary>
     private int Sweep(int wanted)
     {
@@ -293,7 +310,9 @@ public sealed unsafe partial class PageStore
         _pool.SetAsideFree();
     }
 
-    /// <summary>The hand is at a frame in use. True when it was freed; a victim that must be written is queued.</summary>
+    /// <summary>
+    /// Examines the used frame under the clock hand. Returns true if it was freed. A victim that must be written first is queued.
+    /// </summary>
     private bool TryDrop(uint frame)
     {
         uint owner = _owners[frame];
@@ -313,7 +332,7 @@ public sealed unsafe partial class PageStore
             return false;
         }
 
-        if ((entry & PageEntries.AheadMask) != 0) return false; // about to be in the file
+        if ((entry & PageEntries.AheadMask) != 0) return false; // the page is already being written
         if (_dirty.Contains(page))
         {
             if ((entry & PageEntries.Saved) == 0) return Queue(frame);
@@ -323,7 +342,7 @@ public sealed unsafe partial class PageStore
             lock (frozen.Gate)
             {
                 if (frozen.NeedsFrameOf(page)) return Queue(frame);
-                if (frozen.Places[page].IsEmpty) return false; // copied, and in the file soon
+                if (frozen.Places[page].IsEmpty) return false; // the writer has copied the page and will write it soon
             }
         }
 
@@ -331,13 +350,15 @@ public sealed unsafe partial class PageStore
         return true;
     }
 
-    /// <summary>What a checkpoint still has to copy is written, and read by it from the file.</summary>
+    /// <summary>
+    /// Queues a frame that a checkpoint has yet to copy, so that the checkpoint uses the evicted page in the file instead.
+    /// </summary>
     private void QueueLeft(uint frame, uint page)
     {
-        if (_frozen is not { State: FrozenState.Open } frozen) return; // on its way to be released
+        if (_frozen is not { State: FrozenState.Open } frozen) return; // the frame is about to be released
         lock (frozen.Gate)
         {
-            // Not there: it was copied, and is free or soon will be.
+            // If the frame is not listed, it has been copied and is free, or soon will be.
             if (!frozen.Left.TryGet(page, out uint left) || left != frame) return;
         }
 
@@ -358,7 +379,7 @@ public sealed unsafe partial class PageStore
         _evictions++;
     }
 
-    /// <summary>Writes the victims on this loop, and frees their frames.</summary>
+    /// <summary>Writes the victims synchronously on this loop and frees their frames.</summary>
     private void WriteVictims()
     {
         if (_wakeWriter is not null) _evictionWaits++;

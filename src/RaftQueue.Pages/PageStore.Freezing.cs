@@ -3,22 +3,24 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
 
-// The copy-on-write half: which pages changed, and what a checkpoint being written still reads.
+// Copy-on-write: tracks which pages have changed and which frames a checkpoint in progress still reads.
 public sealed unsafe partial class PageStore
 {
-    private PageSet _dirty = new();  // pages that exist and changed since the last freeze
-    private PageSet _freed = new();  // pages that were freed since and do not exist
-    private PagePlaces _saved = new(); // where those of _dirty stand that were written to the file and not changed since
-    private TableNode? _baseTable;   // where all other pages stand
+    private PageSet _dirty = new();  // allocated pages that changed since the last freeze
+    private PageSet _freed = new();  // pages that were freed since the last freeze and not reallocated
+    private PagePlaces _saved = new(); // file locations of dirty pages that were written and have not changed since
+    private TableNode? _baseTable;   // file locations of all other pages
     private FrozenPages? _frozen;
-    private uint _takenBack;         // of one that was given up: what is below is dirty again
-    private readonly Queue<PageFrames> _left = new(); // frames that checkpoints given up left, to be released
+    private uint _takenBack;         // after an aborted checkpoint, pages below this number are dirty again
+    private readonly Queue<PageFrames> _left = new(); // frames from aborted checkpoints that must be released
     private readonly List<uint> _releasing = [];
 
-    /// <summary>Pages changed since the last freeze.</summary>
+    /// <summary>The number of pages changed or freed since the last freeze.</summary>
     public int DirtyPages => _dirty.Count + _freed.Count;
 
-    /// <summary>Whether the last frozen pages are still being written, or taken back: no other freeze before that ends.</summary>
+    /// <summary>
+    /// Whether the last snapshot is still being written or rolled back. No new freeze is allowed until that completes.
+    /// </summary>
     public bool IsFrozen
     {
         get
@@ -29,15 +31,15 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// The state as it is now, for a checkpoint: later writes copy the page first. Costs the same however many pages there are
-    /// and however many changed. No handle may be alive and no other freeze unfinished.
+    /// Takes a snapshot of the state for a checkpoint; later writes copy a page first. This takes constant time, regardless of
+    /// how many pages exist or have changed. No page may be pinned, and the previous snapshot must be finished.
     /// </summary>
     public FrozenPages Freeze(CheckpointInfo info)
     {
         Invariant.That(_pins == 0, "no page is pinned across a freeze");
-        Invariant.That(info.Membership.Length <= CheckpointInfo.MaxMembershipBytes, "a membership fits the superblock");
+        Invariant.That(info.Membership.Length <= CheckpointInfo.MaxMembershipBytes, "the membership fits in the superblock");
         while (_frozen is { State: not FrozenState.Open }) Settle();
-        Invariant.That(_frozen is null, "one checkpoint is written at a time");
+        Invariant.That(_frozen is null, "only one checkpoint is written at a time");
         _frozen = new FrozenPages(
             info, (_dirty, _freed, _saved), (_entries, _pool), (_file, _slots, _baseTable), (int)AllocatedPages);
         _dirty = new PageSet();
@@ -52,7 +54,7 @@ public sealed unsafe partial class PageStore
         return _frozen;
     }
 
-    /// <summary>The page's entry stops using its frame: free at once, or when the checkpoint has read it.</summary>
+    /// <summary>Detaches a frame from its page. The frame is freed immediately, or after the checkpoint has copied it.</summary>
     private void LeaveFrame(uint page, uint frame)
     {
         if (_frozen is { State: FrozenState.Open } frozen && frozen.Changed.Contains(page))
@@ -66,7 +68,7 @@ public sealed unsafe partial class PageStore
         ReleaseFrame(frame);
     }
 
-    /// <summary>Under the gate: gives the frame to the checkpoint, when that still needs it.</summary>
+    /// <summary>Hands the frame over to the checkpoint if the checkpoint still needs it. The caller must hold the gate.</summary>
     private bool TryLeave(FrozenPages frozen, uint page, uint frame)
     {
         if (!frozen.NeedsFrameOf(page)) return false;
@@ -75,11 +77,11 @@ public sealed unsafe partial class PageStore
         return true;
     }
 
-    /// <summary>Gives a page that is about to change a frame of its own, when the checkpoint still reads the one it has.</summary>
+    /// <summary>Copies a page that is about to change to a new frame, if the checkpoint still needs its current frame.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private ulong Unshare(uint page)
     {
-        _entry[page] += PageEntries.ReadPin; // it stays while room is made for the copy
+        _entry[page] += PageEntries.ReadPin; // keeps the page from being evicted while a frame is freed for the copy
         uint frame = TakeFrame();
         ulong entry = _entry[page] - PageEntries.ReadPin;
         uint shared = (uint)(entry & PageEntries.FrameMask);
@@ -103,24 +105,25 @@ public sealed unsafe partial class PageStore
         return entry;
     }
 
-    /// <summary>Whether a finished checkpoint left something for <see cref="Settle"/>.</summary>
+    /// <summary>Whether a finished checkpoint has left work for <see cref="Settle"/>.</summary>
     public bool IsUnsettled => _left.Count > 0 || _frozen is { State: not FrozenState.Open };
 
     /// <summary>
-    /// One bounded step of what a finished checkpoint leaves to do: frames that were kept for it are free again, all in one step, unless it was
-    /// given up: then step by step, and its changes are dirty again. True while there is more. Between two entries; whatever else is called,
-    /// works meanwhile.
+    /// Performs one bounded step of cleanup after a checkpoint, and returns true while more remains. After a commit, the frames
+    /// kept for the checkpoint are freed in one step. After an abort, they are freed incrementally and the checkpoint's changes
+    /// become dirty again. Call this between entries; the store remains fully usable between steps.
     /// </summary>
     public bool Settle()
     {
         ReleaseSome();
         if (_frozen is not { } frozen) return _left.Count > 0;
-        FrozenState state = frozen.State; // before the frames: all that a finished one copied are there
+        // read the state first, so that all frames copied by a finished checkpoint are visible below
+        FrozenState state = frozen.State;
         frozen.ReturnCopied();
         if (state == FrozenState.Open) return _left.Count > 0;
         if (state == FrozenState.Committed)
         {
-            Invariant.That(frozen.Left.Count == 0, "a checkpoint that is written has copied what was left to it");
+            Invariant.That(frozen.Left.Count == 0, "a committed checkpoint has copied all handed-over frames");
             _baseTable = frozen.CommittedTable;
             _frozen = null;
             _file?.StoreSettled();
@@ -138,7 +141,7 @@ public sealed unsafe partial class PageStore
         return _left.Count > 0 || _frozen is not null;
     }
 
-    /// <summary>Frames that checkpoints given up left, a bounded number of them.</summary>
+    /// <summary>Releases a bounded number of the frames left by aborted checkpoints.</summary>
     private void ReleaseSome()
     {
         if (!_left.TryPeek(out PageFrames? left)) return;
@@ -149,7 +152,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// The next changes of a checkpoint that was given up are dirty again. What is not yet, is found in it as before. False when all are.
+    /// Marks the next changes of an aborted checkpoint as dirty again. The remaining pages are still found through the snapshot.
+    /// Returns false when all are done.
     /// </summary>
     private bool TakeBackSome(FrozenPages frozen)
     {

@@ -2,10 +2,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
 
-// Beginning from a checkpoint, and the hash of everything.
+// Loading from a checkpoint, and hashing the whole state.
 public sealed unsafe partial class PageStore
 {
-    /// <summary>The state that a verified table describes; nothing is dirty and no page is in memory.</summary>
+    /// <summary>Creates the store that a verified page table describes. No page is dirty or in memory.</summary>
     internal static PageStore Load(PageStoreOptions options, CheckpointFile file, TableNode root)
     {
         var store = new PageStore(options, file);
@@ -22,8 +22,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// The hash that a checkpoint of the state as it is now would have, from every byte of it: every page is read. Costs time in
-    /// proportion to all pages: for tests and audits.
+    /// Computes the root hash that a checkpoint of the current state would have. It reads every page, so it is intended for tests
+    /// and audits.
     /// </summary>
     public ulong ComputeRootHash() => HashOf(TableNode.RootLevel, 0, page =>
     {
@@ -32,8 +32,8 @@ public sealed unsafe partial class PageStore
     });
 
     /// <summary>
-    /// The same from the bytes of the pages in memory, and for each of the others the hash with which it was written and which its next
-    /// read is held against. Reads no disk and changes nothing, not even what is evicted next: for audits of a store that goes on.
+    /// Like <see cref="ComputeRootHash"/>, but for pages that are not in memory it uses the stored hash, against which their next
+    /// read is verified. It does no I/O and changes nothing, not even the eviction order, so it can audit a running store.
     /// </summary>
     public ulong ComputeRootHashInPlace() => HashOf(TableNode.RootLevel, 0, page =>
     {
@@ -42,7 +42,9 @@ public sealed unsafe partial class PageStore
         return PageHash.OfPage(new ReadOnlySpan<byte>(_pool.Pointer((uint)(entry & PageEntries.FrameMask)), PageSize));
     });
 
-    /// <summary>What <see cref="TableNode.Hash"/> would be of this node over the pages; 0 when there are none below it.</summary>
+    /// <summary>
+    /// Returns the <see cref="TableNode.Hash"/> that this node would have, or 0 if there are no pages below it.
+    /// </summary>
     private ulong HashOf(int level, uint number, Func<uint, ulong> hashOfPage)
     {
         Invariant.That(!_disposed, "a disposed store is not used");

@@ -2,33 +2,33 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
 
-// Free frames kept ahead, so that whoever needs one need not wait for the disk. Before memory is full, pages that leave next are
-// copied in batches to a loop of its own, which finds slots for them and writes them; only then they are forgotten here, and only
-// if they did not change meanwhile: every change clears in the page's entry which batch it is in. Nothing of this is part of a
-// checkpoint before a superblock names it. When the writer cannot keep up, the apply loop evicts as if there were none.
+// Write-behind keeps a reserve of free frames so that page accesses do not wait for the disk. Before memory is full, the next
+// pages to be evicted are copied in batches to a separate loop, which assigns slots and writes them. Only then are they dropped
+// from memory, and only if they have not changed: every change clears the batch tag in the page's entry. None of these writes is
+// part of a checkpoint until a superblock references it. If the writer cannot keep up, the apply loop evicts pages itself.
 public sealed unsafe partial class PageStore
 {
     private const int AheadBatches = 7;
     private const int MostAheadFrames = 4096;
     private const int LeastAheadFrames = 4;
-    private const int AheadShare = 32; // of the frames there may be
+    private const int AheadShare = 32; // the reserve is this fraction (1/n) of the frame limit
     private const int BatchesInStock = 4;
 
-    private readonly Lock _aheadGate = new(); // held while a batch is written: nothing is closed under it
+    private readonly Lock _aheadGate = new(); // held while a batch is written, so that the store cannot be closed meanwhile
     private readonly Lock _queueGate = new();
     private readonly Queue<AheadBatch> _aheadQueue = new();
-    private readonly Queue<AheadBatch> _underWay = new(); // in the order in which they are written
+    private readonly Queue<AheadBatch> _underWay = new(); // in write order
     private readonly Stack<AheadBatch> _idleBatches = new();
     private Action? _wakeWriter;
     private int _aheadFrom = int.MaxValue;
     private int _aheadPages;
     private int _pagesUnderWay;
-    private bool _aheadFailed; // no space: the apply loop finds out itself when there is some again
+    private bool _aheadFailed; // the disk was full; the apply loop's own evictions detect when space is available again
     private long _evictionWaits;
 
     /// <summary>
-    /// From now on somebody calls <see cref="WriteNextAhead"/> on a thread of his own, once for each call of <paramref name="wake"/>.
-    /// Only with bounded memory it makes a difference.
+    /// Enables write-behind. After each call to <paramref name="wake"/>, the caller must call <see cref="WriteNextAhead"/> on a
+    /// separate thread. This has an effect only if memory is bounded.
     /// </summary>
     public void AttachWriter(Action wake)
     {
@@ -37,8 +37,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Writes the next batch of pages that leave memory. True while more wait. One thread at a time, any. A failing write or fsync
-    /// throws, and the process must stop; a full disk does not.
+    /// Writes the next batch of pages to be evicted, and returns true if more are waiting. Any thread may call this, but only one
+    /// at a time. A full disk is tolerated; any other write or fsync failure throws, and the process must stop.
     /// </summary>
     public bool WriteNextAhead()
     {
@@ -59,7 +59,9 @@ public sealed unsafe partial class PageStore
         }
     }
 
-    /// <summary>Takes back what was written ahead. True while something is on its way. Between two entries.</summary>
+    /// <summary>
+    /// Collects the batches that have been written, and returns true if others are still in flight. Call this between entries.
+    /// </summary>
     public bool CollectAhead()
     {
         while (_underWay.TryPeek(out AheadBatch? batch) && batch.IsWritten)
@@ -79,11 +81,13 @@ public sealed unsafe partial class PageStore
         _aheadFrom = _limit - stock;
         _aheadPages = Math.Clamp(stock / BatchesInStock, 1, MaxBatch);
         if (_idleBatches.Count + _underWay.Count > 0) return;
-        // The bound only falls, as tables grow: no batch is ever longer than at first.
+        // The frame limit only decreases as tables grow, so the initial batch size is always sufficient.
         for (int tag = AheadBatches; tag > 0; tag--) _idleBatches.Push(new AheadBatch(tag, _aheadPages));
     }
 
-    /// <summary>The checkpoint loop syncs long before, so that nobody here need wait for it.</summary>
+    /// <summary>
+    /// Syncs the file if too much is unsynced. The checkpoint loop normally syncs much earlier, so this rarely blocks.
+    /// </summary>
     private void SyncWhenMuch()
     {
         if (_file!.Slots.UnsyncedBytes + (MaxBatch * PageSize) > (long)UnsyncedBatches * _file.Options.SyncBytes) _file.Slots.Sync();
@@ -108,8 +112,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Fewer frames are free than should be: lets go of what is in the file, and sends on its way what is not, one full batch at most for each
-    /// frame that is taken, so that nobody who needs one page waits for a search for hundreds.
+    /// Replenishes the reserve of free frames by dropping clean pages and submitting dirty ones to the writer. It submits at most
+    /// one full batch per frame taken, so that a single page access never waits for a search for hundreds of victims.
     /// </summary>
     private void WriteAhead()
     {
@@ -126,7 +130,9 @@ public sealed unsafe partial class PageStore
         if (_options.Microseconds is { } clock) _longestEviction = Math.Max(_longestEviction, clock() - begin);
     }
 
-    /// <summary>Too few frames are free even when all that is on its way has left, and a batch can be sent.</summary>
+    /// <summary>
+    /// Whether a batch is available and the reserve would be too small even after all in-flight pages are evicted.
+    /// </summary>
     private bool WantsMoreAhead =>
         _pool.Taken - _pagesUnderWay >= _aheadFrom + _aheadPages && !_aheadFailed && _idleBatches.Count > 0;
 
@@ -139,7 +145,7 @@ public sealed unsafe partial class PageStore
         _wakeWriter!();
     }
 
-    /// <summary>Copies the victims in page order, so that neighbours stand together.</summary>
+    /// <summary>Copies the victims into the batch in page order, so that adjacent pages get adjacent slots.</summary>
     private void Fill(AheadBatch batch)
     {
         _victims.Sort((one, other) => (_owners[one] & OwnerPage).CompareTo(_owners[other] & OwnerPage));
@@ -164,7 +170,7 @@ public sealed unsafe partial class PageStore
         _pagesUnderWay += batch.Count;
     }
 
-    /// <summary>What was written leaves memory, unless it changed or was used meanwhile.</summary>
+    /// <summary>Evicts the pages of a written batch, except those that were changed or used in the meantime.</summary>
     private void Collect(AheadBatch batch, SlotUse use)
     {
         _pagesUnderWay -= batch.Count;
@@ -181,7 +187,7 @@ public sealed unsafe partial class PageStore
         batch.Frozen = null;
     }
 
-    /// <summary>Whether the page still holds what was copied; from now on it is in no batch.</summary>
+    /// <summary>Returns whether the page is unchanged since it was copied, and clears its batch tag.</summary>
     private bool IsUnchanged(AheadBatch batch, int index)
     {
         ref ulong entry = ref _entry[batch.Owners[index] & OwnerPage];
@@ -190,7 +196,7 @@ public sealed unsafe partial class PageStore
         return true;
     }
 
-    /// <summary>Whether the frame still holds what was left to the checkpoint that is being written.</summary>
+    /// <summary>Returns whether the frame is still handed over to the checkpoint in progress.</summary>
     private bool IsStillLeft(AheadBatch batch, int index)
     {
         if (_owners[batch.Frames[index]] != batch.Owners[index]) return false;
@@ -198,7 +204,10 @@ public sealed unsafe partial class PageStore
         return ReferenceEquals(_frozen, batch.Frozen) && _frozen is { State: FrozenState.Open };
     }
 
-    /// <summary>The page stands in the file now, and leaves memory unless it was used meanwhile. False when nobody needs it there.</summary>
+    /// <summary>
+    /// Records the page's new file location, and evicts the page unless it was used in the meantime. Returns false if the written
+    /// copy is not needed.
+    /// </summary>
     private bool TryTakeOver(AheadBatch batch, int index, SlotUse use)
     {
         _evictionWrites++;
@@ -230,7 +239,10 @@ public sealed unsafe partial class PageStore
         return true;
     }
 
-    /// <summary>What a checkpoint being written still has to copy stands in the file now. False when it was copied meanwhile.</summary>
+    /// <summary>
+    /// Records the file location of a page that the checkpoint in progress has yet to copy. Returns false if the checkpoint has
+    /// copied it in the meantime.
+    /// </summary>
     private bool TryTakeOverFrozen(uint page, TableEntry place, SlotUse use, bool isLeft)
     {
         if (_frozen is not { State: FrozenState.Open } frozen) return false;

@@ -5,38 +5,41 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// The paged memory in which one shard's replicated state lives. Which pages exist depends only on the history of
-/// <see cref="Allocate"/> and <see cref="Free"/> (the lowest free number is given first), so that the set of allocated
-/// pages, which every checkpoint records, is the whole allocation state. Not all of them are in memory: see
-/// PageStore.Eviction.cs. Single-threaded (apply loop).
+/// The paged memory that holds one shard's replicated state. The lowest free page number is always allocated first, so the set of
+/// pages depends only on the history of <see cref="Allocate"/> and <see cref="Free"/> calls, and that set, which every checkpoint
+/// records, is the allocator's entire state. Not all pages are in memory (see PageStore.Eviction.cs). Only the apply loop may use
+/// the store.
 /// </summary>
 public sealed unsafe partial class PageStore : IDisposable
 {
-    /// <summary>Bytes of a page.</summary>
+    /// <summary>The size of a page in bytes.</summary>
     public const int PageSize = 4096;
 
-    /// <summary>Page numbers are below this (64 GiB of pages).</summary>
+    /// <summary>The exclusive upper bound for page numbers, which corresponds to 64 GiB.</summary>
     public const int MaxPages = 1 << 24;
 
-    /// <summary>The least <see cref="PageStoreOptions.MaxResidentPages"/>: what one step pins at once fits several times.</summary>
+    /// <summary>
+    /// The minimum for <see cref="PageStoreOptions.MaxResidentPages"/>. It is several times the number of pages that one step
+    /// pins concurrently.
+    /// </summary>
     public const int MinResidentPages = 16;
 
     private readonly PageStoreOptions _options;
-    private readonly CheckpointFile? _file; // where pages are evicted to and read from
-    private readonly StoreSlots? _slots;    // what of it this store uses
+    private readonly CheckpointFile? _file; // the file to which pages are evicted and from which they are read
+    private readonly StoreSlots? _slots;    // the slots of that file that this store uses
     private readonly BufferPool _pool = new();
     private readonly PageEntries _entries = new();
     private readonly PageSet _free = new();
     private ulong* _entry;
     private uint _capacity;
-    private uint _next = 1; // above every allocated page; the pages below it that are not allocated are in _free
+    private uint _next = 1; // greater than every allocated page; unallocated pages below it are in _free
     private int _pins;
     private int _writePins;
     private bool _disposed;
 
     private PageStore(PageStoreOptions options, CheckpointFile? file)
     {
-        Invariant.That(options.MaxResidentPages is 0 or >= MinResidentPages, "what one step pins fits the memory several times");
+        Invariant.That(options.MaxResidentPages is 0 or >= MinResidentPages, "MaxResidentPages is 0 or at least MinResidentPages");
         Invariant.That(options.MaxResidentPages == 0 || file is not null, "a store with bounded memory has a file to evict to");
         _options = options;
         _file = file;
@@ -44,24 +47,25 @@ public sealed unsafe partial class PageStore : IDisposable
         Grow(2);
     }
 
-    /// <summary>Pages in use.</summary>
+    /// <summary>The number of pages in use.</summary>
     public long AllocatedPages => _next - 1 - _free.Count;
 
-    /// <summary>Free pages below the highest one in use; some above it as long as not all of many were looked at.</summary>
+    /// <summary>
+    /// The number of free pages below the highest page in use. After a mass deletion it temporarily includes some above it.
+    /// </summary>
     public long FreePages => _free.Count;
 
-    /// <summary>Native memory taken from the system for pages, in bytes.</summary>
+    /// <summary>The native memory allocated from the OS for pages, in bytes.</summary>
     public long ReservedBytes => _pool.ReservedBytes;
 
-    /// <summary>Of them, how many are filled.</summary>
+    /// <summary>The part of <see cref="ReservedBytes"/> that is backed by physical memory.</summary>
     internal long FilledBytes => _pool.Filled * PageSize;
 
-    /// <summary>Handles alive.</summary>
+    /// <summary>The number of active page handles.</summary>
     public int LivePins => _pins;
 
-    /// <summary>A store with nothing but a zeroed root page.</summary>
-    /// <param name="options">How much of it stays in memory.</param>
-    /// <param name="file">Where its checkpoints go and pages are evicted to; needed when memory is bounded.</param>
+    /// <summary>Creates a store that contains only a zeroed root page.</summary>
+    /// <param name="file">The file for checkpoints and evicted pages. It is required if memory is bounded.</param>
     public static PageStore Create(PageStoreOptions options, CheckpointFile? file = null)
     {
         var store = new PageStore(options, file);
@@ -73,12 +77,12 @@ public sealed unsafe partial class PageStore : IDisposable
     /// <summary>Whether the page exists.</summary>
     public bool IsAllocated(PageNumber page) => page.Value < _capacity && (_entry[page.Value] & PageEntries.Allocated) != 0;
 
-    /// <summary>Whether the page exists and can be used without waiting.</summary>
+    /// <summary>Whether the page exists and can be accessed without I/O.</summary>
     public bool IsInMemory(PageNumber page) => page.Value < _capacity && (_entry[page.Value] & PageEntries.Resident) != 0;
 
     /// <summary>
-    /// A zeroed page: the lowest number that is free. Live handles stay valid. Running past
-    /// <see cref="MaxPages"/> is a broken invariant: the caller refuses work before.
+    /// Allocates a zeroed page with the lowest free number. Existing handles stay valid. Exceeding <see cref="MaxPages"/>
+    /// violates an invariant, so the caller must reject work before that.
     /// </summary>
     public PageNumber Allocate()
     {
@@ -86,7 +90,7 @@ public sealed unsafe partial class PageStore : IDisposable
         uint page = _free.NextFrom(0) ?? _next;
         if (page == _next)
         {
-            Invariant.That(page < MaxPages, "the caller refuses work before the pages run out");
+            Invariant.That(page < MaxPages, "the caller rejects work before the page numbers are exhausted");
             if (page >= _capacity) Grow(page + 1);
             _next++;
         }
@@ -103,7 +107,7 @@ public sealed unsafe partial class PageStore : IDisposable
         return new PageNumber(page);
     }
 
-    /// <summary>Gives a page back. No handle of it may be alive; the root page is never freed.</summary>
+    /// <summary>Frees a page, which must not be pinned or be the root page.</summary>
     public void Free(PageNumber page)
     {
         uint number = page.Value;
@@ -116,16 +120,18 @@ public sealed unsafe partial class PageStore : IDisposable
         if ((entry & PageEntries.Resident) != 0) LeaveFrame(number, (uint)(entry & PageEntries.FrameMask));
         _entry[number] = 0;
         _free.Add(number);
-        // After a purge the rest goes with the next ones.
+        // Shrink by a bounded amount. After a purge, later calls continue the work.
         for (int i = 0; i < _options.StepPages && _next > 2 && _free.Remove(_next - 1); i++) _next--;
     }
 
     /// <summary>
-    /// Holds a page in memory and gives access to it; a write makes it part of the next checkpoint. The handle must be
-    /// disposed before <see cref="Freeze"/>. A page that does not exist is a broken invariant. One that is not in memory is
-    /// read: <see cref="CheckpointDamagedException"/> or <see cref="DiskException"/> when that fails, and
-    /// <see cref="StateSpaceException"/> when there is no room for it; then the store is of no use any more.
+    /// Pins a page in memory, reading it from the file if necessary. A write pin makes the page part of the next checkpoint. The
+    /// page must exist, and the handle must be disposed before <see cref="Freeze"/>.
     /// </summary>
+    /// <remarks>
+    /// A failed read throws <see cref="CheckpointDamagedException"/> or <see cref="DiskException"/>, and
+    /// <see cref="StateSpaceException"/> is thrown if no frame can be freed. The store is unusable after any of these.
+    /// </remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public PageHandle Pin(PageNumber page, PageIntent intent)
     {
@@ -169,7 +175,7 @@ public sealed unsafe partial class PageStore : IDisposable
     }
 
     /// <summary>
-    /// Frees all memory; no handle may be alive. While a checkpoint is being written its frames stay until it lets go.
+    /// Frees all memory. No page may be pinned. Frames that a checkpoint in progress uses remain until it releases them.
     /// </summary>
     public void Dispose()
     {
@@ -179,13 +185,13 @@ public sealed unsafe partial class PageStore : IDisposable
         _capacity = 0;
         _entry = null;
         _file?.StoreClosed(_slots!);
-        // An unfinished checkpoint holds on to both, whose finalizers free them.
+        // An unfinished checkpoint still references the entries and the pool, so their finalizers free them.
         if (_frozen is { State: FrozenState.Open }) return;
         _entries.Dispose();
         _pool.Dispose();
     }
 
-    // The rare halves of Pin are kept out of it, so that what is inlined at every call stays small.
+    // The slow paths of Pin are separate methods, so that the code inlined at every call site stays small.
     [DoesNotReturn]
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void NoSuchPage(PageNumber page)
@@ -201,9 +207,9 @@ public sealed unsafe partial class PageStore : IDisposable
         if ((entry & PageEntries.Allocated) == 0) NoSuchPage(new PageNumber(page));
         Invariant.That(
             (entry & PageEntries.ReadPins) == 0 || (entry & PageEntries.WritePins) != 0,
-            "a page pinned only for reading is not pinned for writing too");
+            "a page with only read pins is not pinned for writing");
         if ((entry & PageEntries.Resident) == 0) entry = BringIn(page);
-        // A copy that is being written ahead is worth nothing from now on.
+        // Invalidate any copy that is being written behind.
         entry &= ~PageEntries.AheadMask;
         _entry[page] = entry;
         if (!_dirty.Add(page))
@@ -222,7 +228,7 @@ public sealed unsafe partial class PageStore : IDisposable
     {
         if (_frozen is { State: FrozenState.Open } frozen)
         {
-            // The writer reads entries.
+            // The checkpoint writer reads entries concurrently.
             lock (frozen.Gate) _entries.Grow(count);
         }
         else
@@ -235,7 +241,7 @@ public sealed unsafe partial class PageStore : IDisposable
         SetLimit();
     }
 
-    // A handle taken under a live write handle may see its page change; any other must not.
+    // A read handle taken while a write handle is active may see its page change. Any other read handle must not.
     [MethodImpl(MethodImplOptions.NoInlining)]
     private ulong ReadCheck(byte* bytes, PageIntent intent) =>
         intent == PageIntent.Write || _writePins > 0 ? 0 : PageHash.OfPage(new ReadOnlySpan<byte>(bytes, PageSize));

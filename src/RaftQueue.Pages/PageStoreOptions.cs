@@ -1,30 +1,35 @@
 namespace RaftQueue.Pages;
 
-/// <summary>How one shard's pages are kept in memory. None of it changes what the pages hold.</summary>
+/// <summary>Options for how a shard's pages are kept in memory. None of them affects the pages' content.</summary>
 public sealed record PageStoreOptions
 {
     /// <summary>
-    /// Pages' worth of memory, at least <see cref="PageStore.MinResidentPages"/>; 0 is no bound. What the store knows of each
-    /// page is paid from it (<see cref="PageStore.TableBytesPerPage"/>), the rest holds pages; others are evicted to the
-    /// checkpoint file.
+    /// The memory budget in pages: at least <see cref="PageStore.MinResidentPages"/>, or 0 for no limit. Per-page bookkeeping
+    /// (see <see cref="PageStore.TableBytesPerPage"/>) counts against the budget, and pages that do not fit in the rest are
+    /// evicted to the checkpoint file.
     /// </summary>
     public int MaxResidentPages { get; init; }
 
     /// <summary>
-    /// How far beyond <see cref="MaxResidentPages"/> memory may grow while the disk is full and no changed page can be
-    /// evicted; then <see cref="StateSpaceException"/>.
+    /// The number of pages by which memory may exceed <see cref="MaxResidentPages"/> while the disk is full and no dirty page can
+    /// be evicted. Beyond that, the store throws <see cref="StateSpaceException"/>.
     /// </summary>
     public int OvershootPages { get; init; } = 16 * 1024;
 
-    /// <summary>About how many pages one step looks at, of work that is as long as what was left or freed.</summary>
+    /// <summary>
+    /// The approximate number of pages processed per step of incremental cleanup, such as after an aborted checkpoint or a mass
+    /// deletion.
+    /// </summary>
     public int StepPages { get; init; } = 1024;
 
-    /// <summary>A monotonic clock, only to measure how long evicting holds the caller up; null: it is not measured.</summary>
+    /// <summary>A monotonic clock that is used only to measure eviction stalls, or null to disable the measurement.</summary>
     public Func<long>? Microseconds { get; init; }
 
-    /// <summary>Told right before pinning throws because a page cannot be read as it was written.</summary>
+    /// <summary>Called just before a pin throws because a page is corrupt or unreadable.</summary>
     public Action<Exception>? OnUnreadable { get; init; }
 
-    /// <summary>Compares a page pinned for reading with itself when it is unpinned. Slow: for tests.</summary>
+    /// <summary>
+    /// Whether to verify, on unpin, that a page pinned for reading has not changed. This is slow and intended for tests.
+    /// </summary>
     public bool CheckReads { get; init; }
 }

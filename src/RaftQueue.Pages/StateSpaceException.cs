@@ -1,4 +1,6 @@
 namespace RaftQueue.Pages;
 
-/// <summary>Neither memory nor disk is left for the state: the process must end, and may start again when there is.</summary>
+/// <summary>
+/// Thrown if neither memory nor disk space is left for the state. The process must exit, and can restart once space is available.
+/// </summary>
 public sealed class StateSpaceException(string message) : Exception(message);

@@ -4,10 +4,10 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// A node of the page table, exactly as it stands in its slot: 256 entries of slot u32, CRC32C u32, hash u64, little
-/// endian. The tree always has three levels (root 2, middle 1, leaf 0), and a page's place in it is its number, so that
-/// the hash of a node (over its children's hashes alone) depends only on page numbers and contents. A node does not change
-/// once a checkpoint or a reader can see it.
+/// A node of the page table in its on-disk layout: 256 little-endian entries of slot (u32), CRC32C (u32) and hash (u64). The tree
+/// always has three levels (root 2, middle 1, leaf 0), and a page's position is its number. A node's hash covers only its
+/// children's hashes, so it depends only on page numbers and contents. A node is immutable once a checkpoint or a reader can see
+/// it.
 /// </summary>
 internal sealed class TableNode(int level, byte[] bytes, TableNode?[] children)
 {
@@ -16,10 +16,10 @@ internal sealed class TableNode(int level, byte[] bytes, TableNode?[] children)
 
     private readonly TableNode?[] _children = children;
 
-    /// <summary>0 for a leaf, whose children are pages.</summary>
+    /// <summary>The node's level. A leaf has level 0, and its children are pages.</summary>
     public int Level { get; } = level;
 
-    /// <summary>One page.</summary>
+    /// <summary>The node's content, which is one page long.</summary>
     public byte[] Bytes { get; } = bytes;
 
     public TableEntry this[int index] => Entries[index];
@@ -30,16 +30,16 @@ internal sealed class TableNode(int level, byte[] bytes, TableNode?[] children)
 
     public static TableNode Empty(int level) => FromBytes(level, new byte[PageStore.PageSize]);
 
-    /// <summary>A node over its bytes, which it owns from now on; children are put in later.</summary>
+    /// <summary>Creates a node that takes ownership of <paramref name="bytes"/>. Child nodes are attached later.</summary>
     public static TableNode FromBytes(int level, byte[] bytes)
     {
-        Invariant.That(bytes.Length == PageStore.PageSize, "a table node fills a slot");
+        Invariant.That(bytes.Length == PageStore.PageSize, "a table node is exactly one slot long");
         return new TableNode(level, bytes, level == 0 ? [] : new TableNode?[FanOut]);
     }
 
     public TableNode Clone() => new(Level, (byte[])Bytes.Clone(), (TableNode?[])_children.Clone());
 
-    /// <summary>The child node; null for none and below a leaf.</summary>
+    /// <summary>Returns the child node, or null if there is none or this node is a leaf.</summary>
     public TableNode? Child(int index) => Level == 0 ? null : _children[index];
 
     public void Set(int index, TableEntry entry, TableNode? child = null)
@@ -48,17 +48,17 @@ internal sealed class TableNode(int level, byte[] bytes, TableNode?[] children)
         if (Level > 0) _children[index] = child;
     }
 
-    /// <summary>Puts in the node that entry <paramref name="index"/> describes.</summary>
+    /// <summary>Attaches the node that entry <paramref name="index"/> describes.</summary>
     public void Attach(int index, TableNode child) => _children[index] = child;
 
-    /// <summary>The next used entry at or after <paramref name="index"/>; 256 when there is none.</summary>
+    /// <summary>Returns the next used entry at or after <paramref name="index"/>, or 256 if there is none.</summary>
     public int NextUsed(int index)
     {
         while (index < FanOut && this[index].IsEmpty) index++;
         return index;
     }
 
-    /// <summary>The hash over the children's hashes, comparable between files; see the class.</summary>
+    /// <summary>Returns the hash of the children's hashes, which is comparable between files.</summary>
     public ulong Hash()
     {
         Span<ulong> hashes = stackalloc ulong[FanOut];
@@ -68,7 +68,7 @@ internal sealed class TableNode(int level, byte[] bytes, TableNode?[] children)
 
     public uint Crc() => Crc32C.Compute(Bytes);
 
-    /// <summary>The leaves below the root in page order, with the number of the first page each has room for.</summary>
+    /// <summary>Enumerates the leaves under this root in page order, each with the first page number that it covers.</summary>
     public IEnumerable<(TableNode Leaf, uint FirstPage)> Leaves()
     {
         Invariant.That(Level == RootLevel, "leaves are listed from the root");

@@ -6,9 +6,9 @@ namespace RaftQueue.Pages;
 public static class CheckpointCheck
 {
     /// <summary>
-    /// Reads every superblock, table node and page that either checkpoint leads to and reports everything that is wrong.
-    /// The node that owns the file is stopped. <paramref name="progress"/> gets a line now and then; <paramref name="isRoot"/> is asked about
-    /// the root page of each.
+    /// Reads every superblock, table node and page that either checkpoint references, and reports all corruption. The node that
+    /// owns the file must be stopped. <paramref name="progress"/> receives occasional status lines, and <paramref name="isRoot"/>
+    /// validates each checkpoint's root page.
     /// </summary>
     public static CheckpointCheckReport Check(IDisk disk, string path, Action<string> progress, RootPageCheck? isRoot = null)
     {
@@ -42,7 +42,7 @@ public static class CheckpointCheck
 
         report.UsedSlots = used.Count();
         report.FreeSlots = Math.Max(0, (file.Length / PageStore.PageSize) - Superblock.Places - report.UsedSlots);
-        progress($"{path}: {report.PagesRead} pages read, {report.DamageCount} damaged");
+        progress($"{path}: {report.PagesRead} pages read, {report.DamageCount} corrupt");
         return report;
     }
 
@@ -51,9 +51,10 @@ public static class CheckpointCheck
         byte[] page = new byte[PageStore.PageSize];
         TableNode? leaf = root.Child(0)?.Child(0);
         bool isThere = leaf is not null && !leaf[(int)PageNumber.Root.Value].IsEmpty;
-        if (isThere && PageRun.Read(file, leaf!, (int)PageNumber.Root.Value, page) == 0) return; // a damaged page, which is told already
+        // the page is corrupt, which has already been reported
+        if (isThere && PageRun.Read(file, leaf!, (int)PageNumber.Root.Value, page) == 0) return;
         if (isThere && isRoot(page, superblock.Info)) return;
-        report.Add(new CheckpointDamage(superblock.Info.Index.Value, PageNumber.Root, "it is not the state that the superblock tells of"));
+        report.Add(new CheckpointDamage(superblock.Info.Index.Value, PageNumber.Root, "the state does not match the superblock"));
     }
 
     private static void CheckPages(

@@ -1,12 +1,14 @@
 namespace RaftQueue.Pages;
 
-/// <summary>What <see cref="CheckpointCheck"/> found.</summary>
+/// <summary>The findings of <see cref="CheckpointCheck"/>.</summary>
 public sealed class CheckpointCheckReport
 {
-    /// <summary>A peer's checkpoint was being taken over: what of it is in free slots serves the next start.</summary>
+    /// <summary>
+    /// Whether a transfer of a peer's checkpoint was in progress. The next start reuses the fetched pages that are in free slots.
+    /// </summary>
     public bool WasFetching { get; internal set; }
 
-    /// <summary>So many are listed; the rest is only counted.</summary>
+    /// <summary>The maximum number of listed problems. Further ones are only counted.</summary>
     public const int MaxListed = 1000;
 
     private readonly List<CheckpointDamage> _damage = [];
@@ -14,25 +16,25 @@ public sealed class CheckpointCheckReport
     /// <summary>The checkpoints with a readable superblock, newest first.</summary>
     public IList<CheckpointInfo> Checkpoints { get; } = [];
 
-    /// <summary>What is wrong, at most <see cref="MaxListed"/>.</summary>
+    /// <summary>The problems found, up to <see cref="MaxListed"/>.</summary>
     public IReadOnlyList<CheckpointDamage> Damage => _damage;
 
-    /// <summary>How much is wrong.</summary>
+    /// <summary>The total number of problems found.</summary>
     public long DamageCount { get; private set; }
 
-    /// <summary>Pages read, those of two checkpoints counted twice.</summary>
+    /// <summary>The number of pages read. A page that both checkpoints share counts twice.</summary>
     public long PagesRead { get; internal set; }
 
-    /// <summary>Bytes of the file.</summary>
+    /// <summary>The size of the file in bytes.</summary>
     public long FileBytes { get; internal set; }
 
-    /// <summary>Slots that a checkpoint uses, superblocks aside.</summary>
+    /// <summary>The number of slots that a checkpoint uses, excluding superblocks.</summary>
     public long UsedSlots { get; internal set; }
 
-    /// <summary>Slots that none uses.</summary>
+    /// <summary>The number of unused slots.</summary>
     public long FreeSlots { get; internal set; }
 
-    /// <summary>Nothing is wrong.</summary>
+    /// <summary>Whether no problem was found.</summary>
     public bool IsClean => DamageCount == 0;
 
     internal void Add(CheckpointDamage damage)

@@ -1,12 +1,12 @@
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// One thing that is wrong with a checkpoint file: in the checkpoint at log index <see cref="CheckpointIndex"/> (null: not
-/// known), at <see cref="Page"/> (null: a superblock or a table node, told by <see cref="What"/>).
+/// Describes one corruption in a checkpoint file. <see cref="CheckpointIndex"/> is the log index of the affected checkpoint, or
+/// null if it is unknown. <see cref="Page"/> is null for a superblock or table node, which <see cref="What"/> then identifies.
 /// </summary>
 public sealed record CheckpointDamage(long? CheckpointIndex, PageNumber? Page, string What)
 {
-    /// <summary>A page that is not what its entry of the table says.</summary>
+    /// <summary>Describes a page that does not match its table entry.</summary>
     internal static CheckpointDamage OfPage(long? checkpointIndex, uint page, TableEntry entry) =>
         new(checkpointIndex, new PageNumber(page), $"wrong checksum in slot {entry.Slot}");
 

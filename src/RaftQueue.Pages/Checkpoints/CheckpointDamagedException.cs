@@ -1,8 +1,8 @@
 namespace RaftQueue.Pages;
 
-/// <summary>A checkpoint cannot be read as it was written; a peer has to supply what is missing.</summary>
+/// <summary>Thrown if a checkpoint is corrupt. The missing data must be fetched from a peer.</summary>
 public sealed class CheckpointDamagedException(string path, CheckpointDamage damage) : Exception($"'{path}': {damage}")
 {
-    /// <summary>What is wrong and where.</summary>
+    /// <summary>The kind and location of the corruption.</summary>
     public CheckpointDamage Damage { get; } = damage;
 }

@@ -2,29 +2,32 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
 
-// Taking over another node's checkpoint.
+// Installing another node's checkpoint.
 public sealed partial class CheckpointFile
 {
-    // What is left of a checkpoint whose table is damaged; kept as long as nothing else is.
+    // The salvageable part of a checkpoint whose table is corrupt. It is kept only while there is no other checkpoint.
     private CheckpointState? _remains;
     private TableNode? _remainsTable;
     private bool _givesRemains;
     private bool _adopting;
     private readonly FetchingMark _mark;
-    private long _fetchingPages; // of the checkpoint that is, or was, being taken over, until nothing of it is left
+    // the size of the checkpoint that is or was being fetched, until its leftover pages are discarded
+    private long _fetchingPages;
 
     /// <summary>
-    /// Begins to take over another node's checkpoint on top of this file's newest one, or of what is left of a damaged one.
+    /// Starts to install another node's checkpoint on top of this file's newest one, or on top of what was salvaged from a
+    /// corrupt one.
     /// </summary>
     /// <param name="verifyOwn">
-    /// Read every page of it before it is used again: when the reason is damage. What is left of a damaged one is always read.
+    /// Whether to verify every local page before reusing it, which is needed if the reason for the transfer is corruption.
+    /// Salvaged pages are always verified.
     /// </param>
     public CheckpointInstaller BeginAdopt(bool verifyOwn)
     {
         if (!_mark.Stands) _mark.Set(0);
         lock (_lock)
         {
-            Invariant.That(!_disposed && !_writing, "one checkpoint is written at a time");
+            Invariant.That(!_disposed && !_writing, "only one checkpoint is written at a time");
             if (_newest is null) KeepRemains();
             OwnPages own = _newest is { Superblock: var newest }
                 ? new OwnPages(_file, newest.Root, _newestTable, newest.Pages, verifyOwn)
@@ -36,17 +39,19 @@ public sealed partial class CheckpointFile
     }
 
     /// <summary>
-    /// What stands here is damaged, or not the state that this shard should have: nothing is loaded or given to others from it any
-    /// more. Its pages serve <see cref="BeginAdopt"/>, until there is another checkpoint. Before anything is loaded.
+    /// Marks the local checkpoint as corrupt or as the wrong state for this shard, so that it is no longer loaded or offered as
+    /// valid. <see cref="BeginAdopt"/> can still reuse its pages until there is another checkpoint. Must be called before
+    /// anything is loaded.
     /// </summary>
     /// <param name="isOnlyDamaged">
-    /// It was the right state: others whose pages are damaged too may have what is whole of it, see <see cref="OpenReader"/>.
+    /// Whether the state was correct but is corrupt. Its intact pages are then still served to peers that have corrupt pages too
+    /// (see <see cref="OpenReader"/>).
     /// </param>
     public void Disown(bool isOnlyDamaged)
     {
         lock (_lock)
         {
-            Invariant.That(!_writing, "a checkpoint is disowned before the next is written");
+            Invariant.That(!_writing, "no checkpoint is being written when one is invalidated");
             _givesRemains = isOnlyDamaged;
             _remains = _newest;
             _remainsTable = _newestTable;
@@ -64,11 +69,12 @@ public sealed partial class CheckpointFile
             int place = NextPlace;
             var superblock = new Superblock(info, _lastSequence + 1, rootEntry, (uint)pages, map.End);
 
-            // Should the new one ever turn out damaged, a peer is asked: the one before may be why it was fetched.
+            // Erase the previous checkpoint, because it may be the reason for the transfer. If the new one turns out to be
+            // corrupt, it is repaired from a peer.
             WriteSuperblock(superblock, place, erasesOther: true);
             lock (_lock)
             {
-                // The state that the apply loop still has stands on those before, until it is closed.
+                // The apply loop's current store reads from the previous checkpoints until it is closed.
                 Slots.HoldForStores([.. KeptMaps()]);
                 Agreed = LogIndex.Max(Agreed, info.Index);
                 SetNewest(new CheckpointState(superblock, place, map), root, older: null, committed: null);
@@ -79,20 +85,25 @@ public sealed partial class CheckpointFile
         ForgetWhatIsLeft();
     }
 
-    /// <summary>The file beside a checkpoint file that stands there from the beginning of a transfer until the next checkpoint.</summary>
+    /// <summary>
+    /// Returns the path of the marker file, which exists from the start of a transfer until the next checkpoint.
+    /// </summary>
     internal static string FetchingPath(string path) => path + ".fetching";
 
-    /// <summary>Nothing is taken over after all, or not now: what was fetched stays where it is.</summary>
+    /// <summary>Ends an aborted transfer. The pages fetched so far are kept for the next attempt.</summary>
     internal void AdopterEnded()
     {
         Slots.HoldTaken();
         WriterEnded();
     }
 
-    /// <summary>A page or node that is taken over stands in this slot. One thread at a time.</summary>
+    /// <summary>Records that a fetched page or node is stored in this slot. Only one thread may call this at a time.</summary>
     internal void IsFetchedTo(uint slot) => _mark.Add(slot);
 
-    /// <summary>So many pages are taken over: what a further process finds of them is as good as a state of that size. Checkpoint loop or network.</summary>
+    /// <summary>
+    /// Records the page count of the checkpoint being fetched, so that after a restart its leftovers count as a state of that
+    /// size. Called from the checkpoint loop or the network.
+    /// </summary>
     internal void IsFetching(long pages)
     {
         lock (_lock)
@@ -105,8 +116,9 @@ public sealed partial class CheckpointFile
     }
 
     /// <summary>
-    /// Of a transfer that a process did not live to finish only the mark tells. Without one, and with a checkpoint of its own, free slots
-    /// hold at most what was evicted, which nobody wants; without a checkpoint they may hold what a damaged one had.
+    /// Holds the free slots that may contain reusable pages. If there is a valid checkpoint, only the marker reveals an
+    /// interrupted transfer; without a marker, free slots contain at most evicted pages, which are useless. If there is no valid
+    /// checkpoint, any free slot may contain pages of a corrupt one.
     /// </summary>
     private void HoldWhatIsLeft()
     {
@@ -115,7 +127,7 @@ public sealed partial class CheckpointFile
         else if (isMarked) Slots.HoldFree(groups);
     }
 
-    /// <summary>Space is needed: what is left of a transfer is given up. False when there is nothing.</summary>
+    /// <summary>Releases the leftovers of a transfer because the space is needed. Returns false if there are none.</summary>
     private bool GiveUpWhatIsLeft()
     {
         if (!Slots.GiveUpLeft()) return false;
@@ -127,7 +139,9 @@ public sealed partial class CheckpointFile
         return true;
     }
 
-    /// <summary>There is a newer checkpoint: what is left of a transfer is behind it. Checkpoint loop.</summary>
+    /// <summary>
+    /// Discards the leftovers of a transfer, which a newer checkpoint has made obsolete. Runs on the checkpoint loop.
+    /// </summary>
     private void ForgetWhatIsLeft()
     {
         GiveUpWhatIsLeft();
@@ -135,7 +149,9 @@ public sealed partial class CheckpointFile
         _mark.Delete();
     }
 
-    /// <summary>Where the next superblock goes: not over what would be the only one if that write is torn.</summary>
+    /// <summary>
+    /// The slot for the next superblock. It never overwrites the only valid superblock, because the write may be torn.
+    /// </summary>
     private int NextPlace => Locked(_ => (_newest ?? _remains) is { } kept ? 1 - kept.Place : 0);
 
     private void WriteSuperblock(Superblock superblock, int place, bool erasesOther)
@@ -150,7 +166,7 @@ public sealed partial class CheckpointFile
     private void KeepRemains()
     {
         if (_remains is null) FindRemains();
-        FreeWhatIsNotKept(); // none of its slots may be taken from now on
+        FreeWhatIsNotKept(); // protects the salvaged slots from reuse
     }
 
     private void FindRemains()

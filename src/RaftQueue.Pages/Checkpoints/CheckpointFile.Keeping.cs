@@ -2,17 +2,18 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
 
-// Which checkpoints are kept: the newest, and the last before it that is known to be the right state. One that is not known to be gives its
-// place to the next, so that any number of them cannot displace the one that is.
+// Checkpoint retention. The file keeps the newest checkpoint and the last earlier one that is known to hold the correct state. An
+// unconfirmed checkpoint is replaced by the next one, so no number of them can displace the confirmed one.
 public sealed partial class CheckpointFile
 {
     private long _agreed = long.MaxValue;
     private volatile bool _givesUpWriting;
-    private CheckpointState? _replaced; // neither newest nor older any more; the store reads by its table until it has taken note
+    // no longer retained, but the store reads through its table until it switches to the new one
+    private CheckpointState? _replaced;
 
     /// <summary>
-    /// The newest checkpoint up to here is known to be the right state; of what is newer nothing is known yet. Whoever compares with nobody
-    /// trusts all. Any thread.
+    /// The newest checkpoint at or below this index is known to hold the correct state; later ones are unconfirmed. If the state
+    /// is not compared with other nodes, all checkpoints are trusted. Safe to use from any thread.
     /// </summary>
     public LogIndex Agreed
     {
@@ -21,8 +22,8 @@ public sealed partial class CheckpointFile
     }
 
     /// <summary>
-    /// Drops the checkpoints behind this index, also on the disk: the one before is the newest, or at zero the empty state. Where there is
-    /// nothing to go back to, nothing changes. Before anything is loaded.
+    /// Drops the checkpoints after this index, also on disk, so that the previous one becomes the newest; index zero leaves an
+    /// empty state. Nothing changes if there is no checkpoint to fall back to. Must be called before anything is loaded.
     /// </summary>
     public void GoBackTo(LogIndex index)
     {
@@ -35,7 +36,9 @@ public sealed partial class CheckpointFile
         }
     }
 
-    /// <summary>The one that stays beside the next: the newest that is agreed on. Under the lock.</summary>
+    /// <summary>
+    /// Returns the checkpoint to retain alongside the next one, which is the newest confirmed one. The caller must hold the lock.
+    /// </summary>
     private CheckpointState? KeptBeside()
     {
         if (IsAgreed(_newest)) return _newest;
@@ -43,17 +46,22 @@ public sealed partial class CheckpointFile
     }
 
     /// <summary>
-    /// The older one may not be given up for the checkpoint that is being written: nobody knows yet whether the newest is right. Not so for a peer's
-    /// that is taken over: who needs that cannot go on from either. Under the lock.
+    /// Whether the older checkpoint must be retained during a write, because the newest is not confirmed yet. This does not apply
+    /// while a peer's checkpoint is installed, because the node then cannot continue from either. The caller must hold the lock.
     /// </summary>
     private bool NeedsOlder => !_adopting && _older is not null && !IsAgreed(_newest);
 
-    /// <summary>The file would have to grow beyond its bound for the checkpoint that is being written: it is given up instead.</summary>
+    /// <summary>
+    /// Whether the checkpoint in progress must be aborted, because the file would otherwise grow beyond its bound.
+    /// </summary>
     internal bool GivesUpWriting => _givesUpWriting;
 
     private bool IsAgreed(CheckpointState? state) => state is not null && state.Superblock.Info.Index <= Agreed;
 
-    /// <summary>The slots of a checkpoint that was replaced are free once no store reads by its table. False when there are none. Not under any lock.</summary>
+    /// <summary>
+    /// Frees the slots of a replaced checkpoint once no store reads through its table. Returns false if there is nothing to free.
+    /// No lock may be held.
+    /// </summary>
     private bool ForgetReplaced()
     {
         lock (_lock)

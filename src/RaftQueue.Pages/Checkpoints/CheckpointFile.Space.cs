@@ -1,28 +1,28 @@
 namespace RaftQueue.Pages;
 
-// How large the file may be. Kept are the newest checkpoint and the one before; while a further one is written, pages that changed
-// again may have left memory too, which makes a fourth copy of the state in the worst case. Then the older checkpoint is given up
-// before its time, or, while the newest is not known to be right, the one being written; and readers for peers of what is not kept otherwise
-// are told that it is gone, rather than growing on.
+// Bounds the file's size. The file retains the newest checkpoint and the one before it. While a third is being written, pages
+// that changed again may be evicted too, which makes a fourth copy of the state in the worst case. Instead of growing further,
+// the file then drops the older checkpoint early or, if the newest is not confirmed, aborts the one being written. It also
+// revokes peers' readers of checkpoints that are not otherwise retained.
 public sealed partial class CheckpointFile
 {
-    private const int Copies = 3; // the newest, what else the one being written has, and what was evicted since
-    private const int TableShare = 100; // a table has a node for each 256 pages, and few above
+    private const int Copies = 3; // the newest checkpoint, the one being written, and the pages evicted since
+    private const int TableShare = 100; // a table has one leaf per 256 pages, plus a few inner nodes
     private const int LeastTable = 4;
     private const int SlackExtents = 8;
     private const long MaxReserveSlots = (256 << 20) / PageStore.PageSize;
     private const int RoomyShare = 90;
-    private const int SparseExtents = 4; // less is not worth moving anything
+    private const int SparseExtents = 4; // a smaller gain does not justify moving pages
 
-    private readonly Lock _superblocks = new(); // held while one is written, before _lock
+    private readonly Lock _superblocks = new(); // held while a superblock is written; acquired before _lock
     private long _writingSlots;
     private volatile bool _isShort;
-    private long _growsBelow; // free slots: then somebody has to look again
-    private volatile bool _readFromOlder; // a store has not taken note of the newest checkpoint yet
+    private long _growsBelow; // maintenance is needed again when the free slots fall below this number
+    private volatile bool _readFromOlder; // a store has not switched to the newest checkpoint's table yet
 
     /// <summary>
-    /// The slots that the file may have but for slack: three times the largest of the checkpoints that are kept, the one being written
-    /// or fetched (also by an earlier process, as long as that is kept), and the state that is open.
+    /// The maximum number of slots in the file, excluding slack. It is three times the largest of the retained checkpoints, the
+    /// checkpoint being written or fetched (including leftovers from an earlier process), and the open state.
     /// </summary>
     internal long BoundSlots
     {
@@ -37,16 +37,22 @@ public sealed partial class CheckpointFile
         }
     }
 
-    /// <summary>Up to here the file grows so that what is written stands in runs: below the bound by what makes it unlikely to be met.</summary>
+    /// <summary>
+    /// The size up to which the file grows in order to write contiguous runs. It is far enough below the bound that the bound is
+    /// rarely reached.
+    /// </summary>
     internal long RoomySlots => BoundSlots * RoomyShare / 100;
 
     /// <summary>
-    /// The disk has more left than the log and one more checkpoint may need, so that the file may grow by an extent where it could do with what it
-    /// has, and need not give it back at once. Asks the file system: not for each page.
+    /// Whether the disk has more free space than the log and one more checkpoint may need, so that the file can grow by an
+    /// optional extent without having to release it immediately. This queries the file system, so do not call it per page.
     /// </summary>
     internal bool HasRoomToSpare => MissingBytes + ((1 + SlotFile.TrimStepExtents) * (long)Options.ExtentBytes) <= 0;
 
-    /// <summary>What the disk has less left than the log may need, and one more checkpoint beside what is free in the file; negative when it has more. Asks the file system.</summary>
+    /// <summary>
+    /// How many bytes the disk lacks for the log and one more checkpoint, after counting the file's free slots. It is negative if
+    /// the disk has more than enough. This queries the file system.
+    /// </summary>
     private long MissingBytes
     {
         get
@@ -57,38 +63,42 @@ public sealed partial class CheckpointFile
     }
 
     /// <summary>
-    /// The file and the disk have less room than is held in reserve for changing what there is: one checkpoint's worth, at most
-    /// 256 MiB. The state should not grow. As of the last checkpoint or <see cref="Tend"/>. Any thread.
+    /// Whether the file and the disk together have less free space than the reserve for modifying existing state, which is one
+    /// checkpoint's worth and at most 256 MiB. If so, the state should not grow. Updated by each checkpoint and by
+    /// <see cref="Tend"/>. Safe to read from any thread.
     /// </summary>
     public bool IsShort => _isShort;
 
     private bool HasReserve()
     {
         long reserve = ReserveSlots;
-        // Not to and fro with each checkpoint.
+        // Hysteresis keeps the flag from flapping with every checkpoint.
         long needed = _isShort ? reserve + (reserve / 8) : reserve;
         _isShort = Slots.FreeSlots + (_disk.FreeBytes(DirectoryOf(_path)) / PageStore.PageSize / Options.Shards) < needed;
-        // Where the file may not grow: when there is an extent less.
+        // If the file cannot grow, check again after another extent has been used.
         _growsBelow = _isShort ? 0 : Math.Min(reserve, Slots.FreeSlots - ExtentSlots);
         return !_isShort;
     }
 
-    /// <summary>Held free in the file, as far as it may grow: others may fill the disk from one moment to the next.</summary>
+    /// <summary>
+    /// The number of slots kept free in the file, as far as it may grow, because other programs can fill the disk at any time.
+    /// </summary>
     private long ReserveSlots => Math.Min(BoundSlots / Copies, MaxReserveSlots);
 
-    /// <summary>The most nodes that a table needs anew for what changed.</summary>
+    /// <summary>Returns an upper bound on the number of table nodes that the changes require.</summary>
     private static long TableNodesFor(FrozenPages frozen)
     {
         long leaves = Math.Min(frozen.ChangedPages, (frozen.AllocatedPages / TableNode.FanOut) + 1);
         return leaves + (leaves / TableNode.FanOut) + 2;
     }
 
-    /// <summary>Free slots that the file keeps for the next checkpoint when it is made shorter.</summary>
+    /// <summary>The number of free slots that the file keeps for the next checkpoint when it is truncated.</summary>
     internal long SlotsKeptFree => ReserveSlots + LowSlots;
 
     /// <summary>
-    /// From which slot on the end of the file should be given back to the disk, so that the checkpoint being written leaves nothing there: where
-    /// the file is far larger than a state of <paramref name="live"/> slots, or the disk has little left. Null: it may stay as it is. Checkpoint loop.
+    /// Returns the slot from which the file should be truncated, so that the checkpoint in progress moves its data below it, or
+    /// null if no truncation is needed. It is needed if the file is much larger than a state of <paramref name="live"/> slots, or
+    /// if the disk is nearly full. Runs on the checkpoint loop.
     /// </summary>
     internal uint? EndToGiveBack(long live)
     {
@@ -100,10 +110,13 @@ public sealed partial class CheckpointFile
         return end + (SparseExtents * ExtentSlots) <= Slots.Slots ? (uint)end : null;
     }
 
-    /// <summary>What the checkpoint loop may make the file grow to before space has to be made.</summary>
+    /// <summary>The size to which the checkpoint loop may grow the file before it must reclaim space.</summary>
     internal long SoftBoundSlots => BoundSlots + (SlackExtents * ExtentSlots);
 
-    /// <summary>What evicting pages may make it grow to: the checkpoint loop is ahead of it, so that the apply loop need not make space itself.</summary>
+    /// <summary>
+    /// The size to which evictions may grow the file. It exceeds the soft bound, so that the checkpoint loop reclaims space
+    /// before the apply loop has to.
+    /// </summary>
     internal long HardBoundSlots => BoundSlots + (2 * SlackExtents * ExtentSlots);
 
     private long ExtentSlots => Options.ExtentBytes / PageStore.PageSize;
@@ -111,8 +124,9 @@ public sealed partial class CheckpointFile
     private static long WithTable(long pages) => pages == 0 ? 0 : pages + (pages / TableShare) + LeastTable;
 
     /// <summary>
-    /// Gives up what nobody depends on: at first what is left of a transfer, which can be fetched again, and checkpoints that only readers keep, then, while one is being written, the older of the two
-    /// that are kept, or that one itself, which its writer is told. False when there is none yet. Any thread; not under any lock.
+    /// Reclaims space. It first releases the leftovers of a transfer, which can be fetched again, and checkpoints that only
+    /// readers retain. During a write, it then drops the older retained checkpoint or signals the writer to abort. Returns false
+    /// if nothing can be reclaimed yet. Any thread may call this, but no lock may be held.
     /// </summary>
     internal bool TryMakeSpace()
     {
@@ -132,7 +146,7 @@ public sealed partial class CheckpointFile
                 older = _older;
             }
 
-            // Nothing leads to its slots any more before one of them is written.
+            // Erase the superblock durably before any of its checkpoint's slots can be overwritten.
             _file.WriteAt((long)older.Place * PageStore.PageSize, new byte[PageStore.PageSize]);
             Slots.SyncFile();
             lock (_lock) _older = null;
@@ -143,13 +157,15 @@ public sealed partial class CheckpointFile
         return true;
     }
 
-    /// <summary>The slots of the state that is being written or taken over: it counts for the bound from now on.</summary>
+    /// <summary>Records the size of the state being written or installed, which counts toward the bound from now on.</summary>
     internal void IsWriting(long pages)
     {
         lock (_lock) _writingSlots = WithTable(pages);
     }
 
-    /// <summary>The store that the newest checkpoint was written from reads by that one's table from now on, or no more.</summary>
+    /// <summary>
+    /// Records that the store from which the newest checkpoint was written has switched to its table, or has been closed.
+    /// </summary>
     internal void StoreSettled() => _readFromOlder = false;
 
     private bool TryRevokeReaders(bool ofOlderToo)
@@ -158,7 +174,7 @@ public sealed partial class CheckpointFile
         lock (_lock) revoked = [.. _readers.Where(reader => reader.State != _newest && (ofOlderToo || reader.State != _older))];
         if (revoked.Count == 0) return false;
 
-        // Until it is revoked a reader counts for what is kept: it reads its slots, and mends them.
+        // A reader's slots stay protected until it is revoked, because it reads and repairs them.
         foreach (CheckpointReader reader in revoked) reader.Revoke();
         lock (_lock)
         {

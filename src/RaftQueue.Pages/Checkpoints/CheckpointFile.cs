@@ -3,11 +3,14 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// A file of 4 KiB slots with two checkpoints of one shard: the newest, and the last before it that is known to be right (<see cref="Agreed"/>).
-/// Pages and table nodes that both share stand in it once. The first two slots are superblocks, written after everything that they lead to is
-/// durable, never over that of the one that is to be kept, so that a crash at any write leaves one whole. One writer at a time, on the checkpoint loop; readers may be
-/// opened and closed on any thread.
+/// A file of 4 KiB slots that holds two checkpoints of one shard: the newest, and the last earlier one that is known to be
+/// correct (see <see cref="Agreed"/>). Pages and table nodes that both share are stored once.
 /// </summary>
+/// <remarks>
+/// The first two slots are superblocks. A superblock is written only after everything it references is durable, and never over
+/// the superblock of the checkpoint being retained, so a crash during any write leaves one checkpoint intact. There is one writer
+/// at a time, on the checkpoint loop. Readers may be opened and closed on any thread.
+/// </remarks>
 public sealed partial class CheckpointFile : IDisposable
 {
     private readonly IDisk _disk;
@@ -18,7 +21,7 @@ public sealed partial class CheckpointFile : IDisposable
     private readonly List<CheckpointDamage> _damage = [];
     private CheckpointState? _newest;
     private CheckpointState? _older;
-    private TableNode? _newestTable; // the older one's is read again if it is ever needed
+    private TableNode? _newestTable; // the older checkpoint's table is read again on demand
     private long _lastSequence;
     private int _stores;
     private bool _writing;
@@ -26,49 +29,53 @@ public sealed partial class CheckpointFile : IDisposable
 
     private CheckpointFile(IDisk disk, string path, IDiskFile file, CheckpointOptions options)
     {
-        Invariant.That(options.ExtentBytes > 0 && options.ExtentBytes % PageStore.PageSize == 0, "extents are whole slots");
-        Invariant.That(options.SliceBytes > 0 && options.SliceBytes % PageStore.PageSize == 0, "slices are whole slots");
+        Invariant.That(options.ExtentBytes > 0 && options.ExtentBytes % PageStore.PageSize == 0, "ExtentBytes is a positive multiple of the slot size");
+        Invariant.That(options.SliceBytes > 0 && options.SliceBytes % PageStore.PageSize == 0, "SliceBytes is a positive multiple of the slot size");
         _disk = disk;
         _path = path;
         _file = file;
         Options = options;
         _mark = new FetchingMark(disk, FetchingPath(path));
         Slots = new SlotFile(this, file, options);
-        // Pages that are read again are neighbours by chance only, and who reads many at once asks for all of them.
+        // Disable read-ahead: cold pages are adjacent only by chance, and bulk readers request their pages explicitly.
         file.Advise(DiskAdvice.RandomReads, 0, 0);
     }
 
-    /// <summary>The newest checkpoint that can be read; null when there is none.</summary>
+    /// <summary>The newest readable checkpoint, or null if there is none.</summary>
     public CheckpointInfo? Newest => Locked(_ => _newest?.Superblock.Info);
 
     /// <summary>
-    /// The one that is kept beside it, which <see cref="Verify"/> falls back to when the newest is damaged: the log is needed from here on.
+    /// The other retained checkpoint, to which <see cref="Verify"/> falls back if the newest is corrupt. The log must be kept
+    /// from its index onward.
     /// </summary>
     public CheckpointInfo? Older => Locked(_ => _older?.Superblock.Info);
 
-    /// <summary>The hash of the newest checkpoint's pages, the same wherever they are the same; 0 when there is none.</summary>
+    /// <summary>
+    /// The root hash of the newest checkpoint, or 0 if there is none. Identical pages give the same hash on every node.
+    /// </summary>
     public ulong RootHash => Locked(_ => _newest?.Superblock.Root.Hash ?? 0);
 
-    /// <summary>That of the one before; 0 when there is none.</summary>
+    /// <summary>The root hash of the older checkpoint, or 0 if there is none.</summary>
     public ulong OlderRootHash => Locked(_ => _older?.Superblock.Root.Hash ?? 0);
 
-    /// <summary>Pages in the newest checkpoint.</summary>
+    /// <summary>The number of pages in the newest checkpoint.</summary>
     public long Pages => Locked(_ => _newest?.Superblock.Pages ?? 0);
 
-    /// <summary>Bytes of the file.</summary>
+    /// <summary>The size of the file in bytes.</summary>
     public long FileBytes => _file.Length;
 
     /// <summary>
-    /// What the superblocks named when the file was opened, the newest first. Each was a checkpoint once, also where its pages are damaged now.
+    /// The checkpoints that the superblocks listed when the file was opened, newest first. Each was valid once, even if its pages
+    /// are now corrupt.
     /// </summary>
     public IReadOnlyList<CheckpointInfo> Named { get; private set; } = [];
 
-    /// <summary>What was found damaged when opening and verifying, bounded; empty when all is well.</summary>
+    /// <summary>A bounded list of the corruption found while opening and verifying the file.</summary>
     public IReadOnlyList<CheckpointDamage> Damage => _damage;
 
     /// <summary>
-    /// The checkpoint loop should <see cref="Tend"/> to the file: the apply loop, which writes evicted pages to it, syncs and
-    /// grows it only when nobody else does.
+    /// Whether the checkpoint loop should call <see cref="Tend"/>. Otherwise the apply loop, which writes evicted pages,
+    /// eventually has to sync and grow the file itself.
     /// </summary>
     public bool WantsTending => Slots.UnsyncedBytes >= Options.SyncBytes / 2 || Slots.FreeSlots < Math.Max(LowSlots, Volatile.Read(ref _growsBelow)) || IsShort;
 
@@ -78,13 +85,13 @@ public sealed partial class CheckpointFile : IDisposable
 
     internal IDiskFile Disk => _file;
 
-    /// <summary>The newest checkpoint with the slots that it uses; null when there is none.</summary>
+    /// <summary>The newest checkpoint and the slots that it uses, or null if there is none.</summary>
     internal CheckpointState? NewestState => Locked(_ => _newest);
 
     /// <summary>
-    /// Opens the file, making an empty one if there is none, and reads both superblocks and tables. A checkpoint whose
-    /// superblock or table is damaged is left out and told in <see cref="Damage"/>. What is
-    /// <see cref="Newest"/> afterwards is durable, also when the process that wrote it died before its fsync.
+    /// Opens or creates the file, and reads both superblocks and their tables. A checkpoint with a corrupt superblock or table is
+    /// skipped and reported in <see cref="Damage"/>. Afterwards <see cref="Newest"/> is durable, even if the process that wrote
+    /// it crashed before its fsync.
     /// </summary>
     public static CheckpointFile OpenOrCreate(IDisk disk, string path, CheckpointOptions options)
     {
@@ -99,8 +106,8 @@ public sealed partial class CheckpointFile : IDisposable
     }
 
     /// <summary>
-    /// The state of the newest checkpoint. No page is read: each is, and is verified, when it is first pinned, and then pinning
-    /// it throws when it is damaged. Having no checkpoint is a broken invariant.
+    /// Opens the state of the newest checkpoint, which must exist. Pages are read and verified when they are first pinned, and
+    /// pinning a corrupt page throws.
     /// </summary>
     public PageStore Load(PageStoreOptions options)
     {
@@ -109,10 +116,13 @@ public sealed partial class CheckpointFile : IDisposable
     }
 
     /// <summary>
-    /// Reads every page of the newest checkpoint; when one is damaged the checkpoint is dropped and told in
-    /// <see cref="Damage"/>, and the one before is verified. Throws <see cref="CheckpointDamagedException"/>, naming the first
-    /// damaged page, when none is whole; having none at all is a broken invariant. Before anything is loaded.
+    /// Reads every page of the newest checkpoint. If a page is corrupt, the checkpoint is dropped and reported in
+    /// <see cref="Damage"/>, and the older one is verified instead. A checkpoint must exist, and nothing may have been loaded
+    /// yet.
     /// </summary>
+    /// <exception cref="CheckpointDamagedException">
+    /// No checkpoint is intact. The exception names the first corrupt page.
+    /// </exception>
     public void Verify()
     {
         Invariant.That(_newest is not null, "there is a checkpoint to verify");
@@ -128,14 +138,17 @@ public sealed partial class CheckpointFile : IDisposable
         throw first!;
     }
 
-    /// <summary>All that was written is durable. A failure is final for the process. Any thread.</summary>
+    /// <summary>Makes all writes durable. A failure is fatal for the process. Safe to call from any thread.</summary>
     public void Sync()
     {
         Slots.Sync();
         _mark.Sync();
     }
 
-    /// <summary>Syncs what is much, and takes space ahead where there is little. False when there is none, or too little (<see cref="IsShort"/>). Any thread.</summary>
+    /// <summary>
+    /// Syncs the file if much is unsynced, and preallocates space if little is free. Returns false if no space, or too little, is
+    /// available (see <see cref="IsShort"/>). Safe to call from any thread.
+    /// </summary>
     public bool Tend() => TryTend() & HasReserve();
 
     private bool TryTend()
@@ -160,7 +173,7 @@ public sealed partial class CheckpointFile : IDisposable
         return true;
     }
 
-    /// <summary>By one extent, unless as much is free as should be.</summary>
+    /// <summary>Grows the file by one extent, unless the reserve is already free.</summary>
     private bool TryGrowAhead() => Slots.FreeSlots < ReserveSlots && MayGrowAhead && Slots.TryGrow(Slots.Slots);
 
     private bool MayGrowAhead => Slots.Slots + ExtentSlots <= SoftBoundSlots;
@@ -168,8 +181,8 @@ public sealed partial class CheckpointFile : IDisposable
     private int LowSlots => 2 * Options.ExtentBytes / PageStore.PageSize;
 
     /// <summary>
-    /// Begins to write a checkpoint. The frozen pages come from a store that was loaded from this file's newest checkpoint,
-    /// or whose last commit made it, or that was never part of a checkpoint.
+    /// Starts to write a checkpoint. The frozen pages must come from a store that was loaded from or committed this file's newest
+    /// checkpoint, or from one that has never been checkpointed.
     /// </summary>
     public CheckpointWriter BeginWrite(FrozenPages frozen)
     {
@@ -178,10 +191,10 @@ public sealed partial class CheckpointFile : IDisposable
         CheckpointState? newest;
         lock (_lock)
         {
-            Invariant.That(!_disposed && !_writing, "one checkpoint is written at a time");
+            Invariant.That(!_disposed && !_writing, "only one checkpoint is written at a time");
             bool follows = whole || ReferenceEquals(frozen.BaseTable, _newestTable);
             Invariant.That(follows, "changes are relative to the newest checkpoint");
-            Invariant.That(frozen.File is null || frozen.File == this, "evicted pages stand in the file of the checkpoint");
+            Invariant.That(frozen.File is null || frozen.File == this, "evicted pages are stored in the checkpoint's own file");
             _writing = true;
             _givesUpWriting = false;
             IsWriting(frozen.AllocatedPages);
@@ -193,43 +206,44 @@ public sealed partial class CheckpointFile : IDisposable
     }
 
     /// <summary>
-    /// Takes space for the next checkpoint ahead, one extent a call, until as much is free as the state is large (at most
-    /// 256 MiB). False when there is enough, no space can be taken, or the file would become too
-    /// large. Checkpoint loop, while nothing is written.
+    /// Preallocates one extent for the next checkpoint, until the free space equals the size of the state (at most 256 MiB).
+    /// Returns false if enough is free, the disk is full or the file would exceed its bound. Runs on the checkpoint loop between
+    /// checkpoints.
     /// </summary>
     public bool ReserveAhead()
     {
-        lock (_lock) Invariant.That(!_disposed && !_writing, "space is taken ahead between checkpoints");
+        lock (_lock) Invariant.That(!_disposed && !_writing, "space is preallocated only between checkpoints");
         HasReserve();
         return TryGrowAhead();
     }
 
     /// <summary>
-    /// Gives the free end of the file back to the disk by one step, but for what <see cref="ReserveAhead"/> would take again. True while
-    /// there is more. Checkpoint loop, while nothing is written.
+    /// Truncates one step of the file's free tail, keeping what <see cref="ReserveAhead"/> would allocate again. Returns true
+    /// while more remains. Runs on the checkpoint loop between checkpoints.
     /// </summary>
     public bool Trim()
     {
-        lock (_lock) Invariant.That(!_disposed && !_writing, "a file is made shorter between checkpoints");
+        lock (_lock) Invariant.That(!_disposed && !_writing, "the file is truncated only between checkpoints");
         ForgetReplaced();
-        // After a purge nobody's reading keeps the large state for long.
+        // After a purge, readers must not keep the large old state alive for long.
         while (Slots.Slots > SoftBoundSlots && TryMakeSpace())
         {
         }
 
-        // Where pages leave memory all the time what is given back would soon be taken again.
+        // If pages are evicted continuously, released space would soon be allocated again.
         if (Slots.Evicts && Slots.Slots <= RoomySlots && MissingBytes <= 0) return false;
         return Slots.Trim(SlotsKeptFree);
     }
 
     /// <summary>
-    /// Where pages leave memory: what free slots hold need not be kept in the page cache. Some of them a call; true while there is more.
-    /// Checkpoint loop, after a checkpoint is written.
+    /// If pages are being evicted, drops some free slots from the OS page cache. Returns true while more remain. Runs on the
+    /// checkpoint loop after a checkpoint.
     /// </summary>
     public bool ForgetFree() => Slots.ForgetFree();
 
     /// <summary>
-    /// A reader of the newest checkpoint, or of what is left of a damaged one; that is kept until it is disposed. Null when there is none.
+    /// Opens a reader for the newest checkpoint, or for what was salvaged from a corrupt one. The checkpoint is retained until
+    /// the reader is disposed. Returns null if there is none.
     /// </summary>
     public CheckpointReader? OpenReader()
     {
@@ -276,7 +290,7 @@ public sealed partial class CheckpointFile : IDisposable
         ForgetWhatIsLeft();
     }
 
-    /// <summary>Under the lock: the superblock of this one is durable.</summary>
+    /// <summary>Installs a checkpoint whose superblock is durable as the newest. The caller must hold the lock.</summary>
     private void SetNewest(CheckpointState state, TableNode table, CheckpointState? older, StoreSlots? committed)
     {
         (_newest, _newestTable, _older) = (state, table, older);
@@ -298,7 +312,9 @@ public sealed partial class CheckpointFile : IDisposable
         Slots.Sweep();
     }
 
-    /// <summary>A store reads pages from this file until <see cref="StoreClosed"/>, also when the file is disposed before.</summary>
+    /// <summary>
+    /// Registers a store that reads pages from this file until <see cref="StoreClosed"/>, even if the file is disposed first.
+    /// </summary>
     internal StoreSlots StoreOpened()
     {
         lock (_lock)
@@ -321,10 +337,9 @@ public sealed partial class CheckpointFile : IDisposable
         Slots.Sweep();
     }
 
-    /// <summary>
-    /// Reads one page and verifies it: <see cref="CheckpointDamagedException"/> when it is not what was written there,
-    /// <see cref="DiskException"/> when the disk cannot read it. Any thread.
-    /// </summary>
+    /// <summary>Reads and verifies one page. Safe to call from any thread.</summary>
+    /// <exception cref="CheckpointDamagedException">The page is corrupt.</exception>
+    /// <exception cref="DiskException">The disk cannot read the page.</exception>
     internal void ReadPage(TableEntry place, uint page, Span<byte> destination)
     {
         int read = _file.ReadAt((long)place.Slot * PageStore.PageSize, destination);
@@ -332,15 +347,20 @@ public sealed partial class CheckpointFile : IDisposable
         throw new CheckpointDamagedException(_path, CheckpointDamage.OfPage(Newest?.Index.Value, page, place));
     }
 
-    /// <summary>As <see cref="ReadPage"/>, if that need not wait for the disk. False: it says why. Any thread.</summary>
+    /// <summary>
+    /// Like <see cref="ReadPage"/>, but only if the read does not block on the disk. If this returns false,
+    /// <see cref="ReadPage"/> reports any error. Safe to call from any thread.
+    /// </summary>
     internal bool TryReadPageNow(TableEntry place, Span<byte> destination) =>
         _file.TryReadNow((long)place.Slot * PageStore.PageSize, destination) && PageRun.Matches(place, destination);
 
-    /// <summary><see cref="ReadPage"/> is going to be asked for this page: the disk may begin. Any thread.</summary>
+    /// <summary>
+    /// Hints to the OS that <see cref="ReadPage"/> will soon be called for this page. Safe to call from any thread.
+    /// </summary>
     internal void Prefetch(TableEntry place) =>
         _file.Advise(DiskAdvice.ReadSoon, (long)place.Slot * PageStore.PageSize, PageStore.PageSize);
 
-    /// <summary>As <see cref="ReadPage"/>; false when the page cannot be had.</summary>
+    /// <summary>Like <see cref="ReadPage"/>, but returns false if the page is corrupt or unreadable.</summary>
     internal bool TryReadPage(TableEntry place, Span<byte> destination) =>
         SlotRead.TryReadAt(_file, (long)place.Slot * PageStore.PageSize, destination) == PageStore.PageSize
         && PageRun.Matches(place, destination);
@@ -363,7 +383,10 @@ public sealed partial class CheckpointFile : IDisposable
         if (_disposed && _readers.Count == 0 && _stores == 0) _file.Dispose();
     }
 
-    /// <summary>After another checkpoint is kept or read, or one no more. Until then the slots of both count as used.</summary>
+    /// <summary>
+    /// Frees unreferenced slots after the set of retained or open checkpoints has changed. Until then, the slots of both the old
+    /// and the new set count as used.
+    /// </summary>
     private void FreeWhatIsNotKept()
     {
         lock (_lock) Slots.SetKept(KeptMaps());
@@ -412,7 +435,8 @@ public sealed partial class CheckpointFile : IDisposable
         FreeWhatIsNotKept();
     }
 
-    // What could be read may only have been in the page cache, even after an fsync that failed: the same bytes once more.
+    // The superblock may have been read from the page cache without being on disk, even after a failed fsync, so it is written
+    // and synced again.
     private void MakeDurable()
     {
         if (_newest is null) return;

@@ -2,10 +2,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
 
-/// <summary>What a checkpoint is a checkpoint of: the state after applying the entry at <see cref="Index"/>.</summary>
+/// <summary>Identifies the state in a checkpoint, which is the state after applying the entry at <see cref="Index"/>.</summary>
 public sealed record CheckpointInfo
 {
-    /// <summary>The longest <see cref="Membership"/> that fits, in bytes.</summary>
+    /// <summary>The maximum length of <see cref="Membership"/> in bytes.</summary>
     public const int MaxMembershipBytes = 3840;
 
     public ShardId Shard { get; init; }
@@ -16,16 +16,19 @@ public sealed record CheckpointInfo
     /// <summary>The term of that entry.</summary>
     public Term Term { get; init; }
 
-    /// <summary>The stamp of that entry, Unix milliseconds.</summary>
+    /// <summary>The timestamp of that entry in Unix milliseconds.</summary>
     public long TimestampMs { get; init; }
 
     /// <summary>The running hash over entries and results at <see cref="Index"/>.</summary>
     public ulong StateHash { get; init; }
 
-    /// <summary>The membership in force at <see cref="Index"/>, opaque here; not changed after creation. Empty: see <see cref="IsRestored"/>.</summary>
+    /// <summary>
+    /// The encoded membership in effect at <see cref="Index"/>. It is opaque to this layer and must not be modified. For an empty
+    /// value, see <see cref="IsRestored"/>.
+    /// </summary>
     public byte[] Membership { get; init; } = [];
 
-    /// <summary>The state comes from a backup: a new cluster begins with it, whose members are not known yet.</summary>
+    /// <summary>Whether the state was restored from a backup and starts a new cluster whose members are not known yet.</summary>
     public bool IsRestored => Membership.Length == 0;
 
     public bool Equals(CheckpointInfo? other) =>

@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
 
-// Writing: the pages as they come, then the table above them, then the superblock.
+// Writing the installed checkpoint: first the pages as they arrive, then the table, and finally the superblock.
 public sealed partial class CheckpointInstaller
 {
     private readonly SlotMap _map = new();
@@ -12,14 +12,14 @@ public sealed partial class CheckpointInstaller
     private long _pagesInTable;
 
     /// <summary>
-    /// Writes a bounded part of the table. True while there is more; otherwise see <see cref="Outcome"/>: Ready, Damaged or
-    /// DiskFull. Only once <see cref="HasAll"/>. A failing fsync throws, and the process must stop.
+    /// Writes a bounded part of the table and returns true while more remains. Afterwards <see cref="Outcome"/> is Ready, Damaged
+    /// or DiskFull. Requires <see cref="HasAll"/>. A failed fsync throws, and the process must stop.
     /// </summary>
     public bool AssembleNext()
     {
         if (_steps is null)
         {
-            Invariant.That(HasAll, "a table is written when everything below it is here");
+            Invariant.That(HasAll, "all pages have been fetched before the table is written");
             IEnumerable<bool> steps = Assemble(
                 TableNode.RootLevel, 0, _rootHash, (_own.RootEntry, _own.Root), (entry, root) => (_rootEntry, _root) = (entry, root));
             _steps = steps.GetEnumerator();
@@ -45,26 +45,29 @@ public sealed partial class CheckpointInstaller
     }
 
     /// <summary>
-    /// Reads the root page as it is going to be, so that it can be judged before the commit. False when it is not as it was
-    /// written. Only when Ready.
+    /// Reads the new root page so that it can be validated before the commit. Returns false if it is corrupt. The outcome must be
+    /// Ready.
     /// </summary>
     public bool TryReadRoot(Span<byte> page)
     {
-        Invariant.That(Outcome == CheckpointOutcome.Ready, "what is written can be read");
+        Invariant.That(Outcome == CheckpointOutcome.Ready, "the root page is read only after the checkpoint is fully written");
         return _file.TryReadPage(_root!.Child(0)!.Child(0)![(int)PageNumber.Root.Value], page[..PageStore.PageSize]);
     }
 
     /// <summary>
-    /// Makes it the newest checkpoint of the file, and the only one: those before may be what had to be replaced.
+    /// Makes this the file's newest and only checkpoint, because the earlier ones may be what had to be replaced.
     /// </summary>
     public void Commit()
     {
-        Invariant.That(Outcome == CheckpointOutcome.Ready, "a checkpoint is committed when all of it is durable");
+        Invariant.That(Outcome == CheckpointOutcome.Ready, "a checkpoint is committed only when it is fully durable");
         _file.Commit(Info!, _rootEntry, _root!, _map, _pages);
         Outcome = CheckpointOutcome.Committed;
     }
 
-    /// <summary>Gives up; what was fetched is there for the next one, also of another process, as long as its space is not needed.</summary>
+    /// <summary>
+    /// Aborts the transfer. The fetched pages remain available to the next transfer, even after a restart, unless their space is
+    /// needed.
+    /// </summary>
     public void Abort()
     {
         if (Outcome is CheckpointOutcome.Committed or CheckpointOutcome.Aborted) return;
@@ -74,7 +77,7 @@ public sealed partial class CheckpointInstaller
 
     public void Dispose() => Abort();
 
-    /// <summary>False, with the outcome set, when there is no space.</summary>
+    /// <summary>Writes a block to a free slot. If the disk is full, sets the outcome and returns false.</summary>
     private bool TryPut(ReadOnlySpan<byte> content, out uint slot)
     {
         if (!_out.TryNext(out slot, out Span<byte> block))
@@ -89,7 +92,9 @@ public sealed partial class CheckpointInstaller
         return Outcome == CheckpointOutcome.Writing;
     }
 
-    /// <summary>What was fetched of a page before is of no use any more: its slot is free once it is not to be written any more.</summary>
+    /// <summary>
+    /// Discards a previously fetched version of the page. Its slot is freed after pending writes have been flushed.
+    /// </summary>
     private bool TryLetGo(uint page)
     {
         if (_fetched.Remove(page) is not { IsEmpty: false } old) return true;
@@ -105,7 +110,7 @@ public sealed partial class CheckpointInstaller
         if (TryFlush()) _file.Sync();
     }
 
-    /// <summary>All that was taken is in the file. False, with the outcome set, when there is no space.</summary>
+    /// <summary>Writes all buffered blocks to the file. If the disk is full, sets the outcome and returns false.</summary>
     private bool TryFlush()
     {
         if (_out.TryFlush()) return true;
@@ -114,8 +119,8 @@ public sealed partial class CheckpointInstaller
     }
 
     /// <summary>
-    /// Gives <paramref name="place"/> the node that the other table has here: our own where that is the same, else a new one over what is below it.
-    /// A leaf is a step.
+    /// Passes the node that the remote table has at this position to <paramref name="place"/>. This is the local node if it is
+    /// identical, and otherwise a new node built from its children. Yields once per leaf.
     /// </summary>
     private IEnumerable<bool> Assemble(
         int level, uint number, ulong hash, (TableEntry Entry, TableNode? Node) own, Action<TableEntry, TableNode> place)
@@ -159,7 +164,7 @@ public sealed partial class CheckpointInstaller
             if (remote[i] == 0) continue;
             TableEntry ownEntry = own?[i] ?? default;
             TableEntry entry = IsHeld(ownEntry, remote[i]) ? ownEntry : _fetched[(number * TableNode.FanOut) + (uint)i];
-            Invariant.That(IsHeld(entry, remote[i]), "every page is here when the table is written");
+            Invariant.That(IsHeld(entry, remote[i]), "every page is available when the table is written");
             leaf.Set(i, entry);
             Use(entry.Slot);
             _pagesInTable++;
@@ -168,7 +173,7 @@ public sealed partial class CheckpointInstaller
         return leaf;
     }
 
-    /// <summary>A node of our own stays where it is, with all below it.</summary>
+    /// <summary>Reuses a local node and its whole subtree in place.</summary>
     private IEnumerable<bool> Keep(TableEntry entry, TableNode node)
     {
         Use(entry.Slot);
@@ -187,7 +192,7 @@ public sealed partial class CheckpointInstaller
         if (node.Level == 0) yield return true;
     }
 
-    /// <summary>Writes a node and tells where it stands; what no space is left for ends everything.</summary>
+    /// <summary>Writes a node and returns its entry. A full disk ends the installation.</summary>
     private TableEntry Put(TableNode node)
     {
         if (!TryPut(node.Bytes, out uint slot)) return default;
@@ -195,5 +200,5 @@ public sealed partial class CheckpointInstaller
         return new TableEntry(slot, node.Crc(), node.Hash());
     }
 
-    private void Use(uint slot) => Invariant.That(_map.Add(slot), "no two parts of a checkpoint stand in one slot");
+    private void Use(uint slot) => Invariant.That(_map.Add(slot), "no two parts of a checkpoint share a slot");
 }

@@ -3,10 +3,10 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// Takes over another node's checkpoint, fetching only what differs: compares the other table with this file's own newest one
-/// by hash from the root on, takes pages by name into free slots, writes the table nodes above them, and makes the result the
-/// newest checkpoint. Until then the checkpoints that were there stay whole. When the other checkpoint moves on, what was
-/// fetched already counts wherever it is still the same. One thread at a time.
+/// Installs another node's checkpoint, fetching only the differences. It compares the remote table with this file's newest one by
+/// hash, from the root down, writes the fetched pages to free slots, builds the table nodes above them, and commits the result as
+/// the newest checkpoint. Existing checkpoints stay intact until then. If the remote node moves to a newer checkpoint, fetched
+/// pages that are unchanged are reused. Only one thread may use an instance at a time.
 /// </summary>
 public sealed partial class CheckpointInstaller : IDisposable
 {
@@ -17,13 +17,13 @@ public sealed partial class CheckpointInstaller : IDisposable
     private readonly Dictionary<(int Level, uint Number), RemoteNode> _nodes = [];
     private readonly Queue<PageName> _wantedNodes = new();
     private readonly Dictionary<(int Level, uint Number), ulong> _askedNodes = [];
-    private readonly PagePlaces _fetched = new(); // where those that were fetched stand
+    private readonly PagePlaces _fetched = new(); // the file locations of fetched pages
     private PageSet _wanted = new();
     private PageSet _asked = new();
     private uint _cursor;
     private ulong _rootHash;
     private long _pages;
-    private long _pagesHere; // fetched and part of the present target
+    private long _pagesHere; // fetched pages that belong to the current target
     private long _bytesFetched;
     private bool _isCompared;
 
@@ -36,56 +36,57 @@ public sealed partial class CheckpointInstaller : IDisposable
     }
 
     /// <summary>
-    /// Writing until everything is here and durable (Ready); Damaged when the other side's table cannot be that of a
-    /// checkpoint: then another side may be aimed at.
+    /// Writing until everything is fetched and durable, then Ready. It is Damaged if the remote table is invalid, in which case
+    /// another target may be set.
     /// </summary>
     public CheckpointOutcome Outcome { get; private set; } = CheckpointOutcome.Writing;
 
-    /// <summary>What is being taken over; null before <see cref="Aim"/>.</summary>
+    /// <summary>The checkpoint being installed, or null before <see cref="Aim"/> is called.</summary>
     public CheckpointInfo? Info { get; private set; }
 
     public InstallProgress Progress => new(_wanted.Count + _asked.Count + _pagesHere, _pagesHere, _bytesFetched);
 
-    /// <summary>Own pages are being verified by <see cref="VerifyNext"/>; after that it reads what an earlier transfer fetched.</summary>
+    /// <summary>
+    /// Whether <see cref="VerifyNext"/> is still verifying local pages. After that, it scans the leftovers of an earlier
+    /// transfer.
+    /// </summary>
     public bool IsVerifyingOwn => !_own.IsVerified;
 
-    /// <summary>How far <see cref="VerifyNext"/> is with either: pages to read and read.</summary>
+    /// <summary>The progress of the current phase of <see cref="VerifyNext"/>, as pages to read and pages read.</summary>
     public (long Needed, long Done) Verified => IsVerifyingOwn ? (_own.PagesToVerify, _own.PagesVerified) : (_left.SlotsHeld, _left.SlotsRead);
 
-    /// <summary>Own pages found damaged by <see cref="VerifyNext"/>.</summary>
+    /// <summary>The number of local pages that <see cref="VerifyNext"/> found to be corrupt.</summary>
     public int DamagedPages => _own.DamagedPages;
 
-    /// <summary>Not all of the other table that differs is known yet: the pages needed may become more.</summary>
+    /// <summary>Whether parts of the remote table are still unknown, so that the number of needed pages may grow.</summary>
     public bool IsComparing => _wantedNodes.Count + _askedNodes.Count > 0;
 
-    /// <summary>All that was named is here; see <see cref="AssembleNext"/>.</summary>
+    /// <summary>Whether all needed pages and nodes have been fetched (see <see cref="AssembleNext"/>).</summary>
     public bool HasAll =>
         Info is not null && Outcome == CheckpointOutcome.Writing
         && _wantedNodes.Count + _askedNodes.Count + _wanted.Count + _asked.Count == 0;
 
     /// <summary>
-    /// Reads a bounded part of the own pages, when that was asked for, so that none that is damaged is taken for a good one; or of
-    /// what an earlier transfer may have fetched. True while there is more; before <see cref="Aim"/>.
+    /// Verifies a bounded number of local pages, if that was requested, so that no corrupt page is reused. It then scans the
+    /// leftovers of an earlier transfer. Returns true while more remains. Must be called before <see cref="Aim"/>.
     /// </summary>
     public bool VerifyNext()
     {
-        Invariant.That(Info is null, "own pages are verified before they are compared");
+        Invariant.That(Info is null, "local pages are verified before they are compared");
         if (_own.VerifyNext()) return true;
         bool isMore = _left.FindNext();
         SyncWhenDue();
         return isMore;
     }
 
-    /// <summary>
-    /// From now on this checkpoint is taken over, also in place of another one aimed at before. The own pages were verified.
-    /// </summary>
-    /// <param name="info">What the other side says that it is.</param>
-    /// <param name="rootHash">The hash of its table.</param>
-    /// <param name="pages">How many pages it has.</param>
+    /// <summary>Sets or replaces the checkpoint to install. The local pages must have been verified.</summary>
+    /// <param name="info">The checkpoint's identity, as reported by the remote node.</param>
+    /// <param name="rootHash">The root hash of its table.</param>
+    /// <param name="pages">Its number of pages.</param>
     public void Aim(CheckpointInfo info, ulong rootHash, long pages)
     {
-        Invariant.That(Outcome is CheckpointOutcome.Writing or CheckpointOutcome.Damaged && _steps is null, "nothing is put together yet");
-        Invariant.That(!_own.VerifyNext(), "own pages are verified before they are compared");
+        Invariant.That(Outcome is CheckpointOutcome.Writing or CheckpointOutcome.Damaged && _steps is null, "the target changes only before the table is assembled");
+        Invariant.That(!_own.VerifyNext(), "local pages are verified before they are compared");
         Outcome = CheckpointOutcome.Writing;
         Info = info;
         _rootHash = rootHash;
@@ -108,8 +109,8 @@ public sealed partial class CheckpointInstaller : IDisposable
     }
 
     /// <summary>
-    /// What to ask for next, nodes before pages, pages in order; each is given once. Returns how many; 0 when all
-    /// is asked for or here.
+    /// Fills <paramref name="into"/> with the next names to request, table nodes first and then pages in order. Each name is
+    /// returned once. Returns their number, which is 0 if everything has been requested or fetched.
     /// </summary>
     public int TakeWanted(Span<PageName> into)
     {
@@ -121,7 +122,7 @@ public sealed partial class CheckpointInstaller : IDisposable
             into[count++] = name;
         }
 
-        // A table that says too much is noticed before the pages of its part that is known are asked for.
+        // Request no pages until the whole table is known, so that a table with too many pages is detected first.
         if (count > 0 || _askedNodes.Count > 0) return count;
         if (!_isCompared) Compared();
         if (Outcome != CheckpointOutcome.Writing) return 0;
@@ -138,8 +139,8 @@ public sealed partial class CheckpointInstaller : IDisposable
     }
 
     /// <summary>
-    /// Takes what was asked for. False when the content is not what is named: its sender is not to be trusted. What nobody
-    /// asked for is let go. A failing fsync throws, and the process must stop.
+    /// Accepts a requested page or node, and ignores anything that was not requested. Returns false if the content does not match
+    /// its name, in which case the sender must not be trusted. A failed fsync throws, and the process must stop.
     /// </summary>
     public bool Give(in PageName name, ReadOnlySpan<byte> content)
     {
@@ -152,7 +153,7 @@ public sealed partial class CheckpointInstaller : IDisposable
         return true;
     }
 
-    /// <summary>Writes a page where it may stand. False, with the outcome set, when there is no space.</summary>
+    /// <summary>Writes a page to a free slot. If the disk is full, sets the outcome and returns false.</summary>
     private bool TryTake(uint page, ReadOnlySpan<byte> content, ulong hash)
     {
         if (!TryLetGo(page) || !TryPut(content, out uint slot)) return false;
@@ -162,8 +163,8 @@ public sealed partial class CheckpointInstaller : IDisposable
     }
 
     /// <summary>
-    /// All that differs is known for the first time: what an earlier transfer left of it is not fetched, and what else that left is of no use.
-    /// Reads no disk.
+    /// Runs once, when all differences are first known. It reuses the needed pages that an earlier transfer left, and releases
+    /// the other leftovers. Reads nothing from disk.
     /// </summary>
     private void Compared()
     {
@@ -192,7 +193,7 @@ public sealed partial class CheckpointInstaller : IDisposable
         return true;
     }
 
-    /// <summary>A node whose content is needed: known from a checkpoint aimed at before, or wanted.</summary>
+    /// <summary>Expands a needed node if it is known from an earlier target, and requests it otherwise.</summary>
     private void Visit(in PageName name, TableNode? own)
     {
         bool known = _nodes.TryGetValue((name.Level, name.Number), out RemoteNode? node) && node.Hash == name.Hash;

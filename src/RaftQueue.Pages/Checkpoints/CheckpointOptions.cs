@@ -1,26 +1,28 @@
 namespace RaftQueue.Pages;
 
-/// <summary>How a checkpoint file takes space and writes; in bytes.</summary>
+/// <summary>Options for how a checkpoint file allocates space and writes. Sizes are in bytes.</summary>
 public sealed record CheckpointOptions
 {
-    /// <summary>The file grows by this much at a time, a multiple of 4 KiB.</summary>
+    /// <summary>The amount by which the file grows at a time. It must be a multiple of 4 KiB.</summary>
     public int ExtentBytes { get; init; } = 4 << 20;
 
     /// <summary>
-    /// About this much is written between two fsyncs, so that the log's fsync never waits long behind it. Whoever evicts pages faster
-    /// than the checkpoint loop syncs them waits for an fsync at sixteen times as much.
+    /// The approximate amount written between two fsyncs, which keeps the log's fsync from waiting long. If evictions outpace the
+    /// checkpoint loop's syncs, the evicting thread waits for an fsync at sixteen times this amount.
     /// </summary>
     public int SyncBytes { get; init; } = 4 << 20;
 
-    /// <summary>About how much one <see cref="CheckpointWriter.RunOnce"/> writes, a multiple of 4 KiB.</summary>
+    /// <summary>
+    /// The approximate amount that one <see cref="CheckpointWriter.RunOnce"/> call writes. It must be a multiple of 4 KiB.
+    /// </summary>
     public int SliceBytes { get; init; } = 256 << 10;
 
     /// <summary>
-    /// What the log is left on the disk, beside one checkpoint's worth: with less the file does not grow for the sake of runs, and grows where
-    /// it has no free slot.
+    /// The disk space to leave for the log, in addition to one checkpoint's worth. With less free space, the file grows only if
+    /// it has no free slot, and not merely to get contiguous runs.
     /// </summary>
     public long LogReserveBytes { get; init; } = 128 << 20;
 
-    /// <summary>So many such files share the disk.</summary>
+    /// <summary>The number of checkpoint files that share the disk.</summary>
     public int Shards { get; init; } = 1;
 }

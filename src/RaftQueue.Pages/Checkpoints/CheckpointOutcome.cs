@@ -1,23 +1,23 @@
 namespace RaftQueue.Pages;
 
-/// <summary>How far writing or receiving a checkpoint is, or how it ended.</summary>
+/// <summary>The progress or final result of writing or installing a checkpoint.</summary>
 public enum CheckpointOutcome
 {
-    /// <summary>Not all is written.</summary>
+    /// <summary>The checkpoint is not completely written yet.</summary>
     Writing,
 
-    /// <summary>All is written and synced; <see cref="CheckpointWriter.Commit"/> makes it the newest checkpoint.</summary>
+    /// <summary>The checkpoint is written and synced. <see cref="CheckpointWriter.Commit"/> makes it the newest one.</summary>
     Ready,
 
-    /// <summary>It is the newest checkpoint, durably.</summary>
+    /// <summary>The checkpoint is durable and is the newest one.</summary>
     Committed,
 
-    /// <summary>Given up: no space could be taken. The checkpoints that were there before are whole.</summary>
+    /// <summary>The checkpoint was abandoned because the disk is full. Earlier checkpoints are intact.</summary>
     DiskFull,
 
-    /// <summary>Given up by the caller. The checkpoints that were there before are whole.</summary>
+    /// <summary>The caller aborted the checkpoint. Earlier checkpoints are intact.</summary>
     Aborted,
 
-    /// <summary>What was received is not a whole checkpoint of the kind announced; nothing was replaced.</summary>
+    /// <summary>The received data is not the complete checkpoint that was announced. Nothing was replaced.</summary>
     Damaged,
 }

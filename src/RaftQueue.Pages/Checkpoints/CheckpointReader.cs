@@ -3,12 +3,12 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// One checkpoint whose pages are given to another node, by name. The slots it reads stay as they are until it is disposed. One
-/// thread at a time.
+/// Serves the pages of one checkpoint to another node, by name. The checkpoint's slots are not reused until the reader is
+/// disposed or revoked. Only one thread may use an instance at a time.
 /// </summary>
 public sealed class CheckpointReader : IDisposable
 {
-    /// <summary>So many damaged pages are kept in mind.</summary>
+    /// <summary>The maximum number of corrupt pages that the reader tracks.</summary>
     public const int MostDamaged = 256;
 
     private readonly CheckpointFile _file;
@@ -27,16 +27,18 @@ public sealed class CheckpointReader : IDisposable
 
     public CheckpointInfo Info => State.Superblock.Info;
 
-    /// <summary>The hash of the whole state; readers that agree in it give the same pages.</summary>
+    /// <summary>The hash of the whole state. Readers with the same root hash serve the same pages.</summary>
     public ulong RootHash => State.Superblock.Root.Hash;
 
-    /// <summary>Pages in this checkpoint.</summary>
+    /// <summary>The number of pages in this checkpoint.</summary>
     public long Pages => State.Superblock.Pages;
 
-    /// <summary>The first page that could not be read as it was written, null while there was none.</summary>
+    /// <summary>The first corrupt page that was found, or null.</summary>
     public CheckpointDamage? Damage { get; private set; }
 
-    /// <summary>What was asked for and could not be read as it was written, at most <see cref="MostDamaged"/>, and forgets it.</summary>
+    /// <summary>
+    /// Returns and clears the list of requested pages that were corrupt, which holds at most <see cref="MostDamaged"/>.
+    /// </summary>
     public PageName[] TakeDamaged()
     {
         PageName[] damaged = [.. _damaged];
@@ -45,8 +47,8 @@ public sealed class CheckpointReader : IDisposable
     }
 
     /// <summary>
-    /// Names the pages that there are from <paramref name="next"/> on, as many as <paramref name="names"/> has room for; <paramref name="next"/> is
-    /// behind them afterwards. Returns how many: fewer when there are no more.
+    /// Fills <paramref name="names"/> with the names of the pages from <paramref name="next"/> onward, and advances
+    /// <paramref name="next"/> past them. Returns their number, which is less than the span's length only at the end.
     /// </summary>
     public int NameNext(ref uint next, Span<PageName> names)
     {
@@ -72,39 +74,39 @@ public sealed class CheckpointReader : IDisposable
     public bool Has(in PageName name) => name.Level == 0 && HashAt(name) == name.Hash;
 
     /// <summary>
-    /// Writes a page again where it stands, whole, when it is the one that this checkpoint has there. False when it is not, or the checkpoint is
-    /// not kept any more. It is mended once <see cref="SyncMended"/> has returned.
+    /// Repairs a page by overwriting it in place. Returns false if the content does not match this checkpoint's entry or the
+    /// reader has been revoked. The repair is durable once <see cref="SyncMended"/> has returned.
     /// </summary>
     public bool TryMend(in PageName name, ReadOnlySpan<byte> content)
     {
-        Invariant.That(!_disposed && name.Level == 0, "a reader in use mends pages");
+        Invariant.That(!_disposed && name.Level == 0, "only pages are repaired, and only through a reader that is not disposed");
         lock (_reading)
         {
             TableNode? leaf = NodeAt(1, name.Number / TableNode.FanOut);
             TableEntry entry = leaf?[(int)(name.Number % TableNode.FanOut)] ?? default;
             bool isIt = !entry.IsEmpty && content.Length == PageStore.PageSize && PageRun.Matches(entry, content);
             if (_revoked || !isIt) return false;
-            // Whoever reads it meanwhile finds it as damaged as it was.
+            // A concurrent read at worst still sees a corrupt page.
             _file.Disk.WriteAt((long)entry.Slot * PageStore.PageSize, content);
             return true;
         }
     }
 
     /// <summary>
-    /// What <see cref="TryMend"/> wrote is durable. Where the checkpoint was revoked in between its slots are somebody else's, who syncs
-    /// them as well. A failure throws, and the process must stop.
+    /// Makes the writes of <see cref="TryMend"/> durable. If the reader was revoked in between, the slots' new owner syncs them
+    /// too. A failure throws, and the process must stop.
     /// </summary>
     public void SyncMended() => _file.Slots.SyncFile();
 
-    /// <summary>Its space was needed for something else: nothing is read any more.</summary>
+    /// <summary>Whether the checkpoint's space was reclaimed, so that nothing can be read any more.</summary>
     public bool IsRevoked => _revoked;
 
     internal CheckpointState State { get; }
 
     /// <summary>
-    /// Writes what is named into <paramref name="contents"/>, one behind the other, and tells for each name whether it is
-    /// <paramref name="found"/>: not when this checkpoint has something else there, and not when its page is damaged. Pages
-    /// that stand side by side are read at once; each is verified before it is given out. Returns the bytes written: none once it
+    /// Writes the named pages and nodes consecutively to <paramref name="contents"/>, and sets <paramref name="found"/> for each
+    /// name. A name is not found if this checkpoint has different content there or the page is corrupt. Adjacent pages are read
+    /// in one call, and each is verified. Returns the number of bytes written, which is 0 once the reader
     /// <see cref="IsRevoked"/>.
     /// </summary>
     public int Read(ReadOnlySpan<PageName> names, Span<bool> found, Span<byte> contents)
@@ -140,7 +142,7 @@ public sealed class CheckpointReader : IDisposable
         return written;
     }
 
-    /// <summary>Its slots are about to be used for something else. Waits for a read that is under way.</summary>
+    /// <summary>Revokes the reader because its slots are about to be reused. Waits for a read in progress.</summary>
     internal void Revoke()
     {
         lock (_reading) _revoked = true;
@@ -156,13 +158,13 @@ public sealed class CheckpointReader : IDisposable
     private bool TryReadNode(in PageName name, Span<byte> content)
     {
         TableNode? node = NodeAt(name.Level, name.Number);
-        // What is left of a damaged checkpoint has nodes that lack something.
+        // A salvaged checkpoint has incomplete nodes, which must not be served.
         if (node is null || HashAt(name) != name.Hash || node.Hash() != name.Hash) return false;
         RemoteNode.Write(node, content);
         return true;
     }
 
-    /// <summary>The longest front part of the names that one read serves; at least one name.</summary>
+    /// <summary>Serves the longest prefix of the names that a single read covers, which is at least one name.</summary>
     private int ReadRun(ReadOnlySpan<PageName> names, Span<bool> found, Span<byte> contents, out int bytes)
     {
         bytes = 0;
@@ -191,7 +193,7 @@ public sealed class CheckpointReader : IDisposable
 
     private static bool IsHeld(in TableEntry entry, in PageName name) => !entry.IsEmpty && entry.Hash == name.Hash;
 
-    /// <summary>The first page of the next leaf, or of the next node above where that is missing as well.</summary>
+    /// <summary>Returns the first page of the next leaf or, if the parent node is missing too, of the next middle node.</summary>
     private uint FirstBehind(uint page)
     {
         bool isWide = NodeAt(2, page / TableNode.FanOut / TableNode.FanOut) is null;

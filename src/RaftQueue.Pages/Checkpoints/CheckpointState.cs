@@ -1,8 +1,10 @@
 namespace RaftQueue.Pages;
 
-/// <summary>One whole checkpoint in a file: its superblock and where that stands, and the slots it uses.</summary>
+/// <summary>
+/// A complete checkpoint in a file: its superblock, the slot that holds the superblock, and the slots that the checkpoint uses.
+/// </summary>
 internal sealed record CheckpointState(Superblock Superblock, int Place, SlotMap Map)
 {
-    /// <summary>How many: pages and table.</summary>
+    /// <summary>The number of slots used by the pages and the table.</summary>
     public long Slots { get; } = Map.Count();
 }

@@ -1,26 +1,29 @@
 namespace RaftQueue.Pages;
 
-// After much was freed the file is far larger than the state, and what is left stands all over it. Then each checkpoint also moves
-// what stands high, changed or not, to low slots as far as any are free, so that the end of the file can be given back. The low ones
-// are free at the latest when two checkpoints of the smaller state are kept; what is moved is less than half of what was freed. The same
-// where the disk has little left and the file is large because there was room for writing in runs.
+// Compaction. After a mass deletion the file is much larger than the state, and the remaining pages are scattered across it. Each
+// checkpoint then also moves pages from high slots to free low slots, whether they changed or not, so that the file can be
+// truncated. The low slots become free at the latest when both retained checkpoints hold the smaller state, and less than half of
+// the freed amount is moved. The same applies if the disk is nearly full and the file had grown to allow contiguous writes.
 public sealed partial class CheckpointWriter
 {
     private Queue<uint>? _leavesToMove;
-    private uint _highSlots; // what stands here or above should move
+    private uint _highSlots; // data in this slot or above should be moved
     private bool _isMoved;
 
-    /// <summary>One leaf's worth. True when there may be more.</summary>
+    /// <summary>Moves the pages of one leaf. Returns true if more may remain.</summary>
     private bool MoveSome()
     {
         _leavesToMove ??= PlanMoves();
         if (_isMoved || !_leavesToMove.TryDequeue(out uint firstPage)) return false;
-        // What is moved stands twice until the checkpoints before are gone: not with the room that is held for changes.
+        // A moved page takes two slots until the earlier checkpoints are dropped, so moves must not use the space reserved for
+        // changes.
         if (_file.Slots.FreeSlots <= _file.SlotsKeptFree) return false;
         return TryMove(firstPage);
     }
 
-    /// <summary>Nothing, unless the end of the file is to be given back.</summary>
+    /// <summary>
+    /// Returns the first page number of each leaf to move. The queue is empty unless the file should be truncated.
+    /// </summary>
     private Queue<uint> PlanMoves()
     {
         var leaves = new Queue<uint>();
@@ -44,20 +47,23 @@ public sealed partial class CheckpointWriter
         return high;
     }
 
-    /// <summary>Moves what stands high in a leaf; the leaf and the nodes above move by being written. False: no space, it stays.</summary>
+    /// <summary>
+    /// Moves a leaf's pages out of high slots. The leaf and its ancestors move by being rewritten. Returns false if there is no
+    /// space.
+    /// </summary>
     private bool TryMove(uint firstPage)
     {
         if (!TryOpenPath(firstPage)) return false;
         TableNode leaf = _open[0]!;
         for (int i = leaf.NextUsed(0); i < TableNode.FanOut; i = leaf.NextUsed(i + 1))
         {
-            // What changed stands where the store that evicts looks for it.
+            // A changed page must stay in the slot where the evicting store expects it.
             if (leaf[i].Slot < _highSlots || _frozen.Changed.Contains(firstPage + (uint)i)) continue;
             if (!_out.TryNext(out uint slot, out Span<byte> block)) return false;
             if (slot >= _highSlots)
             {
                 _out.TakeBack();
-                _isMoved = true; // there are no more low ones
+                _isMoved = true; // no low slots are left
                 return true;
             }
 
@@ -68,7 +74,7 @@ public sealed partial class CheckpointWriter
             }
             else
             {
-                _out.TakeBack(); // damaged: whoever needs it says so
+                _out.TakeBack(); // the page is corrupt, which is reported when it is next needed
             }
         }
 

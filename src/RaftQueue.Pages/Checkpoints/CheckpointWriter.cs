@@ -3,23 +3,24 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// Writes what a freeze changed: the pages, then the table nodes above them, each into a slot that neither kept checkpoint
-/// nor any reader uses; nodes with no change below stay where they are. Runs on the checkpoint loop, beside the apply
-/// loop. Disposing an unfinished one aborts it.
+/// Writes the changes of a freeze: first the pages, then the table nodes above them. Each goes to a slot that no retained
+/// checkpoint or reader uses, and unchanged subtrees stay in place. The writer runs on the checkpoint loop, concurrently with the
+/// apply loop. Disposing an unfinished writer aborts it.
 /// </summary>
 public sealed partial class CheckpointWriter : IDisposable
 {
-    private const int MaxVisited = 16 * 1024; // freed pages write nothing but cost a little
+    private const int MaxVisited = 16 * 1024; // freed pages write nothing, but still take time
     private readonly CheckpointFile _file;
     private readonly FrozenPages _frozen;
     private readonly SlotWriter _out;
     private readonly SlotMap _map;
-    private readonly List<(uint Page, TableEntry Place)> _written = []; // pages of this slice
-    private readonly TableNode?[] _open = new TableNode?[TableNode.RootLevel + 1]; // the path being changed, by level
-    private readonly int[] _openIndex = new int[TableNode.RootLevel + 1]; // where it stands in its parent
+    private readonly List<(uint Page, TableEntry Place)> _written = []; // the pages written in this slice
+    // the path of nodes being modified, by level
+    private readonly TableNode?[] _open = new TableNode?[TableNode.RootLevel + 1];
+    private readonly int[] _openIndex = new int[TableNode.RootLevel + 1]; // each open node's index in its parent
     private TableEntry _rootEntry;
     private TableNode? _root;
-    private uint _next; // no page below has to be written any more
+    private uint _next; // all pages below this number are done
 
     internal CheckpointWriter(CheckpointFile file, FrozenPages frozen, SlotWriter output, SlotMap map, TableEntry rootEntry)
     {
@@ -36,21 +37,21 @@ public sealed partial class CheckpointWriter : IDisposable
     public CheckpointOutcome Outcome { get; private set; } = CheckpointOutcome.Writing;
 
     /// <summary>
-    /// The hash of the whole state, the same on every node with the same pages. Known from
-    /// <see cref="CheckpointOutcome.Ready"/> on.
+    /// The hash of the whole state, which is the same on every node with the same pages. It is valid once the outcome is
+    /// <see cref="CheckpointOutcome.Ready"/>.
     /// </summary>
     public ulong RootHash => _rootEntry.Hash;
 
-    /// <summary>Blocks of 4 KiB written so far.</summary>
+    /// <summary>The number of 4 KiB blocks written so far.</summary>
     public long BlocksWritten => _out.BlocksPut;
 
     /// <summary>
-    /// One bounded slice. True while there is more; otherwise see <see cref="Outcome"/>: Ready or DiskFull. A failing fsync
-    /// throws, and the process must stop.
+    /// Writes one bounded slice and returns true while more remains. Afterwards <see cref="Outcome"/> is Ready or DiskFull. A
+    /// failed fsync throws, and the process must stop.
     /// </summary>
     public bool RunOnce()
     {
-        Invariant.That(Outcome == CheckpointOutcome.Writing, "only an unfinished checkpoint is written on");
+        Invariant.That(Outcome == CheckpointOutcome.Writing, "only an unfinished checkpoint is written to");
         if (_file.GivesUpWriting) return EndFull();
         long until = _out.BlocksPut + (_file.Options.SliceBytes / PageStore.PageSize);
         int visited = 0;
@@ -70,19 +71,19 @@ public sealed partial class CheckpointWriter : IDisposable
     }
 
     /// <summary>
-    /// Makes it the newest checkpoint; the older of the two before is gone. Only after the log is durable through
-    /// <see cref="CheckpointInfo.Index"/> on this node.
+    /// Makes this the newest checkpoint and drops one of the two earlier ones. This node's log must already be durable through
+    /// <see cref="CheckpointInfo.Index"/>.
     /// </summary>
     public void Commit()
     {
-        Invariant.That(Outcome == CheckpointOutcome.Ready, "a checkpoint is committed when all of it is durable");
+        Invariant.That(Outcome == CheckpointOutcome.Ready, "a checkpoint is committed only when it is fully durable");
         Invariant.That(_root is not null, "a state has a root page");
         _file.Commit(_frozen, _rootEntry, _root, _map);
         _frozen.Commit(_root);
         Outcome = CheckpointOutcome.Committed;
     }
 
-    /// <summary>Gives it up; the changes are in the next freeze again.</summary>
+    /// <summary>Aborts the checkpoint. The next freeze includes its changes again.</summary>
     public void Abort() => End(CheckpointOutcome.Aborted);
 
     public void Dispose()
@@ -100,7 +101,9 @@ public sealed partial class CheckpointWriter : IDisposable
         return true;
     }
 
-    /// <summary>Where the page stands: the place it was evicted to, else a new one.</summary>
+    /// <summary>
+    /// Determines the page's file location, which is the slot to which it was evicted or else a newly written one.
+    /// </summary>
     private bool TryPlace(uint page, out TableEntry place)
     {
         place = _frozen.PlaceOf(page);
@@ -124,7 +127,7 @@ public sealed partial class CheckpointWriter : IDisposable
         return true;
     }
 
-    /// <summary>Puts the pages' ancestors in place to be changed, closing those that are done.</summary>
+    /// <summary>Opens the page's ancestors for modification, and closes the nodes that are complete.</summary>
     private bool TryOpenPath(uint page)
     {
         int leaf = (int)(page >> 8) & 0xFF;
@@ -144,7 +147,9 @@ public sealed partial class CheckpointWriter : IDisposable
         _openIndex[level] = index;
     }
 
-    /// <summary>Writes the open nodes from the leaf up to <paramref name="highest"/> and enters each in its parent.</summary>
+    /// <summary>
+    /// Writes the open nodes from the leaf up to level <paramref name="highest"/>, and records each in its parent.
+    /// </summary>
     private bool TryClose(int highest)
     {
         for (int level = 0; level <= highest; level++)
@@ -182,7 +187,7 @@ public sealed partial class CheckpointWriter : IDisposable
         _root = root;
     }
 
-    /// <summary>What the slice wrote is in the file, so that its pages may be evicted. False: no space.</summary>
+    /// <summary>Flushes the slice to the file, so that its pages may be evicted. Returns false if the disk is full.</summary>
     private bool TryEndSlice()
     {
         if (!_out.TryFlush()) return false;
@@ -202,7 +207,7 @@ public sealed partial class CheckpointWriter : IDisposable
 
     private void End(CheckpointOutcome outcome)
     {
-        Invariant.That(Outcome is CheckpointOutcome.Writing or CheckpointOutcome.Ready, "a checkpoint ends once");
+        Invariant.That(Outcome is CheckpointOutcome.Writing or CheckpointOutcome.Ready, "a checkpoint ends only once");
         Outcome = outcome;
         _file.WriterEnded();
         _frozen.Abort();

@@ -4,24 +4,29 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// The file beside a checkpoint file that says that another node's checkpoint is being taken over, how many pages that one has, and where what
-/// is fetched stands: i64 and CRC32C u32 of it, 4 zero bytes, then a bit for each group of 64 slots in which some were taken for it, little endian.
-/// What of this is lost or wrong is fetched again. Safe from any thread.
+/// A marker file next to a checkpoint file. It records that another node's checkpoint is being fetched, how many pages that
+/// checkpoint has, and where the fetched pages are stored. If the marker is lost or wrong, the pages are simply fetched again.
+/// Thread-safe.
 /// </summary>
-/// <param name="disk">Where it is.</param>
-/// <param name="path">Its path.</param>
+/// <remarks>
+/// Layout (little endian): the page count (i64), its CRC32C (u32), 4 zero bytes, and one bit for each group of 64 slots that
+/// contains fetched data.
+/// </remarks>
 internal sealed class FetchingMark(IDisk disk, string path)
 {
     private const int PagesBytes = 12;
     private const int GroupsOffset = 16;
-    private const int MostBytes = 1 << 20; // more than the largest file has groups
+    private const int MostBytes = 1 << 20; // more than the bitmap of the largest file needs
 
     private readonly Lock _gate = new();
-    private SlotMap _groups = new(); // by number, as if they were slots
+    private SlotMap _groups = new(); // a bitmap of group numbers rather than slots
     private bool _stands;
     private bool _isUnsynced;
 
-    /// <summary>Whether an earlier process left it, and what it says: 0 pages when that cannot be read.</summary>
+    /// <summary>
+    /// Reads the marker and returns whether an earlier process left one. <paramref name="pages"/> is 0 if the content is
+    /// unreadable.
+    /// </summary>
     public bool TryRead(out long pages, out SlotMap groups)
     {
         lock (_gate)
@@ -34,7 +39,7 @@ internal sealed class FetchingMark(IDisk disk, string path)
         }
     }
 
-    /// <summary>Whether it stands there.</summary>
+    /// <summary>Whether the marker file exists.</summary>
     public bool Stands
     {
         get
@@ -44,8 +49,8 @@ internal sealed class FetchingMark(IDisk disk, string path)
     }
 
     /// <summary>
-    /// It stands there, durably, and says so many pages. On a full disk it does not: then the next process may fetch again what this one has. Any
-    /// other failure throws, and the process must stop.
+    /// Durably creates or updates the marker with this page count. If the disk is full, nothing is written and the next process
+    /// may have to fetch pages again. Any other failure throws, and the process must stop.
     /// </summary>
     public void Set(long pages)
     {
@@ -60,7 +65,7 @@ internal sealed class FetchingMark(IDisk disk, string path)
         }
     }
 
-    /// <summary>A slot was taken for what is fetched.</summary>
+    /// <summary>Records that a slot holds fetched data.</summary>
     public void Add(uint slot)
     {
         uint group = slot >> 6;
@@ -73,7 +78,7 @@ internal sealed class FetchingMark(IDisk disk, string path)
         }
     }
 
-    /// <summary>What was added is durable. A failure throws, and the process must stop.</summary>
+    /// <summary>Makes the recorded slots durable. A failure throws, and the process must stop.</summary>
     public void Sync()
     {
         lock (_gate)
@@ -85,7 +90,7 @@ internal sealed class FetchingMark(IDisk disk, string path)
         }
     }
 
-    /// <summary>Nothing is fetched any more. Should a power loss bring it back, slots are read once for nothing.</summary>
+    /// <summary>Deletes the marker. If a power loss brings it back, the only cost is one unnecessary scan of its slots.</summary>
     public void Delete()
     {
         lock (_gate)

@@ -1,7 +1,7 @@
 namespace RaftQueue.Pages;
 
-/// <summary>How far taking over a checkpoint is.</summary>
-/// <param name="PagesNeeded">Pages of the checkpoint that this node did not have, as far as the comparison has come.</param>
-/// <param name="PagesFetched">Of these, how many are here by now.</param>
-/// <param name="BytesFetched">Content taken since the beginning, also what a newer checkpoint made useless.</param>
+/// <summary>The progress of installing a peer's checkpoint.</summary>
+/// <param name="PagesNeeded">The number of pages that this node lacks, as far as the comparison has progressed.</param>
+/// <param name="PagesFetched">How many of those pages have been fetched.</param>
+/// <param name="BytesFetched">The total number of bytes fetched, including data that a newer checkpoint made obsolete.</param>
 public readonly record struct InstallProgress(long PagesNeeded, long PagesFetched, long BytesFetched);

@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
 
-/// <summary>What another node's table says at one place: the hashes of the 256 children, 0 for none.</summary>
+/// <summary>A node of a peer's page table, which consists of the hashes of its 256 children (0 for none).</summary>
 internal sealed class RemoteNode(ulong hash)
 {
     private readonly ulong[] _hashes = new ulong[TableNode.FanOut];
@@ -13,7 +13,9 @@ internal sealed class RemoteNode(ulong hash)
 
     public ulong this[int index] => _hashes[index];
 
-    /// <summary>Null when <paramref name="content"/> is not what the name says, or says that there is nothing.</summary>
+    /// <summary>
+    /// Decodes a node. Returns null if <paramref name="content"/> does not match the name or the node has no children.
+    /// </summary>
     public static RemoteNode? Read(in PageName name, ReadOnlySpan<byte> content)
     {
         if (content.Length != PageName.NodeBytes) return null;
@@ -23,7 +25,7 @@ internal sealed class RemoteNode(ulong hash)
         return isNamed && node._hashes.AsSpan().IndexOfAnyExcept(0UL) >= 0 ? node : null;
     }
 
-    /// <summary>What <see cref="Read"/> reads, of a node of our own.</summary>
+    /// <summary>Encodes a local node in the format that <see cref="Read"/> decodes.</summary>
     public static void Write(TableNode node, Span<byte> content)
     {
         for (int i = 0; i < TableNode.FanOut; i++) BinaryPrimitives.WriteUInt64LittleEndian(content[(i * 8)..], node[i].Hash);

@@ -1,4 +1,7 @@
 namespace RaftQueue.Pages;
 
-/// <summary>Whether this root page, which is whole, is that of the state that the superblock tells of. Pages knows nothing of what is in a page.</summary>
+/// <summary>
+/// Returns whether an intact root page belongs to the state that the superblock describes. The caller supplies this check because
+/// the page layer does not interpret page content.
+/// </summary>
 public delegate bool RootPageCheck(ReadOnlySpan<byte> page, CheckpointInfo info);

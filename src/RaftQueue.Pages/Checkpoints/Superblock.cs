@@ -4,14 +4,16 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// The first two slots of a checkpoint file, written in turn, each naming one whole checkpoint. Little endian: magic u64,
-/// format u32, shard u16, 2 zero bytes, sequence u64, index i64, term i64, timestamp i64, state hash u64, root slot u32,
-/// root CRC32C u32, root hash u64, pages u32, slots u32 (every slot it uses is below), membership length u32, membership;
-/// zeros; CRC32C u32 of all before it at the end.
+/// One of the first two slots of a checkpoint file, which are written alternately. Each identifies one complete checkpoint.
 /// </summary>
+/// <remarks>
+/// Layout (little endian): magic u64, format u32, shard u16, 2 zero bytes, sequence u64, index i64, term i64, timestamp i64,
+/// state hash u64, root slot u32, root CRC32C u32, root hash u64, pages u32, slots u32 (an exclusive upper bound for the slots in
+/// use), membership length u32, membership, zero padding, and finally the CRC32C (u32) of all preceding bytes.
+/// </remarks>
 internal sealed record Superblock(CheckpointInfo Info, long Sequence, TableEntry Root, uint Pages, uint Slots)
 {
-    /// <summary>How many there are; data starts in the slot behind them.</summary>
+    /// <summary>The number of superblock slots. Data starts in the next slot.</summary>
     public const uint Places = 2;
 
     private const ulong Magic = 0x3153_4547_4150_5152; // "RQPAGES1"
@@ -42,7 +44,7 @@ internal sealed record Superblock(CheckpointInfo Info, long Sequence, TableEntry
         return block;
     }
 
-    /// <summary>Those of a file that can be read, with their places, the newest first.</summary>
+    /// <summary>Returns the file's valid superblocks with their slots, newest first.</summary>
     public static List<(Superblock Superblock, int Place)> ReadAll(IDiskFile file, Action<CheckpointDamage> onDamage)
     {
         var found = new List<(Superblock Superblock, int Place)>();
@@ -56,7 +58,7 @@ internal sealed record Superblock(CheckpointInfo Info, long Sequence, TableEntry
             }
             else if (block.AsSpan(0, read).IndexOfAnyExcept((byte)0) >= 0 || (read == 0 && file.Length > 0))
             {
-                onDamage(new CheckpointDamage(null, null, $"superblock {place} is torn or damaged"));
+                onDamage(new CheckpointDamage(null, null, $"superblock {place} is torn or corrupt"));
             }
         }
 
@@ -64,7 +66,7 @@ internal sealed record Superblock(CheckpointInfo Info, long Sequence, TableEntry
         return found;
     }
 
-    /// <summary>Null when the block is not a superblock with the checksum it should have and possible fields.</summary>
+    /// <summary>Decodes a superblock. Returns null if the magic number, format, checksum or a field is invalid.</summary>
     public static Superblock? TryDecode(ReadOnlySpan<byte> block)
     {
         if (block.Length != PageStore.PageSize

@@ -3,21 +3,22 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// Reads and verifies the table of one checkpoint. Everything wrong goes to a callback, which throws or collects; what it
-/// concerns is then treated as absent. Bounded whatever the bytes say: the tree has three levels and no slot counts twice.
+/// Reads and verifies the page table of one checkpoint. Each corruption is passed to a callback, which throws or collects it, and
+/// the affected part is then treated as absent. The work is bounded for any input, because the tree has three levels and no slot
+/// is accepted twice.
 /// </summary>
 internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<CheckpointDamage> onDamage)
 {
     private readonly uint _slots = (uint)Math.Min(superblock.Slots, file.Length / PageStore.PageSize);
     private uint _pages;
 
-    /// <summary>Slots of the table and of the pages.</summary>
+    /// <summary>The slots of the table and its pages.</summary>
     private SlotMap Map { get; } = new();
 
     /// <summary>
-    /// The table, or null when its root is damaged. Nodes that <paramref name="twin"/>, the verified table of another
-    /// checkpoint in the same file, has in the same place are shared with it instead of read; then the callback throws.
-    /// <paramref name="twinEntry"/> is that checkpoint's root entry.
+    /// Reads the table, whose root is null if it is corrupt. <paramref name="twin"/> is the verified table of another checkpoint
+    /// in the same file, and <paramref name="twinEntry"/> is its root entry. Nodes that the twin has at the same position are
+    /// shared instead of read; in that case the callback must throw.
     /// </summary>
     public static (TableNode? Root, SlotMap Map) Read(
         IDiskFile file,
@@ -33,7 +34,7 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
         {
             if (reader._pages != superblock.Pages)
             {
-                reader.Report(null, $"the table has {reader._pages} pages, the superblock says {superblock.Pages}");
+                reader.Report(null, $"the table has {reader._pages} pages, but the superblock says {superblock.Pages}");
             }
 
             if (!reader.StartsWithPageOne(root)) reader.Report(null, "the table has page 0 or lacks page 1");
@@ -45,7 +46,7 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
     private bool StartsWithPageOne(TableNode root) =>
         root.Child(0)?.Child(0) is { } first ? first[0].IsEmpty && !first[1].IsEmpty : _pages == 0;
 
-    // `same` is this very node when the twin has it; `twin` is what the twin has in this place.
+    // `twin` is the twin table's node at this position, and `same` is that node if it is identical to this one.
     private TableNode? ReadNode(TableEntry entry, int level, uint firstPage, TableNode? same, TableNode? twin)
     {
         if (!TakeSlot(entry, level, firstPage)) return null;
@@ -56,14 +57,16 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
         uint pagesPerChild = 1u << (8 * level);
         for (int i = 0; i < TableNode.FanOut; i++)
         {
-            if (node[i].IsEmpty && node[i] != default) Report(null, $"{Name(level, firstPage)} has a checksum for nothing");
+            if (node[i].IsEmpty && node[i] != default) Report(null, $"{Name(level, firstPage)} has a checksum in an empty entry");
             if (!node[i].IsEmpty && !ReadChild(node, i, firstPage + ((uint)i * pagesPerChild), twin)) node.Set(i, default);
         }
 
         return node;
     }
 
-    /// <summary>After a reboot none of them is in the page cache: the disk reads many together.</summary>
+    /// <summary>
+    /// Prefetches a node's children. After a reboot none of them is in the page cache, and the disk can read many in parallel.
+    /// </summary>
     private void AskForChildren(TableNode node, TableNode? twin)
     {
         for (int i = node.NextUsed(0); i < TableNode.FanOut; i = node.NextUsed(i + 1))
@@ -97,7 +100,7 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
         TableNode? same = twinChild is not null && twin![index] == entry ? twinChild : null;
         TableNode? child = ReadNode(entry, node.Level - 1, firstPage, same, twinChild);
         if (child is null) return false;
-        // A node that is shared has its children; one of its own may have children that are shared.
+        // A shared node already has its children attached. A newly read node needs them attached, even if they are shared.
         if (node.Child(index) is null) node.Attach(index, child);
         return true;
     }

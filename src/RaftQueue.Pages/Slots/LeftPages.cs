@@ -4,34 +4,37 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// What a transfer that ended before its time left in the file: pages of another node's checkpoint, among whatever else stood in free
-/// slots. Nothing names them, so they are found by their hashes. What can be read is not always durable, because the last fsync may have
-/// failed: each is written once more, the same bytes in the same place, so that a crash at any moment harms nothing. One owner.
+/// Finds the pages that an interrupted transfer left in free slots, among other stale data. Nothing references them, so they are
+/// identified by their hashes. Readable data is not necessarily durable, because the last fsync may have failed, so each page is
+/// rewritten with the same bytes in the same slot, which is crash-safe. Not thread-safe.
 /// </summary>
-/// <param name="file">Where they stand.</param>
-/// <param name="slots">Which slots are held for them.</param>
+/// <param name="file">The checkpoint file.</param>
+/// <param name="slots">Tracks the slots that are held for leftovers.</param>
 internal sealed class LeftPages(IDiskFile file, SlotFile slots)
 {
     private const int GroupSlots = 64;
-    private const int MostPages = 4 << 20; // the index takes up to 35 bytes each
+    private const int MostPages = 4 << 20; // the index takes up to 35 bytes per page
 
     private readonly byte[] _buffer = new byte[GroupSlots * PageStore.PageSize];
     private readonly Dictionary<ulong, TableEntry> _found = [];
-    private readonly Dictionary<uint, uint> _sameAs = []; // another slot in which the same stands
+    private readonly Dictionary<uint, uint> _sameAs = []; // maps a slot to another slot with the same content
     private uint _next;
-    private bool _isFull; // no space to write one again: nothing more is looked for
+    private bool _isFull; // a rewrite failed because the disk is full, so the scan stops
 
-    /// <summary>Slots in which something may stand.</summary>
+    /// <summary>The number of slots that may contain leftovers.</summary>
     public long SlotsHeld { get; } = slots.LeftCount;
 
-    /// <summary>Of these, how many were looked at.</summary>
+    /// <summary>How many of those slots have been scanned.</summary>
     public long SlotsRead { get; private set; }
 
-    /// <summary>Reads what is held among the next 64 neighbours, and writes again what stands there. False: nothing more is held, or looked for.</summary>
+    /// <summary>
+    /// Reads the held slots in the next group of 64 and rewrites their pages. Returns false when the scan is complete or has
+    /// stopped.
+    /// </summary>
     public bool FindNext()
     {
         if (_isFull || SlotsHeld == 0 || _found.Count + _sameAs.Count >= MostPages || !slots.TryTakeLeft(ref _next, out uint first, out ulong held)) return false;
-        // Nobody else writes there meanwhile.
+        // These slots are now taken, so no other thread writes to them.
         int skip = BitOperations.TrailingZeroCount(held);
         int count = GroupSlots - BitOperations.LeadingZeroCount(held) - skip;
         Span<byte> blocks = _buffer.AsSpan(0, count * PageStore.PageSize);
@@ -50,7 +53,7 @@ internal sealed class LeftPages(IDiskFile file, SlotFile slots)
         return true;
     }
 
-    /// <summary>Takes a page with this hash. False when there is none, or not any more.</summary>
+    /// <summary>Claims a leftover page with this hash. Returns false if there is none or its slot is no longer held.</summary>
     public bool TryTake(ulong hash, out TableEntry place)
     {
         if (!_found.Remove(hash, out place)) return false;
@@ -58,7 +61,7 @@ internal sealed class LeftPages(IDiskFile file, SlotFile slots)
         return slots.TryUseLeft(place.Slot);
     }
 
-    /// <summary>Nothing more is taken.</summary>
+    /// <summary>Releases all remaining leftovers.</summary>
     public void GiveUp()
     {
         _found.Clear();

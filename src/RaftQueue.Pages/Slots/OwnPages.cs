@@ -3,15 +3,15 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// What a node already has when it takes over another node's checkpoint: the table of its own, without what is damaged. An
-/// entry that leads to something not whole has no slot and so is never used as it stands, while its child still leads to what
-/// is good below it.
+/// The local pages that can be reused when installing a peer's checkpoint: the local table without its corrupt parts. An entry
+/// whose subtree is not intact loses its slot, so it is never reused as a whole, but its child node still leads to the intact
+/// parts.
 /// </summary>
-/// <param name="file">Where the pages stand.</param>
-/// <param name="rootEntry">Of the table; empty when its root could not be read.</param>
-/// <param name="root">The table, in which what could not be read is absent; null when there is none.</param>
-/// <param name="pages">How many there should be.</param>
-/// <param name="verify">Whether pages are to be read, and nodes to be compared with what their parents say.</param>
+/// <param name="file">The checkpoint file.</param>
+/// <param name="rootEntry">The table's root entry, or empty if the root was unreadable.</param>
+/// <param name="root">The table without its unreadable nodes, or null if there is none.</param>
+/// <param name="pages">The expected number of pages.</param>
+/// <param name="verify">Whether to read all pages and check nodes against their parents' hashes.</param>
 internal sealed class OwnPages(IDiskFile file, TableEntry rootEntry, TableNode? root, long pages, bool verify)
 {
     private readonly PageSet _damaged = new();
@@ -22,19 +22,21 @@ internal sealed class OwnPages(IDiskFile file, TableEntry rootEntry, TableNode? 
 
     public TableNode? Root { get; private set; } = root;
 
-    /// <summary>Pages that were read and are not what they should be.</summary>
+    /// <summary>The number of pages found to be corrupt.</summary>
     public int DamagedPages => _damaged.Count;
 
-    /// <summary>Nothing is to be verified, or all is.</summary>
+    /// <summary>Whether verification is complete or not required.</summary>
     public bool IsVerified { get; private set; } = !verify || root is null;
 
-    /// <summary>How many pages are to be read, but for what the table lacks.</summary>
+    /// <summary>The number of pages to verify, including any that are missing from the table.</summary>
     public long PagesToVerify { get; } = pages;
 
-    /// <summary>Pages that were read.</summary>
+    /// <summary>The number of intact pages read so far.</summary>
     public long PagesVerified { get; private set; }
 
-    /// <summary>Verifies up to 256 pages. True while there is more; nothing else is used before that.</summary>
+    /// <summary>
+    /// Verifies up to 256 pages and returns true while more remain. The table must not be used until verification is complete.
+    /// </summary>
     public bool VerifyNext()
     {
         if (IsVerified) return false;

@@ -3,17 +3,17 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// Where in the file pages stand that no checkpoint has there: by page, in blocks of 256 pages made on first use (16 bytes a
-/// page of a block). Not thread-safe.
+/// Maps pages to file locations that are not part of a checkpoint yet. It uses lazily allocated blocks of 256 pages, with 16
+/// bytes per page. Not thread-safe.
 /// </summary>
 internal sealed class PagePlaces
 {
     private TableNode?[] _blocks = [];
 
-    /// <summary>Pages with a place.</summary>
+    /// <summary>The number of pages with a location.</summary>
     public int Count { get; private set; }
 
-    /// <summary>The place, empty when the page has none.</summary>
+    /// <summary>Gets the page's location, or an empty entry if it has none.</summary>
     public TableEntry this[uint page]
     {
         get
@@ -23,10 +23,10 @@ internal sealed class PagePlaces
         }
     }
 
-    /// <summary>Sets a place, in place of the one before.</summary>
+    /// <summary>Sets or replaces a page's location.</summary>
     public void Set(uint page, TableEntry place)
     {
-        Invariant.That(!place.IsEmpty, "a place is a slot of the file");
+        Invariant.That(!place.IsEmpty, "a page location refers to a slot");
         uint block = page >> 8;
         if (block >= (uint)_blocks.Length) Array.Resize(ref _blocks, Math.Max((int)block + 1, _blocks.Length * 2));
         TableNode node = _blocks[block] ??= TableNode.Empty(0);
@@ -34,7 +34,7 @@ internal sealed class PagePlaces
         node.Set((int)page & 0xFF, place);
     }
 
-    /// <summary>Forgets a page's place and returns it, empty when it had none.</summary>
+    /// <summary>Removes and returns a page's location, which is empty if it had none.</summary>
     public TableEntry Remove(uint page)
     {
         TableEntry place = this[page];

@@ -2,14 +2,14 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
 
-/// <summary>Reads pages that stand in adjacent slots with one call, and verifies each against its table entry.</summary>
+/// <summary>Reads pages in adjacent slots with one call, and verifies each against its table entry.</summary>
 internal static class PageRun
 {
     private const int PagesAtOnce = 64;
 
     /// <summary>
-    /// How many pages from entry <paramref name="index"/> of a leaf on follow each other both in number and in slot, at most
-    /// <paramref name="max"/>. The entry is used.
+    /// Returns how many pages, starting at the leaf's used entry <paramref name="index"/>, are consecutive in both page number
+    /// and slot, up to <paramref name="max"/>.
     /// </summary>
     public static int Length(TableNode leaf, int index, int max)
     {
@@ -20,8 +20,8 @@ internal static class PageRun
     }
 
     /// <summary>
-    /// Reads <paramref name="destination"/>'s length of pages from entry <paramref name="index"/> on. Returns how many are
-    /// as they should be before the first one that is not.
+    /// Fills <paramref name="destination"/> with the pages from entry <paramref name="index"/> onward. Returns the number of
+    /// intact pages before the first corrupt one.
     /// </summary>
     public static int Read(IDiskFile file, TableNode leaf, int index, Span<byte> destination)
     {
@@ -37,7 +37,7 @@ internal static class PageRun
         return count;
     }
 
-    /// <summary>Reads all pages of a checkpoint; what is wrong with the first that is damaged, null when all are whole.</summary>
+    /// <summary>Reads all pages of a checkpoint and returns the first corruption, or null if all are intact.</summary>
     public static CheckpointDamage? FindDamage(IDiskFile file, CheckpointInfo info, TableNode root)
     {
         byte[] buffer = NewBuffer();
@@ -52,12 +52,12 @@ internal static class PageRun
         return null;
     }
 
-    /// <summary>For <see cref="ReadAll"/>.</summary>
+    /// <summary>Allocates a buffer for <see cref="ReadAll"/>.</summary>
     public static byte[] NewBuffer() => new byte[PagesAtOnce * PageStore.PageSize];
 
     /// <summary>
-    /// Reads all pages of a leaf, those that stand side by side at once. Tells of each read how many pages are as they should be, and the index of
-    /// the one behind them that is not.
+    /// Reads all pages of a leaf, with one call per run of adjacent pages. For each call, yields the number of intact pages and
+    /// the index of the corrupt page that follows them, if any.
     /// </summary>
     public static IEnumerable<(int Good, int? Damaged)> ReadAll(IDiskFile file, TableNode leaf, byte[] buffer)
     {
@@ -70,7 +70,7 @@ internal static class PageRun
         }
     }
 
-    // One page that cannot be read fails the whole call: which one?
+    // One unreadable page fails the whole call, so read the pages individually to find it.
     private static int ReadOneByOne(IDiskFile file, TableNode leaf, int index, Span<byte> destination)
     {
         int count = destination.Length / PageStore.PageSize;

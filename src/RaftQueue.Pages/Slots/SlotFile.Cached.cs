@@ -3,20 +3,21 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
 
-// What the operating system's page cache holds of the file. A file in which pages leave memory for runs of free slots is up to three
-// times as large as the state; the cache would keep what stood in free slots for as long as what is read again, and hold the state no more.
+// Manages the file's footprint in the OS page cache. If pages are evicted to runs of free slots, the file is up to three times as
+// large as the state. Without hints, the cache would retain stale free slots as long as live pages, and the state would no longer
+// fit in it.
 internal sealed partial class SlotFile
 {
-    private const int RunsAStep = 256; // some 0.3 ms
+    private const int RunsAStep = 256; // takes about 0.3 ms
     private const int WordsAStep = 8 * SlotMap.BlockWords;
 
     private readonly List<(uint First, uint Count)> _runs = [];
-    private readonly SlotMap _cached = new(); // used at some time, and not told to be over since
-    private uint _forgotten;                  // words of it that this round looked at
+    private readonly SlotMap _cached = new(); // slots that were used and have not been dropped from the cache since
+    private uint _forgotten;                  // the number of words of _cached examined in this round
 
     /// <summary>
-    /// Tells the page cache of some slots that are free that nobody will read them before they are written again. A slot that is taken
-    /// meanwhile is perhaps written to the disk a little sooner. True while there is more of this round. Checkpoint loop.
+    /// Advises the OS that some free slots will not be read before they are overwritten. If a slot is taken concurrently, it is
+    /// at worst written to disk slightly earlier. Returns true while this round has more to do. Runs on the checkpoint loop.
     /// </summary>
     public bool ForgetFree()
     {

@@ -2,13 +2,13 @@ using System.Numerics;
 
 namespace RaftQueue.Pages;
 
-// Slots in which pages of a transfer stand that did not come to its end. Nothing names them, and they are held until a transfer has
-// looked at them, or the next checkpoint, or their space is needed.
+// Slots that hold leftover pages of an interrupted transfer. Nothing references them. They are held until another transfer has
+// scanned them, the next checkpoint is committed, or their space is needed.
 internal sealed partial class SlotFile
 {
     private SlotMap _left = new();
 
-    /// <summary>Slots that are held.</summary>
+    /// <summary>The number of held slots.</summary>
     public long LeftCount
     {
         get
@@ -18,9 +18,10 @@ internal sealed partial class SlotFile
     }
 
     /// <summary>
-    /// An earlier process may have left pages of a transfer in slots that are free: these are held. Before anything is taken.
+    /// Holds the free slots in which an earlier process may have left pages of a transfer. Must be called before any slot is
+    /// taken.
     /// </summary>
-    /// <param name="groups">Where it took some, in groups of 64 slots, by number; null: anywhere.</param>
+    /// <param name="groups">The numbers of the 64-slot groups that the transfer used, or null for all groups.</param>
     public void HoldFree(SlotMap? groups)
     {
         lock (_gate)
@@ -39,12 +40,11 @@ internal sealed partial class SlotFile
     }
 
     /// <summary>
-    /// Takes the next slots that are held for the checkpoint being written, of one group of 64 from <paramref name="next"/> on. False when there are
-    /// no more.
+    /// Assigns the held slots of the next group of 64 to the checkpoint in progress. Returns false if there are no more.
     /// </summary>
-    /// <param name="next">The first slot that is looked at; afterwards the one behind the group.</param>
-    /// <param name="first">The first slot of the group, held or not.</param>
-    /// <param name="slots">Which of the group were taken, one bit for each.</param>
+    /// <param name="next">The first slot to examine. It is advanced past the group.</param>
+    /// <param name="first">The first slot of the group, whether it is held or not.</param>
+    /// <param name="slots">A bitmap of the group's slots that were taken.</param>
     public bool TryTakeLeft(ref uint next, out uint first, out ulong slots)
     {
         lock (_gate)
@@ -59,7 +59,7 @@ internal sealed partial class SlotFile
         }
     }
 
-    /// <summary>What <see cref="TryTakeLeft"/> took is held again.</summary>
+    /// <summary>Returns the slots that <see cref="TryTakeLeft"/> took to the held set.</summary>
     public void HoldAgain(uint first, ulong slots)
     {
         lock (_gate)
@@ -69,7 +69,7 @@ internal sealed partial class SlotFile
         }
     }
 
-    /// <summary>A slot that is held becomes part of the checkpoint being written. False when it is not held any more.</summary>
+    /// <summary>Makes a held slot part of the checkpoint in progress. Returns false if the slot is no longer held.</summary>
     public bool TryUseLeft(uint slot)
     {
         lock (_gate)
@@ -81,7 +81,7 @@ internal sealed partial class SlotFile
         }
     }
 
-    /// <summary>A transfer is over before its time: what it took is held, so that the next one need not fetch it again.</summary>
+    /// <summary>Holds the slots of an interrupted transfer, so that the next transfer need not fetch their pages again.</summary>
     public void HoldTaken()
     {
         int blocks;
@@ -92,7 +92,9 @@ internal sealed partial class SlotFile
         }
     }
 
-    /// <summary>Space is needed, or nothing is fetched any more: no slot is held. False when none was.</summary>
+    /// <summary>
+    /// Releases all held slots, because the space is needed or the transfer is over. Returns false if none were held.
+    /// </summary>
     public bool GiveUpLeft()
     {
         lock (_gate)

@@ -1,13 +1,16 @@
 namespace RaftQueue.Pages;
 
-// Which slots are free once something uses its slots no more. That is found by going through all maps of the file, which are as long as
-// it is, a block at a time: whoever takes or gives back a slot meanwhile, the apply loop above all, waits for one block at most. Until its
-// block has had its turn a slot counts as used, so that none is given out too early.
+// Recomputes the free slots after an owner has released its slots. The sweep combines all slot maps one block at a time, so a
+// thread that takes or releases a slot concurrently, especially the apply loop, waits for at most one block. A slot counts as
+// used until its block has been swept, so it is never reused too early.
 internal sealed partial class SlotFile
 {
-    private SlotMap[] _kept = []; // of the checkpoints that are kept or read; not changed any more
+    private SlotMap[] _kept = []; // immutable maps of the checkpoints that are retained or being read
 
-    /// <summary>Which checkpoints are kept or read changed. What only others used is free after <see cref="Sweep"/>.</summary>
+    /// <summary>
+    /// Sets the checkpoints that are retained or being read. Slots that only other checkpoints used become free after
+    /// <see cref="Sweep"/>.
+    /// </summary>
     public void SetKept(IEnumerable<SlotMap> kept)
     {
         SlotMap[] maps = [.. kept];
@@ -15,8 +18,8 @@ internal sealed partial class SlotFile
     }
 
     /// <summary>
-    /// The checkpoint being written is over. When it was committed, it is among the kept ones, and what was evicted of the frozen
-    /// state of <paramref name="committed"/> is part of it. <see cref="Sweep"/> follows.
+    /// Ends the checkpoint in progress. If it was committed, it is among <paramref name="kept"/> and includes the evicted frozen
+    /// pages of <paramref name="committed"/>. The caller must then call <see cref="Sweep"/>.
     /// </summary>
     public void EndCheckpoint(IEnumerable<SlotMap> kept, StoreSlots? committed)
     {
@@ -30,7 +33,9 @@ internal sealed partial class SlotFile
         }
     }
 
-    /// <summary>Slots that nothing uses any more are free. Any thread; not under a lock that the apply loop takes.</summary>
+    /// <summary>
+    /// Frees the slots that are no longer used. Any thread may call this, but not while holding a lock that the apply loop takes.
+    /// </summary>
     public void Sweep()
     {
         int block = 0;
@@ -39,7 +44,7 @@ internal sealed partial class SlotFile
         }
     }
 
-    /// <summary>The same for the next block of the file. False when there is none.</summary>
+    /// <summary>Sweeps the next block of the file. Returns false if there is none.</summary>
     internal bool SweepNext(ref int block)
     {
         lock (_gate)

@@ -3,16 +3,16 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// The slots of a checkpoint file: who uses which, so that none is written that a kept checkpoint, a reader, the checkpoint
-/// being written or an evicted page stands in; and how much was written since the last fsync. Safe from any thread: the
-/// apply loop evicts to it while the checkpoint loop writes.
+/// The slot allocator of a checkpoint file. It ensures that no slot is overwritten while it belongs to a retained checkpoint, a
+/// reader, the checkpoint in progress or an evicted page, and it counts the bytes written since the last fsync. Thread-safe,
+/// because the apply loop evicts pages while the checkpoint loop writes.
 /// </summary>
 internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, CheckpointOptions options)
 {
-    private const int TrimExtents = 2; // less is not worth a call
+    private const int TrimExtents = 2; // a smaller truncation is not worth a system call
     public const int TrimStepExtents = 16;
-    private const int RunSlots = 8; // adjacent slots are one operation of the disk
-    private const uint SearchSlots = 1 << 16; // looked at under the lock, a power of two
+    private const int RunSlots = 8; // adjacent slots are written in one disk operation
+    private const uint SearchSlots = 1 << 16; // the number of slots searched per lock acquisition; a power of two
 
     private readonly CheckpointFile _owner = owner;
     private readonly IDiskFile _file = file;
@@ -22,26 +22,27 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     private readonly Lock _syncing = new();
     private readonly List<StoreSlots> _stores = [];
     private SlotMap _checkpoint = new();
-    private uint _cursor = Superblock.Places; // every slot below is busy
-    private uint _runCursor = Superblock.Places; // where the search for the next run begins
-    private uint _runsBelow = uint.MaxValue; // what stands here or above is to be given back to the disk
-    private int _run = RunSlots; // longer ones there are none: the whole file was searched, and no kept checkpoint went since
+    private uint _cursor = Superblock.Places; // every lower slot is in use
+    private uint _runCursor = Superblock.Places; // where the search for the next run starts
+    private uint _runsBelow = uint.MaxValue; // the file is to be truncated at this slot
+    // the longest run worth searching for: a full search found no longer one, and no space has been freed since
+    private int _run = RunSlots;
     private volatile bool _evicts;
     private uint _slots = (uint)(file.Length / PageStore.PageSize);
     private long _free = Math.Max(0, (file.Length / PageStore.PageSize) - Superblock.Places);
     private long _unsynced;
-    private long _writersShare; // free slots that only the checkpoint being written may take
+    private long _writersShare; // free slots reserved for the checkpoint in progress
 
-    /// <summary>Bytes written and not yet synced.</summary>
+    /// <summary>The number of bytes written but not yet synced.</summary>
     public long UnsyncedBytes => Interlocked.Read(ref _unsynced);
 
-    /// <summary>All slots that something uses, superblocks aside. Changed under the lock.</summary>
+    /// <summary>All slots in use, excluding superblocks. Modified only under the lock.</summary>
     public SlotMap Busy { get; } = new();
 
-    /// <summary>Pages of a store left memory for the file since it was opened.</summary>
+    /// <summary>Whether any page has been evicted to the file since it was opened.</summary>
     public bool Evicts => _evicts;
 
-    /// <summary>Slots taken for evicted pages, those of the frozen state included.</summary>
+    /// <summary>The number of slots that hold evicted pages, including those of the frozen state.</summary>
     public long EvictedSlots
     {
         get
@@ -50,7 +51,7 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         }
     }
 
-    /// <summary>Pages in the largest state that is open, as of its last freeze or eviction.</summary>
+    /// <summary>The number of pages in the largest open store, as of its last freeze or eviction.</summary>
     public long LargestStore
     {
         get
@@ -65,7 +66,7 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         }
     }
 
-    /// <summary>Slots that can be taken without growing the file.</summary>
+    /// <summary>The number of slots that can be taken without growing the file.</summary>
     public long FreeSlots
     {
         get
@@ -75,11 +76,14 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     }
 
     /// <summary>
-    /// Takes up to <paramref name="most"/> adjacent slots, growing the file when there are none; before it becomes too large, space is
-    /// made in it. Where pages leave memory all the time runs of some slots are looked for all through the file, and it grows to
-    /// <see cref="CheckpointFile.RoomySlots"/> for them, if the disk has room to spare: a disk writes a run as quickly as a single slot. Else,
-    /// and in a file that is larger, the lowest that are free. False: no space could be had.
+    /// Takes up to <paramref name="most"/> adjacent slots. If none is free, the file grows, or space is reclaimed if it would
+    /// become too large. Returns false if no space is available.
     /// </summary>
+    /// <remarks>
+    /// If pages are being evicted, the whole file is searched for runs of free slots, because a disk writes a run as fast as a
+    /// single slot. The file may grow up to <see cref="CheckpointFile.RoomySlots"/> to provide runs if the disk has spare space.
+    /// Otherwise, and in a larger file, the lowest free slots are used.
+    /// </remarks>
     public bool TryTake(StoreSlots? store, SlotUse use, int most, out uint first, out int count)
     {
         if (use != SlotUse.Checkpoint) _evicts = true;
@@ -100,7 +104,7 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
             bool isLarge = slots + (_options.ExtentBytes / PageStore.PageSize) > bound;
             if (isLarge && _owner.TryMakeSpace()) continue;
             if (TryGrow(slots)) continue;
-            // A full disk: a checkpoint has to come to its end, so that what the older one has becomes free for what changes next.
+            // The disk is full. A checkpoint must still complete, so that the older one's slots become free for later changes.
             if (use == SlotUse.Checkpoint ? !_owner.TryMakeSpace() : !GiveUpLeft()) return false;
         }
     }
@@ -116,7 +120,7 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
             if (TryTakeFreeRun(store, use, (Math.Min(most, run), most), slots, out first, out count)) return true;
             if (slots + extent > roomy || _runsBelow < slots || !_owner.HasRoomToSpare || !TryGrow(slots))
             {
-                // Shorter ones do. Neither they nor the disk are asked again for each page.
+                // Fall back to shorter runs, and remember that so as not to repeat the search and the disk query for every page.
                 lock (_gate) _run = Math.Max(1, Math.Min(_run, run / 2));
             }
 
@@ -133,8 +137,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     }
 
     /// <summary>
-    /// The apply loop neither searches the whole of a large file for the sake of a run, but two parts of it, nor waits for the disk to make room
-    /// for one.
+    /// Searches for a run in only two segments of the file. This is for the apply loop, which must neither scan a large file nor
+    /// wait for it to grow.
     /// </summary>
     private bool TryTakeRunNear(StoreSlots? store, SlotUse use, int most, out uint first, out int count)
     {
@@ -150,7 +154,7 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         return false;
     }
 
-    /// <summary>Searches the file once around, a part at a time, so that nobody waits long for the lock.</summary>
+    /// <summary>Searches the whole file once, one segment at a time, so that the lock is never held for long.</summary>
     private bool TryTakeFreeRun(StoreSlots? store, SlotUse use, (int Least, int Most) length, uint slots, out uint first, out int count)
     {
         (first, count) = (0, 0);
@@ -167,8 +171,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     }
 
     /// <summary>
-    /// A run that begins in the part of the file in which <paramref name="from"/> is, there or behind; with what is free behind it, up to the
-    /// most: each write costs a call.
+    /// Takes a run that starts at or after <paramref name="from"/> within the same segment. The run is extended with the
+    /// following free slots up to the maximum length, because each write costs a system call.
     /// </summary>
     private bool TryTakeRunIn(uint from, (int Least, int Most) length, StoreSlots? store, SlotUse use, out uint first, out int count)
     {
@@ -201,24 +205,26 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         return count;
     }
 
-    /// <summary>So many slots the checkpoint that is begun may need: pages that leave memory do not get the last ones.</summary>
+    /// <summary>Reserves slots for the checkpoint that is starting, so that evictions cannot take the last free ones.</summary>
     public void KeepForWriter(long slots)
     {
         lock (_gate) _writersShare = slots;
     }
 
-    /// <summary>From here on slots are taken only where there are no others: the end of the file is to be given back.</summary>
+    /// <summary>
+    /// Avoids the slots from <paramref name="slot"/> onward unless no others are free, because the file is to be truncated there.
+    /// </summary>
     public void PreferBelow(uint slot)
     {
         lock (_gate) _runsBelow = slot;
     }
 
-    /// <summary>Gives a taken slot back.</summary>
+    /// <summary>Releases a slot.</summary>
     public void Release(StoreSlots? store, uint slot, SlotUse use)
     {
         lock (_gate)
         {
-            Invariant.That(MapOf(store, use).Contains(slot), "a slot is given back by whom it was taken for");
+            Invariant.That(MapOf(store, use).Contains(slot), "a slot is released for the use that it was taken for");
             MapOf(store, use).Remove(slot);
             Busy.Remove(slot);
             _free++;
@@ -226,19 +232,19 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         }
     }
 
-    /// <summary>A taken slot serves something else from now on.</summary>
+    /// <summary>Reassigns a slot to another use.</summary>
     public void Move(StoreSlots store, uint slot, SlotUse from, SlotUse to)
     {
         lock (_gate)
         {
-            Invariant.That(MapOf(store, from).Contains(slot), "a slot changes its use from the one it has");
+            Invariant.That(MapOf(store, from).Contains(slot), "a reassigned slot currently has the source use");
             MapOf(store, from).Remove(slot);
             MapOf(store, to).Add(slot);
             if (to == SlotUse.Frozen && from != SlotUse.Checkpoint) _writersShare = Math.Max(0, _writersShare - 1);
         }
     }
 
-    /// <summary>A store begins to use the file.</summary>
+    /// <summary>Registers a store that uses the file.</summary>
     public StoreSlots Open()
     {
         var store = new StoreSlots();
@@ -246,13 +252,13 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         return store;
     }
 
-    /// <summary>A store's slots are free after <see cref="Sweep"/>.</summary>
+    /// <summary>Unregisters a store. Its slots become free after <see cref="Sweep"/>.</summary>
     public void Close(StoreSlots store)
     {
         lock (_gate) _stores.Remove(store);
     }
 
-    /// <summary>The evicted pages are part of the frozen state now.</summary>
+    /// <summary>Makes the store's evicted pages part of its frozen state.</summary>
     public void FreezeEvicted(StoreSlots store)
     {
         lock (_gate)
@@ -262,7 +268,9 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         }
     }
 
-    /// <summary>These checkpoints are not kept any more, but stores that are open may go on reading them until they are closed.</summary>
+    /// <summary>
+    /// Protects checkpoints that are no longer retained until the currently open stores, which may still read them, are closed.
+    /// </summary>
     public void HoldForStores(IReadOnlyList<SlotMap> checkpoints)
     {
         lock (_gate)
@@ -271,7 +279,9 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         }
     }
 
-    /// <summary>Writes whole slots. False: the disk is full. Any other error throws <see cref="DiskException"/>.</summary>
+    /// <summary>
+    /// Writes whole slots. Returns false if the disk is full; any other error throws <see cref="DiskException"/>.
+    /// </summary>
     public bool TryWrite(uint firstSlot, ReadOnlySpan<byte> blocks)
     {
         try
@@ -287,7 +297,7 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         return true;
     }
 
-    /// <summary>All that was written before the call is durable. A failure is final for the process.</summary>
+    /// <summary>Makes all earlier slot writes durable. A failure is fatal for the process.</summary>
     public void Sync()
     {
         lock (_syncing)
@@ -299,13 +309,19 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         }
     }
 
-    /// <summary>The file is durable, superblocks included. A failure is final for the process: no further sync of it returns.</summary>
+    /// <summary>
+    /// Makes the whole file durable, including superblocks. A failure is fatal for the process, and no later sync of the file
+    /// succeeds.
+    /// </summary>
     public void SyncFile()
     {
         lock (_syncing) _file.DataSync();
     }
 
-    /// <summary>Grows the file by one extent, unless it has grown beyond <paramref name="slots"/> already. False: no space.</summary>
+    /// <summary>
+    /// Grows the file by one extent, unless it already has more than <paramref name="slots"/> slots. Returns false if the disk is
+    /// full.
+    /// </summary>
     public bool TryGrow(uint slots)
     {
         lock (_growing)
@@ -337,9 +353,9 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     }
 
     /// <summary>
-    /// Makes the file shorter by one step when much of its end is free: so many slots stay free in all, as far as there are. Not while a
-    /// checkpoint is written. While the file system drops a part of a file nobody reads or writes the rest of it, so that each step is
-    /// small. True while there is more.
+    /// Truncates the file by one step if much of its tail is free, keeping up to <paramref name="keepFree"/> free slots in total.
+    /// Steps are small because the file system blocks other I/O on the file during a truncation. Returns true while more remains.
+    /// Must not be called while a checkpoint is being written.
     /// </summary>
     public bool Trim(long keepFree)
     {
@@ -367,7 +383,7 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         }
     }
 
-    /// <summary>Slots that the file has.</summary>
+    /// <summary>The number of slots in the file.</summary>
     public uint Slots
     {
         get

@@ -4,24 +4,24 @@ using System.Runtime.InteropServices;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// Which slots of a checkpoint file something uses: a bitmap in blocks of 32,768 slots (4 KiB), made on first use, so that no step
-/// that adds or removes a slot costs time in proportion to the file. Not thread-safe.
+/// A set of slots of a checkpoint file. It is a bitmap in lazily allocated blocks of 32,768 slots (4 KiB), so the cost of adding
+/// or removing a slot does not depend on the file's size. Not thread-safe.
 /// </summary>
 internal sealed class SlotMap
 {
-    /// <summary>Words of 64 slots in a block.</summary>
+    /// <summary>The number of 64-slot words in a block.</summary>
     public const int BlockWords = 512;
 
     private const int BlockShift = 9;
 
     private ulong[]?[] _blocks = [];
 
-    /// <summary>Blocks that may have a slot in them.</summary>
+    /// <summary>The number of blocks that may contain slots.</summary>
     public int Blocks => _blocks.Length;
 
     public bool Contains(uint slot) => (WordAt(slot >> 6) >> (int)(slot & 63) & 1) != 0;
 
-    /// <summary>False when it was there already.</summary>
+    /// <summary>Adds a slot. Returns false if it was already in the map.</summary>
     public bool Add(uint slot)
     {
         ref ulong word = ref Writable(slot >> 6);
@@ -36,35 +36,37 @@ internal sealed class SlotMap
         if (Contains(slot)) Writable(slot >> 6) &= ~(1UL << (int)(slot & 63));
     }
 
-    /// <summary>The word's 64 slots, one bit for each.</summary>
+    /// <summary>Returns the bitmap of a word's 64 slots.</summary>
     public ulong WordAt(uint word)
     {
         uint block = word >> BlockShift;
         return block < (uint)_blocks.Length && _blocks[block] is { } words ? words[word & (BlockWords - 1)] : 0;
     }
 
-    /// <summary>These of the word's 64 slots are in the map too.</summary>
+    /// <summary>Adds the slots whose bits are set in <paramref name="slots"/> to a word.</summary>
     public void AddToWord(uint word, ulong slots)
     {
         if (slots != 0) Writable(word) |= slots;
     }
 
-    /// <summary>These of the word's 64 slots are not in the map any more.</summary>
+    /// <summary>Removes the slots whose bits are set in <paramref name="slots"/> from a word.</summary>
     public void RemoveFromWord(uint word, ulong slots)
     {
         if ((WordAt(word) & slots) != 0) Writable(word) &= ~slots;
     }
 
-    /// <summary>The words of a block; empty when none of its slots is in the map.</summary>
+    /// <summary>Returns the words of a block. The span may be empty if the block has no slots.</summary>
     public ReadOnlySpan<ulong> Block(int block) => block < _blocks.Length ? _blocks[block] : default;
 
-    /// <summary>Adds these slots of a block; none or <see cref="BlockWords"/> words.</summary>
+    /// <summary>
+    /// Adds slots to a block. <paramref name="words"/> must be empty or have <see cref="BlockWords"/> elements.
+    /// </summary>
     public void AddBlock(int block, ReadOnlySpan<ulong> words)
     {
         if (words.IndexOfAnyExcept(0UL) >= 0) Join(WritableBlock((uint)block), words);
     }
 
-    /// <summary>Removes these slots of a block.</summary>
+    /// <summary>Removes slots from a block.</summary>
     public void RemoveBlock(int block, ReadOnlySpan<ulong> words)
     {
         if (Block(block).IsEmpty) return;
@@ -72,13 +74,15 @@ internal sealed class SlotMap
         for (int i = 0; i < own.Length; i++) own[i] &= ~words[i];
     }
 
-    /// <summary>The block has these slots and no others.</summary>
+    /// <summary>Replaces the slots of a block.</summary>
     public void SetBlock(int block, ReadOnlySpan<ulong> words)
     {
         if (!Block(block).IsEmpty || words.IndexOfAnyExcept(0UL) >= 0) words.CopyTo(WritableBlock((uint)block));
     }
 
-    /// <summary>Adds the slots of <paramref name="from"/>, none or as many words.</summary>
+    /// <summary>
+    /// Adds the slots of <paramref name="from"/>, which must be empty or have the same length, to <paramref name="to"/>.
+    /// </summary>
     public static void Join(Span<ulong> to, ReadOnlySpan<ulong> from)
     {
         Span<Vector<ulong>> joined = MemoryMarshal.Cast<ulong, Vector<ulong>>(to);
@@ -110,7 +114,7 @@ internal sealed class SlotMap
 
     public long Count() => _blocks.Sum(block => (long)CountIn(block));
 
-    /// <summary>How many slots these words have.</summary>
+    /// <summary>Returns the number of slots in these words.</summary>
     public static int CountIn(ReadOnlySpan<ulong> words)
     {
         int count = 0;
@@ -118,15 +122,18 @@ internal sealed class SlotMap
         return count;
     }
 
-    /// <summary>The lowest slot at or after <paramref name="from"/> that is not in the map.</summary>
+    /// <summary>Returns the lowest slot at or after <paramref name="from"/> that is not in the map.</summary>
     public uint NextAbsent(uint from) => Next(from, isPresent: false);
 
-    /// <summary>The lowest slot at or after <paramref name="from"/> that is in the map; at or behind <see cref="End"/> when there is none.</summary>
+    /// <summary>
+    /// Returns the lowest slot at or after <paramref name="from"/> that is in the map, or a value of at least <see cref="End"/>
+    /// if there is none.
+    /// </summary>
     public uint NextPresent(uint from) => Next(from, isPresent: true);
 
     /// <summary>
-    /// The lowest of <paramref name="length"/> (at most 64) adjacent slots from <paramref name="from"/> on and below
-    /// <paramref name="end"/> none of which is in the map. 64 slots are looked at in one step.
+    /// Finds the first run of <paramref name="length"/> (at most 64) adjacent slots that are not in the map, from
+    /// <paramref name="from"/> up to but excluding <paramref name="end"/>. Examines 64 slots per step.
     /// </summary>
     public bool TryFindAbsent(uint from, uint end, int length, out uint first)
     {

@@ -2,10 +2,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
 
-/// <summary>Reads of which a failure means that the medium lost these bytes: damage like a wrong checksum, not the end.</summary>
+/// <summary>Reads that treat an I/O error as lost data, like a checksum mismatch, rather than as a fatal failure.</summary>
 internal static class SlotRead
 {
-    /// <summary>As <see cref="IDiskFile.ReadAt"/>; 0 when the disk cannot read there.</summary>
+    /// <summary>Like <see cref="IDiskFile.ReadAt"/>, but returns 0 if the disk cannot read the range.</summary>
     public static int TryReadAt(IDiskFile file, long offset, Span<byte> buffer)
     {
         try

@@ -1,6 +1,6 @@
 namespace RaftQueue.Pages;
 
-/// <summary>What a slot is taken for, beside the checkpoints that are kept.</summary>
+/// <summary>The purpose for which a slot is taken, other than belonging to a retained checkpoint.</summary>
 internal enum SlotUse
 {
     /// <summary>The checkpoint being written.</summary>
@@ -9,9 +9,9 @@ internal enum SlotUse
     /// <summary>A page evicted since the last freeze.</summary>
     Evicted,
 
-    /// <summary>A copy that is being written ahead: nobody reads it there yet.</summary>
+    /// <summary>A write-behind copy of a page, which is not read from the file yet.</summary>
     Ahead,
 
-    /// <summary>A page of the frozen state that stands in the file already and becomes part of the checkpoint being written.</summary>
+    /// <summary>A frozen page that is already in the file and will become part of the checkpoint in progress.</summary>
     Frozen,
 }

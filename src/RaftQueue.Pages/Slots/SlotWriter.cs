@@ -4,26 +4,29 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// Puts blocks of 4 KiB of the checkpoint being written into free slots, taking runs of adjacent ones, each run written with one call.
-/// One owner.
+/// Writes the 4 KiB blocks of a checkpoint to free slots, taking runs of adjacent slots and writing each run with one call. Not
+/// thread-safe.
 /// </summary>
-/// <param name="slots">The file.</param>
-/// <param name="mostBlocks">The longest run.</param>
+/// <param name="slots">The file's slot allocator.</param>
+/// <param name="mostBlocks">The maximum length of a run.</param>
 internal sealed class SlotWriter(SlotFile slots, int mostBlocks)
 {
-    private byte[] _buffer = []; // as long as the longest run so far
+    private byte[] _buffer = []; // sized for the longest run so far
     private uint _runStart;
     private int _runLength;
-    private int _filled; // slots of the run with a block in the buffer
-    private int _flushed; // of those, written
+    private int _filled; // the number of the run's slots that have a block in the buffer
+    private int _flushed; // how many of those have been written
 
-    /// <summary>Blocks put since the beginning.</summary>
+    /// <summary>The total number of blocks added.</summary>
     public long BlocksPut { get; private set; }
 
-    /// <summary>A slot and the block to fill for it, at once. False: no space could be taken, nothing more is written.</summary>
-    /// <param name="slot">Where the block is going to stand.</param>
-    /// <param name="block">4 KiB to fill.</param>
-    /// <param name="wanted">How many blocks are going to follow, this one included, where that is known.</param>
+    /// <summary>
+    /// Provides the next slot and its buffer, which the caller must fill immediately. Returns false if no space is available,
+    /// after which nothing more is written.
+    /// </summary>
+    /// <param name="slot">The slot in which the block will be stored.</param>
+    /// <param name="block">The 4 KiB buffer to fill.</param>
+    /// <param name="wanted">The number of upcoming blocks including this one, if known.</param>
     public bool TryNext(out uint slot, out Span<byte> block, int wanted = int.MaxValue)
     {
         slot = 0;
@@ -44,15 +47,15 @@ internal sealed class SlotWriter(SlotFile slots, int mostBlocks)
         return true;
     }
 
-    /// <summary>The block given last is not needed; its slot is used for the next one.</summary>
+    /// <summary>Undoes the last <see cref="TryNext"/>, so that its slot is used for the next block.</summary>
     public void TakeBack()
     {
-        Invariant.That(_filled > _flushed, "a block is taken back before it is written");
+        Invariant.That(_filled > _flushed, "a block is discarded before it is written");
         _filled--;
         BlocksPut--;
     }
 
-    /// <summary>Hands all blocks to the file. False: no space.</summary>
+    /// <summary>Writes all buffered blocks to the file. Returns false if the disk is full.</summary>
     public bool TryFlush()
     {
         if (_filled == _flushed) return true;

@@ -1,26 +1,30 @@
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// What one store uses of a checkpoint file beside the checkpoints that are kept. Changed by <see cref="SlotFile"/> under its lock.
+/// The slots of a checkpoint file that one store uses in addition to the retained checkpoints. <see cref="SlotFile"/> modifies
+/// them under its lock.
 /// </summary>
 internal sealed class StoreSlots
 {
     /// <summary>Pages evicted since the last freeze.</summary>
     public SlotMap Evicted { get; set; } = new();
 
-    /// <summary>Copies of pages that are being written ahead.</summary>
+    /// <summary>Write-behind copies of pages.</summary>
     public SlotMap Ahead { get; } = new();
 
-    /// <summary>Pages of the frozen state that stand in the file already.</summary>
+    /// <summary>Frozen pages that are already in the file.</summary>
     public SlotMap Frozen { get; set; } = new();
 
-    /// <summary>Pages in the state, as of its last freeze or eviction. Written by its owner, read by any.</summary>
+    /// <summary>
+    /// The number of pages in the state, as of its last freeze or eviction. The owning store writes it, and any thread may read
+    /// it.
+    /// </summary>
     public long LivePages
     {
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>Checkpoints that the file does not keep any more and the store still reads.</summary>
+    /// <summary>Checkpoints that the file no longer retains but that the store still reads.</summary>
     public List<SlotMap> Held { get; } = [];
 }

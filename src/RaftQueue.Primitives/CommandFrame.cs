@@ -3,29 +3,31 @@ using System.Buffers.Binary;
 namespace RaftQueue.Primitives;
 
 /// <summary>
-/// The frame around each command in an entry, little endian, <see cref="HeaderSize"/> bytes and then the body:
-/// body length u32, command type u16, reserved u16 (zero), origin incarnation u64, request number u64.
-/// The origin is the node that took the request and will answer it; its request numbers never repeat.
-/// Types below <see cref="FirstJobType"/> belong to consensus and change no job state.
+/// The framing of each command in a log entry. A little-endian header of <see cref="HeaderSize"/> bytes precedes the body: body
+/// length u32, command type u16, reserved u16 (zero), origin incarnation u64 and request number u64. The origin is the node that
+/// accepted the request and will respond to it; its request numbers never repeat. Types below <see cref="FirstJobType"/> belong
+/// to the consensus layer and do not change job state.
 /// </summary>
 public readonly ref struct CommandFrame(ushort type, Incarnation origin, ulong requestNumber, ReadOnlySpan<byte> body)
 {
-    /// <summary>Bytes in front of the body.</summary>
+    /// <summary>The size of the header in bytes.</summary>
     public const int HeaderSize = 24;
 
-    /// <summary>An entry that only starts a term (Raft thesis 6.4: a leader must commit one of its own term). No body.</summary>
+    /// <summary>
+    /// A no-op without a body that starts a term (Raft thesis 6.4: a leader must commit an entry of its own term).
+    /// </summary>
     public const ushort TermStartType = 1;
 
-    /// <summary>A membership; the body is what consensus encodes. Alone in its entry.</summary>
+    /// <summary>A membership configuration, encoded by the consensus layer. It is the only command in its entry.</summary>
     public const ushort MembershipType = 2;
 
     /// <summary>
-    /// The same as the first entry of a cluster whose state comes from a backup: apply makes sure that nothing which the cluster it was taken of has
-    /// given out since is given out again.
+    /// The membership in the first entry of a cluster that was restored from a backup. Applying it ensures that no number that
+    /// the original cluster issued after the backup is issued again.
     /// </summary>
     public const ushort RestoredMembershipType = 3;
 
-    /// <summary>Lower types are consensus' own.</summary>
+    /// <summary>The lowest job command type. Lower types are reserved for the consensus layer.</summary>
     public const ushort FirstJobType = 16;
 
     public ushort Type { get; } = type;
@@ -36,10 +38,10 @@ public readonly ref struct CommandFrame(ushort type, Incarnation origin, ulong r
 
     public ReadOnlySpan<byte> Body { get; } = body;
 
-    /// <summary>Bytes of this frame with its body.</summary>
+    /// <summary>The size of the frame in bytes, including its body.</summary>
     public int Size => HeaderSize + Body.Length;
 
-    /// <summary>Writes the frame in front of <paramref name="destination"/> and returns its size.</summary>
+    /// <summary>Writes the frame to the start of <paramref name="destination"/> and returns its size.</summary>
     public int Write(Span<byte> destination)
     {
         WriteHeader(destination, Type, Origin, RequestNumber, Body.Length);
@@ -47,7 +49,7 @@ public readonly ref struct CommandFrame(ushort type, Incarnation origin, ulong r
         return Size;
     }
 
-    /// <summary>Writes only the header, for a body that is already in its place.</summary>
+    /// <summary>Writes only the header, for a body that is already in place.</summary>
     public static void WriteHeader(Span<byte> destination, ushort type, Incarnation origin, ulong requestNumber, int bodyLength)
     {
         BinaryPrimitives.WriteInt32LittleEndian(destination, bodyLength);
@@ -58,8 +60,8 @@ public readonly ref struct CommandFrame(ushort type, Incarnation origin, ulong r
     }
 
     /// <summary>
-    /// Takes one frame from the front of <paramref name="commands"/>, which then starts behind it.
-    /// False at the end, and when what is there cannot be a frame: then <paramref name="commands"/> is not empty.
+    /// Reads one frame from the start of <paramref name="commands"/> and advances the span past it. Returns false at the end of
+    /// the span, or for a malformed frame, in which case the span is not empty.
     /// </summary>
     public static bool TryTake(ref ReadOnlySpan<byte> commands, out CommandFrame frame)
     {

@@ -4,23 +4,24 @@ using System.Runtime.InteropServices;
 
 namespace RaftQueue.Primitives;
 
-/// <summary>CRC-32C (Castagnoli), RFC 3720 appendix B.4: "123456789" gives 0xE3069283.</summary>
+/// <summary>Computes CRC-32C (Castagnoli) as in RFC 3720 appendix B.4; "123456789" gives 0xE3069283.</summary>
 /// <remarks>
-/// The instruction takes three cycles and one can begin each cycle, so long data is cut into three lanes that run beside each other. The
-/// register is linear: that of A followed by B is that of A moved over as many zeros as B is long, xor that of B begun with zero
-/// (V. Gopal et al., Fast CRC Computation for iSCSI Polynomial Using CRC32 Instruction, Intel 2011).
+/// The CRC instruction has a latency of three cycles and a throughput of one per cycle, so long input is split into three
+/// interleaved lanes. The lanes can be combined because the CRC is linear: the state after A followed by B equals the state after
+/// A, advanced over as many zero bytes as B has, XOR the state after B starting from zero (V. Gopal et al., Fast CRC Computation
+/// for iSCSI Polynomial Using CRC32 Instruction, Intel 2011).
 /// </remarks>
 public static class Crc32C
 {
-    /// <summary>Two times three lanes are a page of 4 KiB but for 16 bytes.</summary>
+    /// <summary>The length of a lane, chosen so that two rounds of three lanes cover all but 16 bytes of a 4 KiB page.</summary>
     private const int LaneWords = 85;
 
     private static readonly uint[] OverALane = TableOverALane();
 
-    /// <summary>The checksum of <paramref name="data"/>.</summary>
+    /// <summary>Returns the checksum of <paramref name="data"/>.</summary>
     public static uint Compute(ReadOnlySpan<byte> data) => Append(0, data);
 
-    /// <summary>The checksum of all that <paramref name="crc"/> covers followed by <paramref name="data"/>.</summary>
+    /// <summary>Extends the checksum <paramref name="crc"/> with <paramref name="data"/>.</summary>
     public static uint Append(uint crc, ReadOnlySpan<byte> data)
     {
         uint state = ~crc;
@@ -54,7 +55,7 @@ public static class Crc32C
 
     private static ulong LittleEndian(ulong word) => BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word);
 
-    /// <summary>The register after a lane of zeros.</summary>
+    /// <summary>Advances the CRC state over one lane of zero bytes.</summary>
     private static uint MoveOverALane(uint state)
     {
         uint[] table = OverALane;
@@ -64,7 +65,9 @@ public static class Crc32C
             ^ table[768 + (state >> 24)];
     }
 
-    /// <summary>For each byte of a register, and each value of it, what it becomes.</summary>
+    /// <summary>
+    /// Builds the table that gives, for each byte position and value of the state, its contribution after one lane of zeros.
+    /// </summary>
     private static uint[] TableOverALane()
     {
         uint[] table = new uint[4 * 256];

@@ -4,11 +4,10 @@ using System.Runtime.InteropServices;
 namespace RaftQueue.Primitives;
 
 /// <summary>
-/// What every log entry starts with, little endian, <see cref="Size"/> bytes:
-/// format u8, apply level u8, shard u16, command count u32, term i64, index i64, timestamp i64 (Unix ms),
-/// length u32 (bytes of the commands that follow), CRC32C u32 (of the 36 bytes before it and of the commands).
-/// The bytes of an entry are the same on every disk, wire and in every apply.
-/// It stands there as it does in memory.
+/// The little-endian header of <see cref="Size"/> bytes at the start of every log entry: format u8, apply level u8, shard u16,
+/// command count u32, term i64, index i64, timestamp i64 (Unix ms), length u32 (of the commands that follow) and CRC32C u32 (of
+/// the preceding 36 bytes and the commands). An entry has the same bytes on disk, on the wire and when it is applied. The stored
+/// layout equals the in-memory layout.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
 public readonly record struct EntryHeader(
@@ -21,34 +20,34 @@ public readonly record struct EntryHeader(
     long TimestampMs,
     int Length)
 {
-    /// <summary>Bytes of the header, checksum included.</summary>
+    /// <summary>The size of the header in bytes, including the checksum.</summary>
     public const int Size = 40;
 
-    /// <summary>The layout that this program writes.</summary>
+    /// <summary>The entry format that this version writes.</summary>
     public const byte CurrentFormat = 1;
 
-    /// <summary>The meaning of commands that this program writes and applies.</summary>
+    /// <summary>The level of command semantics that this version writes and applies.</summary>
     public const byte CurrentApplyLevel = 1;
 
-    /// <summary>No entry is longer than this, header included, whatever a length field claims.</summary>
+    /// <summary>The maximum size of an entry including its header, regardless of what a length field claims.</summary>
     public const int MaxEntryBytes = 16 * 1024 * 1024;
 
     private const int CrcOffset = 36;
 
     /// <summary>
-    /// Writes the header of <paramref name="entry"/>, whose commands already stand behind the first
-    /// <see cref="Size"/> bytes, checksum included.
+    /// Writes the header and checksum of <paramref name="entry"/>, whose commands must already follow the first
+    /// <see cref="Size"/> bytes.
     /// </summary>
     public void Seal(Span<byte> entry)
     {
-        Invariant.That(entry.Length == Size + Length, "an entry's length field tells its size");
+        Invariant.That(entry.Length == Size + Length, "an entry's length field matches its size");
         MemoryMarshal.Write(entry, in this);
         BinaryPrimitives.WriteUInt32LittleEndian(entry[CrcOffset..], Checksum(entry));
     }
 
     /// <summary>
-    /// Reads the header in front of <paramref name="data"/> without looking at the checksum. False when there are too few
-    /// bytes or a field cannot be: what follows must not be trusted.
+    /// Reads the header at the start of <paramref name="data"/> without verifying the checksum. Returns false if the data is too
+    /// short or a field is invalid, in which case the following bytes must not be trusted.
     /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> data, out EntryHeader header)
     {
@@ -63,7 +62,7 @@ public readonly record struct EntryHeader(
         return true;
     }
 
-    /// <summary>Whether <paramref name="entry"/>, exactly one entry, has the checksum it should.</summary>
+    /// <summary>Returns whether <paramref name="entry"/>, which must be exactly one entry, has a valid checksum.</summary>
     public static bool ChecksumHolds(ReadOnlySpan<byte> entry) =>
         entry.Length >= Size && BinaryPrimitives.ReadUInt32LittleEndian(entry[CrcOffset..]) == Checksum(entry);
 

@@ -1,11 +1,16 @@
 namespace RaftQueue.Primitives;
 
-/// <summary>The two clocks a node has. Safe from any thread.</summary>
+/// <summary>A node's monotonic and wall clocks. Thread-safe.</summary>
 public interface IClock
 {
-    /// <summary>Microseconds from an arbitrary start; never goes back, never jumps. Timeouts and elections use only this.</summary>
+    /// <summary>
+    /// Microseconds since an arbitrary start. This clock never goes back or jumps, and it is the only one used for timeouts and
+    /// elections.
+    /// </summary>
     long MonotonicMicroseconds { get; }
 
-    /// <summary>Milliseconds since 1970-01-01T00:00:00Z as this machine believes; may jump either way.</summary>
+    /// <summary>
+    /// Milliseconds since 1970-01-01T00:00:00Z according to this machine. This clock may jump in either direction.
+    /// </summary>
     long WallUnixMs { get; }
 }

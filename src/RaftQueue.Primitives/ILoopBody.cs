@@ -1,18 +1,18 @@
 namespace RaftQueue.Primitives;
 
 /// <summary>
-/// The work of one loop (replica, apply, log, checkpoint). Only one thread at a time runs it: mostly a thread of its own in
-/// production, the single thread of a simulation in tests.
+/// The work of one loop (replica, apply, log or checkpoint). Only one thread runs it at a time: usually a dedicated thread in
+/// production, and the simulation's single thread in tests.
 /// </summary>
 public interface ILoopBody
 {
     /// <summary>
-    /// Does one bounded slice of work and returns when it wants to run again unasked, as a
-    /// <see cref="IClock.MonotonicMicroseconds"/> time: now or earlier means at once, <see cref="Never"/> means
-    /// only when <see cref="ILoopHandle.Wake"/> is called.
+    /// Performs one bounded slice of work and returns the <see cref="IClock.MonotonicMicroseconds"/> time at which it should run
+    /// again. The current or an earlier time means immediately, and <see cref="Never"/> means only after
+    /// <see cref="ILoopHandle.Wake"/> is called.
     /// </summary>
     long RunOnce();
 
-    /// <summary>Runs only when woken.</summary>
+    /// <summary>The return value for a loop that should run again only when it is woken.</summary>
     public const long Never = long.MaxValue;
 }

@@ -1,22 +1,23 @@
 namespace RaftQueue.Primitives;
 
-/// <summary>A running loop. Safe from any thread.</summary>
+/// <summary>A handle to a running loop. Thread-safe.</summary>
 public interface ILoopHandle
 {
-    /// <summary>Lets the body run soon. A wake during a run is not lost: the body runs once more.</summary>
+    /// <summary>Schedules the body to run soon. A wakeup during a run is not lost, but causes another run.</summary>
     void Wake();
 
     /// <summary>
-    /// As <see cref="Wake"/>, but where the body is going to run by <paramref name="microseconds"/> (monotonic) anyway, that will do.
+    /// Like <see cref="Wake"/>, but may do nothing if the body is already scheduled to run by the monotonic time
+    /// <paramref name="microseconds"/>.
     /// </summary>
     void WakeBy(long microseconds) => Wake();
 
     /// <summary>
-    /// As <see cref="Wake"/>, but the calling thread may run the body once itself, which saves waking a thread. Only for a body that never
-    /// waits, and a caller that holds no lock. An exception of the body goes where it always goes, not to the caller.
+    /// Like <see cref="Wake"/>, but may run the body once on the calling thread, which saves a thread wakeup. The body must never
+    /// block, and the caller must hold no lock. An exception from the body goes to the usual failure handler, not to the caller.
     /// </summary>
     void RunHere() => Wake();
 
-    /// <summary>Ends the loop after the slice under way and waits for it. Idempotent.</summary>
+    /// <summary>Stops the loop after its current slice, and waits for that slice to finish. Idempotent.</summary>
     void Stop();
 }

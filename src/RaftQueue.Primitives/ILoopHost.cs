@@ -1,14 +1,18 @@
 namespace RaftQueue.Primitives;
 
-/// <summary>Owns threads, so that nothing below the server starts one itself and a simulation can run all loops in one.</summary>
+/// <summary>
+/// Owns the threads that run loops, so that no layer below the server starts a thread and a simulation can run all loops on one
+/// thread.
+/// </summary>
 public interface ILoopHost
 {
     /// <summary>
-    /// Starts <paramref name="body"/>. An exception that leaves it is a bug or a lost disk:
-    /// the host hands it to its failure handler, which stops the process.
+    /// Starts <paramref name="body"/>. An exception that escapes from it indicates a bug or a failed disk, so the host passes it
+    /// to its failure handler, which stops the process.
     /// </summary>
-    /// <param name="name">For whoever looks at the process.</param>
-    /// <param name="body">What it does.</param>
-    /// <param name="givesWay">Nobody waits for it: others go first while there are too few processors.</param>
+    /// <param name="name">The loop's name, for diagnostics.</param>
+    /// <param name="givesWay">
+    /// Whether the loop does background work and should yield to other threads when processors are scarce.
+    /// </param>
     ILoopHandle Start(string name, ILoopBody body, bool givesWay = false);
 }

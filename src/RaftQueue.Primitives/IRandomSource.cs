@@ -1,8 +1,8 @@
 namespace RaftQueue.Primitives;
 
-/// <summary>Randomness as an input, so that a simulation can replay it.</summary>
+/// <summary>An injectable source of randomness, so that a simulation can be replayed.</summary>
 public interface IRandomSource
 {
-    /// <summary>Uniform over all 64-bit values.</summary>
+    /// <summary>Returns a uniformly distributed 64-bit value.</summary>
     ulong NextUInt64();
 }

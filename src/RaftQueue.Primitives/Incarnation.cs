@@ -3,12 +3,12 @@ using System.Globalization;
 namespace RaftQueue.Primitives;
 
 /// <summary>
-/// A random number drawn when a data directory is made. A node whose directory was wiped comes back with another
-/// one, so that it is never taken for the member that voted and acknowledged before.
+/// A random number generated when a data directory is created. A node whose directory was wiped returns with a different
+/// incarnation, so it is never mistaken for the member that voted and acknowledged entries before.
 /// </summary>
 public readonly record struct Incarnation(ulong Value)
 {
-    /// <summary>Not known yet.</summary>
+    /// <summary>An incarnation that is not known yet.</summary>
     public static Incarnation None => default;
 
     public bool IsNone => Value == 0;

@@ -3,7 +3,10 @@ using System.Runtime.CompilerServices;
 
 namespace RaftQueue.Primitives;
 
-/// <summary>Assertions that stay in release builds: a node that is wrong about itself must stop rather than answer.</summary>
+/// <summary>
+/// Assertions that remain enabled in release builds, because a node with inconsistent state must stop rather than keep
+/// responding.
+/// </summary>
 public static class Invariant
 {
     /// <summary>Throws <see cref="InvariantViolationException"/> unless <paramref name="condition"/> holds.</summary>
@@ -17,7 +20,7 @@ public static class Invariant
         if (!condition) Broken(meaning, file, line);
     }
 
-    /// <summary>A place that cannot be reached.</summary>
+    /// <summary>Reports a violated invariant unconditionally, for code that must be unreachable.</summary>
     [DoesNotReturn]
     public static void Broken(string meaning, [CallerFilePath] string file = "", [CallerLineNumber] int line = 0) =>
         throw new InvariantViolationException($"Invariant broken: {meaning} ({Path.GetFileName(file)}:{line})");

@@ -1,4 +1,4 @@
 namespace RaftQueue.Primitives;
 
-/// <summary>The program is wrong about itself. Nobody recovers from it: the node stops, loudly.</summary>
+/// <summary>Thrown when an internal invariant is violated. It is not recoverable: the node reports it and stops.</summary>
 public sealed class InvariantViolationException(string message, Exception? innerException = null) : Exception(message, innerException);

@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace RaftQueue.Primitives;
 
-/// <summary>A member of the cluster, as configured (1 and up). Zero stands for no node.</summary>
+/// <summary>The configured id of a cluster member, which is 1 or greater. Zero means no node.</summary>
 public readonly record struct NodeId(int Value) : IComparable<NodeId>
 {
-    /// <summary>No node: an empty vote, an unknown leader.</summary>
+    /// <summary>No node, as in an empty vote or an unknown leader.</summary>
     public static NodeId None => default;
 
     public bool IsNone => Value == 0;

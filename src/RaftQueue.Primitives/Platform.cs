@@ -2,13 +2,15 @@ using System.Runtime.Versioning;
 
 namespace RaftQueue.Primitives;
 
-/// <summary>The system that this process runs on.</summary>
+/// <summary>Describes the platform that this process runs on.</summary>
 public static class Platform
 {
-    /// <summary>For tests: a process that has this set does on Linux what it does elsewhere.</summary>
+    /// <summary>For tests: setting this environment variable makes a process on Linux use the portable code paths.</summary>
     public const string PortableVariable = "RAFTQUEUE_PORTABLE";
 
-    /// <summary>Whether Linux's own calls may be used. Without them a node is for development.</summary>
+    /// <summary>
+    /// Gets whether Linux-specific system calls may be used. Without them, a node is suitable only for development.
+    /// </summary>
     [SupportedOSPlatformGuard("linux")]
     public static bool IsLinux { get; } = OperatingSystem.IsLinux() && Environment.GetEnvironmentVariable(PortableVariable) is null;
 }

@@ -1,6 +1,8 @@
 namespace RaftQueue.Primitives;
 
-/// <summary>A small seeded generator (Steele, Lea, Flood 2014). Not for secrets. Not thread-safe.</summary>
+/// <summary>
+/// A small seeded random number generator (Steele, Lea, Flood 2014). Not cryptographically secure and not thread-safe.
+/// </summary>
 public sealed class SplitMix64(ulong seed) : IRandomSource
 {
     private ulong _state = seed;

@@ -5,10 +5,10 @@ namespace RaftQueue.Primitives;
 /// <summary>A Raft term (Raft thesis 3.3). Terms start at 1; zero is before the first election.</summary>
 public readonly record struct Term(long Value) : IComparable<Term>
 {
-    /// <summary>Before the first.</summary>
+    /// <summary>Gets the term that precedes the first election.</summary>
     public static Term Zero => default;
 
-    /// <summary>The one after this.</summary>
+    /// <summary>Gets the term that follows this one.</summary>
     public Term Next => new(Value + 1);
 
     public int CompareTo(Term other) => Value.CompareTo(other.Value);

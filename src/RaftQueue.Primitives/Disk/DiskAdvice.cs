@@ -1,14 +1,14 @@
 namespace RaftQueue.Primitives;
 
-/// <summary>What a file's owner knows about reads to come.</summary>
+/// <summary>A hint to the operating system about how a file will be read.</summary>
 public enum DiskAdvice
 {
-    /// <summary>Small reads come anywhere: reading more than was asked for would be wasted.</summary>
+    /// <summary>Reads are small and at random offsets, so read-ahead would be wasted.</summary>
     RandomReads,
 
-    /// <summary>This is about to be read: the disk may begin.</summary>
+    /// <summary>The range will be read soon, so it may be prefetched.</summary>
     ReadSoon,
 
-    /// <summary>This is not read again before it is written: memory need not keep it.</summary>
+    /// <summary>The range will not be read before it is overwritten, so the page cache may drop it.</summary>
     NotReadAgain,
 }

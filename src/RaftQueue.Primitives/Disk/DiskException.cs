@@ -19,9 +19,12 @@ public sealed class DiskException : IOException
         Errno = errno;
     }
 
-    /// <param name="call">The system call.</param>
-    /// <param name="path">Of the file.</param>
-    /// <param name="failure">What the runtime made of it: the innermost exception has the number in the low half of its HResult.</param>
+    /// <summary>Creates the exception from one that the runtime threw.</summary>
+    /// <param name="call">The name of the system call.</param>
+    /// <param name="path">The path of the file.</param>
+    /// <param name="failure">
+    /// The runtime's exception. Its innermost exception has the error number in the low 16 bits of its HResult.
+    /// </param>
     public DiskException(string call, string path, Exception failure)
         : this(call, path, failure.GetBaseException().HResult & 0xFFFF)
     {
@@ -30,15 +33,18 @@ public sealed class DiskException : IOException
     /// <summary>The system call that failed, for example "fdatasync".</summary>
     public string Call { get; } = "";
 
-    /// <summary>The system's number: on Linux EIO is 5, ENOSPC 28, EDQUOT 122.</summary>
+    /// <summary>The operating system's error number. On Linux, EIO is 5, ENOSPC is 28 and EDQUOT is 122.</summary>
     public int Errno { get; }
 
-    /// <summary>What was written before may be lost: not a failure to take space, whatever its number.</summary>
+    /// <summary>
+    /// Whether a sync failed. Earlier writes may then be lost, so this is never a mere allocation failure, regardless of the
+    /// error number.
+    /// </summary>
     public bool IsSync => Call is "fdatasync" or "fsync";
 
-    /// <summary>Something that was written once cannot be read.</summary>
+    /// <summary>Whether previously written data could not be read.</summary>
     public bool IsRead => Call is "pread";
 
-    /// <summary>No space or no quota left: taking space failed, nothing that was there before is in doubt.</summary>
+    /// <summary>Whether the disk or the quota is full. Only the allocation failed; existing data is unaffected.</summary>
     public bool IsDiskFull => Errno is NoSpace or QuotaExceeded or NoSpaceOnWindows;
 }

@@ -1,44 +1,49 @@
 namespace RaftQueue.Primitives;
 
-/// <summary>An open file. Reads and writes at different places may run on different threads.</summary>
+/// <summary>An open file. Different threads may read and write at different offsets concurrently.</summary>
 public interface IDiskFile : IDisposable
 {
     /// <summary>Size in bytes.</summary>
     long Length { get; }
 
-    /// <summary>Reads up to <paramref name="buffer"/>'s length; fewer bytes only at the end of the file.</summary>
+    /// <summary>
+    /// Fills <paramref name="buffer"/> and returns the number of bytes read, which is smaller than the buffer only at the end of
+    /// the file.
+    /// </summary>
     int ReadAt(long offset, Span<byte> buffer);
 
     /// <summary>
-    /// Fills <paramref name="buffer"/> if that need not wait for the disk, because the operating system has it in memory. False, whatever the
-    /// reason: then what is in the buffer means nothing, and <see cref="ReadAt"/> tells of errors. A file system that cannot tell makes it wait.
+    /// Fills <paramref name="buffer"/> if the data is in the page cache, so that the read does not wait for the disk. Returns
+    /// false on any failure; the buffer's contents are then undefined, and <see cref="ReadAt"/> reports any error. The call
+    /// blocks on file systems that do not support non-blocking reads.
     /// </summary>
     bool TryReadNow(long offset, Span<byte> buffer);
 
-    /// <summary>Writes all of <paramref name="data"/>; not durable before <see cref="DataSync"/>.</summary>
+    /// <summary>Writes all of <paramref name="data"/>. The write is not durable until <see cref="DataSync"/> returns.</summary>
     void WriteAt(long offset, ReadOnlySpan<byte> data);
 
-    /// <summary>Writes the parts one behind the other, in as few system calls as it can.</summary>
+    /// <summary>Writes the parts consecutively, using as few system calls as possible.</summary>
     void WriteGatherAt(long offset, IReadOnlyList<ReadOnlyMemory<byte>> parts);
 
     /// <summary>
-    /// fdatasync: returns only when everything written before is on the medium. After it throws nothing may be assumed
-    /// about any of those writes and it must not be tried again.
+    /// Calls fdatasync, which returns only when all earlier writes are on stable storage. If it throws, the state of those writes
+    /// is unknown and the sync must not be retried.
     /// </summary>
     void DataSync();
 
     /// <summary>
-    /// Makes the file at least <paramref name="length"/> bytes long with blocks of its own that read as zeros, and syncs it with its
-    /// size. Throws <see cref="DiskException"/> with <see cref="DiskException.IsDiskFull"/> when the space is not there.
+    /// Extends the file to at least <paramref name="length"/> bytes with allocated blocks that read as zeros, and syncs the file
+    /// and its size. Throws <see cref="DiskException"/> with <see cref="DiskException.IsDiskFull"/> set if there is not enough
+    /// space.
     /// </summary>
     void Allocate(long length);
 
-    /// <summary>Cuts or extends (sparsely) to <paramref name="length"/> bytes.</summary>
+    /// <summary>Truncates or sparsely extends the file to <paramref name="length"/> bytes.</summary>
     void SetLength(long length);
 
     /// <summary>
-    /// Tells the operating system's page cache what is known about <paramref name="length"/> bytes (0: all from
-    /// <paramref name="offset"/> on). What the file holds is the same whether it listens or not, so that this neither fails nor waits for a read.
+    /// Gives the page cache a hint about <paramref name="length"/> bytes at <paramref name="offset"/> (0 means up to the end of
+    /// the file). The hint does not affect the file's contents, so this call never fails and never waits for a read.
     /// </summary>
     void Advise(DiskAdvice advice, long offset, long length);
 }

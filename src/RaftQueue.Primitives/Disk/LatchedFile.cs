@@ -1,17 +1,18 @@
 namespace RaftQueue.Primitives;
 
 /// <summary>
-/// A file of which no sync returns any more once one has failed. Loops share files, and the kernel tells of what it could not write only once:
-/// to whom it told nothing it is lost all the same. The one place for this, over real disks and simulated ones.
+/// A file wrapper that fails every sync after the first failed one. Several loops share a file, and the kernel reports a
+/// write-back error only once, so another loop's sync could succeed although its data was lost. This class enforces the rule for
+/// both real and simulated disks.
 /// </summary>
-/// <param name="file">What is called; disposed with this.</param>
-/// <param name="path">For the message.</param>
+/// <param name="file">The wrapped file, which is disposed with this instance.</param>
+/// <param name="path">The path to use in error messages.</param>
 public sealed class LatchedFile(IDiskFile file, string path) : IDiskFile
 {
     private readonly Lock _syncing = new();
     private DiskException? _failed;
 
-    /// <summary>As <see cref="IDisk.Open"/>.</summary>
+    /// <summary>Opens a file with <see cref="IDisk.Open"/> and wraps it.</summary>
     public static LatchedFile Open(IDisk disk, string path, bool create) => new(disk.Open(path, create), path);
 
     public long Length => file.Length;
@@ -41,7 +42,7 @@ public sealed class LatchedFile(IDiskFile file, string path) : IDiskFile
 
     public void Allocate(long length)
     {
-        // It syncs as well, and a full disk is the one failure that leaves what was written before as it was.
+        // Allocate also syncs. A full disk is the only failure that leaves earlier writes intact.
         lock (_syncing)
         {
             ThrowIfFailed();

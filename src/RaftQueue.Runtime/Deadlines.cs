@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>Requests that wait, by the end of their wait: monotonic microseconds.</summary>
-/// <param name="isOver">Says which were answered before.</param>
+/// <summary>Waiting requests ordered by deadline, in monotonic microseconds.</summary>
+/// <param name="isOver">Returns whether a request has already been completed.</param>
 internal sealed class Deadlines<TWaiter>(Func<TWaiter, bool> isOver)
     where TWaiter : class
 {
@@ -12,12 +12,12 @@ internal sealed class Deadlines<TWaiter>(Func<TWaiter, bool> isOver)
 
     private readonly PriorityQueue<TWaiter, long> _waiters = new();
 
-    /// <summary>When to look again.</summary>
+    /// <summary>The earliest deadline.</summary>
     public long Next => _waiters.TryPeek(out _, out long first) ? first : ILoopBody.Never;
 
     public void Add(TWaiter waiter, long at) => _waiters.Enqueue(waiter, at);
 
-    /// <summary>Takes the next one that has waited long enough.</summary>
+    /// <summary>Dequeues the next open request whose deadline has passed.</summary>
     public bool TryTake(long now, [NotNullWhen(true)] out TWaiter? waiter)
     {
         while (_waiters.TryPeek(out waiter, out long at) && (at <= now || isOver(waiter)))
@@ -30,7 +30,9 @@ internal sealed class Deadlines<TWaiter>(Func<TWaiter, bool> isOver)
         return false;
     }
 
-    /// <summary>Drops requests that were answered long before the end of their wait, when they are many beside the <paramref name="open"/> ones.</summary>
+    /// <summary>
+    /// Removes requests that completed before their deadline, once they greatly outnumber the <paramref name="open"/> ones.
+    /// </summary>
     public void DropOver(int open)
     {
         if (_waiters.Count < MinToDrop || _waiters.Count < 4 * open) return;

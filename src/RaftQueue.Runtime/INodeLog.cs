@@ -1,14 +1,14 @@
 namespace RaftQueue.Runtime;
 
-/// <summary>Where a node tells its operator what happened. Safe from any thread; never throws.</summary>
+/// <summary>The node's log for operators. Implementations are thread-safe and never throw.</summary>
 public interface INodeLog
 {
-    /// <summary>What an operator may want to know.</summary>
+    /// <summary>Logs an informational event.</summary>
     void Info(string message);
 
-    /// <summary>What an operator should look at.</summary>
+    /// <summary>Logs a condition that an operator should investigate.</summary>
     void Warning(string message);
 
-    /// <summary>What stops this node or a part of it.</summary>
+    /// <summary>Logs a failure that stops this node or part of it.</summary>
     void Error(string message, Exception? exception = null);
 }

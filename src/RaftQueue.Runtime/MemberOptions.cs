@@ -2,5 +2,5 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>One configured member: where its peers and its users reach it.</summary>
+/// <summary>A configured cluster member, with its peer address and its HTTP address.</summary>
 public sealed record MemberOptions(NodeId Id, string Peer, string Http);

@@ -4,9 +4,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>
-/// One running node: its data directory, its loops, its peers. All members are safe from any thread.
-/// </summary>
+/// <summary>A running node, consisting of its data directory, loops and peer connections. All members are thread-safe.</summary>
 public sealed class Node : IAsyncDisposable
 {
     private readonly NodeShared _shared;
@@ -25,8 +23,9 @@ public sealed class Node : IAsyncDisposable
     }
 
     /// <summary>
-    /// Opens the data directory, recovers, and starts loops and peers. Throws <see cref="NodeStartException"/> with one clear
-    /// line when the directory is another cluster's or node's, is in use, or cannot be read.
+    /// Opens the data directory, recovers the state, and starts the loops and peer connections. Throws
+    /// <see cref="NodeStartException"/> with a one-line message if the directory belongs to another cluster or node, is in use,
+    /// or cannot be read.
     /// </summary>
     public static Node Start(NodeOptions options, NodeEnvironment environment)
     {
@@ -42,16 +41,22 @@ public sealed class Node : IAsyncDisposable
     /// <summary>All shards of the cluster, in order.</summary>
     public IReadOnlyList<ShardId> Shards { get; }
 
-    /// <summary>Where jobs of a queue are or, with an empty name, those of all queues.</summary>
+    /// <summary>Returns the shard that holds a queue's jobs, or all shards if the name is empty.</summary>
     public IReadOnlyList<ShardId> ShardsOf(ReadOnlySpan<byte> queue) => queue.IsEmpty ? Shards : [QueueName.ShardOf(queue, Shards.Count)];
 
-    /// <summary>What it is made of, for the tests that watch a whole cluster from inside.</summary>
+    /// <summary>The node's components, exposed for tests that inspect a cluster's internals.</summary>
     internal NodeParts Parts => _parts;
 
-    /// <summary>Completes when the node stopped: with null because it was asked to, else with the bug or the lost disk.</summary>
+    /// <summary>
+    /// Completes when the node has stopped. The result is null after a requested stop, and otherwise the exception (a bug or a
+    /// disk failure) that stopped it.
+    /// </summary>
     public Task<Exception?> Completion => _completion.Task;
 
-    /// <summary>It knows a leader for every shard, has applied what was committed (see <see cref="CommitToHave"/>), and its state is not in doubt.</summary>
+    /// <summary>
+    /// Whether, for every shard, the node knows a leader, has applied the committed entries (see <see cref="CommitToHave"/>) and
+    /// has no unconfirmed state.
+    /// </summary>
     public bool IsReady
     {
         get
@@ -69,30 +74,36 @@ public sealed class Node : IAsyncDisposable
     }
 
     /// <summary>
-    /// Sends a command through the log. <paramref name="body"/> is what the command's Write made; it is copied before the call
-    /// returns.
+    /// Submits a command to a shard's log. <paramref name="body"/> is the output of the command's Write method and is copied
+    /// before the call returns.
     /// </summary>
-    /// <remarks><paramref name="callerGone"/> ends the wait (with a cancellation), not the command.</remarks>
+    /// <remarks>Canceling <paramref name="callerGone"/> cancels the wait but not the command.</remarks>
     public ValueTask<CommandOutcome> SubmitAsync(
         ShardId shard, CommandType type, ReadOnlySpan<byte> body, CancellationToken callerGone = default) =>
         new(RouterOf(shard).Submit(type, body.ToArray(), out _).WaitAsync(callerGone));
 
-    /// <summary>The same with a command that stands in a buffer, which is empty when the call returns: a long one is not copied.</summary>
+    /// <summary>
+    /// Submits a command from a pooled buffer, without copying it if it is large. The buffer is empty when the call returns.
+    /// </summary>
     public ValueTask<CommandOutcome> SubmitAsync(ShardId shard, CommandType type, PooledBuffer command) =>
         new(RouterOf(shard).Submit(type, command.Detach(), out _));
 
-    /// <summary>Whether enqueues wait for room in the queue while it is full, by what is applied here.</summary>
+    /// <summary>
+    /// Returns whether enqueues wait for capacity while the queue is full, according to the state applied on this node.
+    /// </summary>
     public bool LetsWait(ShardId shard, byte[] queue) => _parts.Applies[shard.Value].Store.LetsWait(queue);
 
     /// <summary>
-    /// Enqueues. Where the queue lets wait while it is full, the command is sent when the state of this node shows room, or after
-    /// <paramref name="waitMs"/>: then its answer counts, whatever it is. What waits when <paramref name="callerGone"/> is cancelled is given up.
+    /// Submits an enqueue command. If the queue is configured to wait when full, the command is submitted once this node's state
+    /// shows capacity, or after <paramref name="waitMs"/>, in which case its outcome is final.
     /// </summary>
-    /// <param name="shard">The queue's.</param>
-    /// <param name="queue">Its name, in UTF-8.</param>
-    /// <param name="body">What <see cref="Jobs.Commands.EnqueueCommand"/> wrote. It must not change any more.</param>
-    /// <param name="waitMs">How long to wait.</param>
-    /// <param name="callerGone">The caller does not wait any more.</param>
+    /// <param name="shard">The queue's shard.</param>
+    /// <param name="queue">The queue name in UTF-8.</param>
+    /// <param name="body">
+    /// The encoded <see cref="Jobs.Commands.EnqueueCommand"/>. The caller must not modify it afterward.
+    /// </param>
+    /// <param name="waitMs">The maximum time to wait for capacity.</param>
+    /// <param name="callerGone">Abandons the request if it is still waiting for capacity.</param>
     public async ValueTask<CommandOutcome> EnqueueAsync(
         ShardId shard, byte[] queue, ReadOnlyMemory<byte> body, long waitMs, CancellationToken callerGone)
     {
@@ -104,16 +115,16 @@ public sealed class Node : IAsyncDisposable
             bool isLast = waits && !await HasRoomAsync(shard, queue, body, until, callerGone).ConfigureAwait(false);
             if (waits && callerGone.IsCancellationRequested) return CommandOutcome.NotApplied(shard, NotAppliedReason.Stopping);
             CommandOutcome outcome = await RouterOf(shard).Submit(CommandType.Enqueue, body, out _).ConfigureAwait(false);
-            // Others may have taken the room, or this node hears only now that the queue lets wait.
+            // Other requests may have used the capacity, or this node has only just learned that the queue waits when full.
             if (outcome.Code != ResultCode.QueueFull || isLast || !MayWait()) return outcome;
         }
     }
 
     /// <summary>
-    /// One lease request: segments in strict order, each the body of a lease command for one shard. Answers as soon as one
-    /// shard granted something, empty (<see cref="ResultCode.Empty"/> with no result) when <paramref name="waitMs"/> ran out.
-    /// A grant that comes after <paramref name="callerGone"/> was cancelled is taken back, unless the request has an idempotency key:
-    /// then the leases may be in the hands of another call under it.
+    /// Runs a lease request. The segments, each a lease command for one shard, are tried in strict order. Returns as soon as one
+    /// shard grants jobs, or returns <see cref="ResultCode.Empty"/> with no result after <paramref name="waitMs"/>. A grant that
+    /// arrives after <paramref name="callerGone"/> was canceled is revoked, unless the request has an idempotency key, because
+    /// another call with the same key may then hold the leases.
     /// </summary>
     public async ValueTask<CommandOutcome> LeaseAsync(
         IReadOnlyList<LeaseSegment> segments, long waitMs, CancellationToken callerGone)
@@ -131,34 +142,41 @@ public sealed class Node : IAsyncDisposable
     }
 
     /// <summary>
-    /// The lease requests that are open at this moment, at this node and at all others that answer before <paramref name="patience"/> is cancelled: of each node
-    /// the bodies of lease commands, one behind the other.
+    /// Returns the currently open lease requests of this node and of every peer that responds before <paramref name="patience"/>
+    /// is canceled. Each element holds one node's lease command bodies, concatenated.
     /// </summary>
     public Task<ReadOnlyMemory<byte>[]> WaitingLeasesAsync(CancellationToken patience) =>
         _parts.Replica.Waiting.ReadAsync(_parts.Replica.Peers.ConnectedPeers(), patience);
 
-    /// <summary>Completes when the cluster is about to remove this node. It can still answer what is under way, and should take nothing new.</summary>
+    /// <summary>
+    /// Completes when the cluster is about to remove this node. The node can still finish requests in flight but should not
+    /// accept new ones.
+    /// </summary>
     public Task RemovalBegan => _parts.Replica.Removal.Began;
 
-    /// <summary>Lease requests that wait for jobs, and enqueues that wait for room, are answered now, and later ones do not wait: this node is about to go.</summary>
+    /// <summary>
+    /// Completes all waiting lease requests and enqueues now, and stops later ones from waiting. Called when the node is about to
+    /// shut down.
+    /// </summary>
     public void EndWaits() => _parts.Replica.Post(now =>
     {
         foreach (ShardReplica shard in _parts.Replica.Shards) shard.Router.EndWaits(now);
     });
 
-    /// <summary>Completes when this node was removed from the cluster: nothing comes of it any more.</summary>
+    /// <summary>Completes when this node has been removed from the cluster and can no longer serve requests.</summary>
     public Task Removed => _parts.Replica.Removal.Removed;
 
     /// <summary>
-    /// Brings a change that an operator wants to the leader of a shard, and answers when it is done, when it is refused, or when it was not
-    /// done in time.
+    /// Sends an operator's cluster change to a shard's leader. Completes when the change is done, is rejected or times out.
     /// </summary>
     public Task<ClusterChangeResult> ChangeAsync(ShardId shard, ClusterChange change) => _parts.Replica.Changes.AskAsync(shard, change);
 
-    /// <summary>Takes back the grants of a lease result of which not a byte reached the caller.</summary>
+    /// <summary>Revokes the grants of a lease result. Use this only if no part of the result reached the caller.</summary>
     public void Revoke(ShardId shard, ReadOnlySpan<byte> leaseResult) => RouterOf(shard).Revoke(leaseResult);
 
-    /// <summary>Runs <paramref name="read"/> on the apply loop between entries, linearizably or on what is applied here.</summary>
+    /// <summary>
+    /// Runs <paramref name="read"/> on the apply loop between two entries, either linearizably or on the locally applied state.
+    /// </summary>
     public ValueTask<ReadOutcome> ReadAsync<TArgument>(
         ShardId shard, ReadConsistency consistency, TArgument argument, StateRead<TArgument> read, CancellationToken cancel = default)
     {
@@ -167,12 +185,9 @@ public sealed class Node : IAsyncDisposable
         return new ValueTask<ReadOutcome>(answer.Task.WaitAsync(cancel));
     }
 
-    /// <summary>Reads a job, holding the answer for up to <paramref name="waitMs"/> until the job is finished.</summary>
-    /// <param name="id">Which one.</param>
-    /// <param name="withPayload">With payload and result.</param>
-    /// <param name="waitMs">How long to hold the answer.</param>
-    /// <param name="consistency">What the answer has to contain.</param>
-    /// <param name="callerGone">Gives the read up: the outcome is undecided then.</param>
+    /// <summary>Reads a job, waiting up to <paramref name="waitMs"/> for it to finish.</summary>
+    /// <param name="withPayload">Whether to include the payload and the result.</param>
+    /// <param name="callerGone">Abandons the read, whose outcome is then undecided.</param>
     public async ValueTask<ReadOutcome> ReadJobAsync(
         JobId id, bool withPayload, long waitMs, ReadConsistency consistency, CancellationToken callerGone = default)
     {
@@ -186,12 +201,13 @@ public sealed class Node : IAsyncDisposable
     }
 
     /// <summary>
-    /// Names a log position at which every node takes a checkpoint, unless it is still writing the last one; the outcome tells which.
+    /// Appends a checkpoint entry to the log and returns its position in the outcome. Every node takes a checkpoint there, unless
+    /// it is still writing the previous one.
     /// </summary>
     public ValueTask<CommandOutcome> NameCheckpointAsync(ShardId shard) =>
         new(RouterOf(shard).Submit(CommandType.Checkpoint, CommandBodies.Empty, out _));
 
-    /// <summary>Whether this node, and every voter that it is connected with, has a checkpoint at this index or behind it on its disk.</summary>
+    /// <summary>Returns whether this node and every connected voter have a checkpoint on disk at or after this index.</summary>
     public Task<bool> IsCheckpointedAsync(ShardId shard, LogIndex index)
     {
         var answer = new TaskCompletionSource<bool>(_shared.CompletionOptions);
@@ -215,10 +231,13 @@ public sealed class Node : IAsyncDisposable
         Stream to, Action<(ShardId Shard, LogIndex Index)[]>? onStart, CancellationToken cancellationToken) =>
         _backups.WriteAsync(to, onStart, cancellationToken);
 
-    /// <summary>What this node knows at this moment; never waits.</summary>
+    /// <summary>Returns this node's current status without blocking.</summary>
     public NodeStatus Status() => StatusReader.Read(_parts);
 
-    /// <summary>The state hash at an index, for the last 100,000 that this node applied since it started; null otherwise.</summary>
+    /// <summary>
+    /// Returns the state hash at an index, or null unless the index is among the last 100,000 that this node has applied since it
+    /// started.
+    /// </summary>
     public async ValueTask<ulong?> StateHashAtAsync(ShardId shard, LogIndex index)
     {
         ReadOutcome read = await ReadAsync(shard, ReadConsistency.Stale, index, static (store, at, into) =>
@@ -231,8 +250,7 @@ public sealed class Node : IAsyncDisposable
     }
 
     /// <summary>
-    /// Hands over leadership, lets what is under way finish for at most <paramref name="drain"/>, and closes everything.
-    /// Idempotent.
+    /// Transfers leadership, waits up to <paramref name="drain"/> for requests in flight, and closes the node. Idempotent.
     /// </summary>
     public Task StopAsync(TimeSpan drain)
     {
@@ -244,12 +262,12 @@ public sealed class Node : IAsyncDisposable
     private RequestRouter RouterOf(ShardId shard) => _parts.Replica.Shard(shard).Router;
 
     /// <summary>
-    /// Waits in every shard at once; the first grant counts and later ones go back. Without one, a shard that may have granted something
-    /// leaves the whole open, whatever the others say; and there is nothing only where every shard says so.
+    /// Waits on all shards concurrently. The first grant is returned and later ones are revoked. Without a grant, the outcome is
+    /// unknown if any shard may have granted jobs, and empty only if every shard reports empty.
     /// </summary>
     private async Task<CommandOutcome> LeaseFromAnyAsync(IReadOnlyList<LeaseSegment> segments, long until, CancellationToken callerGone)
     {
-        // Not disposed: the requests that lost still look at its token when their answer comes.
+        // Not disposed, because the losing requests still check the token when their responses arrive.
         var stopOthers = CancellationTokenSource.CreateLinkedTokenSource(callerGone);
         List<Task<CommandOutcome>> waiting = [.. segments.Select(segment => RouterOf(segment.Shard).LeaseAsync(segment.Body, until, stopOthers.Token))];
         CommandOutcome outcome = default;
@@ -263,12 +281,14 @@ public sealed class Node : IAsyncDisposable
             if (isGrant) break;
         }
 
-        // The others are told; a grant that still comes there goes back, because its caller is gone.
+        // Cancel the other requests. Any grant that they still receive is revoked.
         Cancel(stopOthers);
         return outcome;
     }
 
-    /// <summary>Waits until the state of this node shows room for the new jobs of an enqueue. False when the wait ends without any.</summary>
+    /// <summary>
+    /// Waits until this node's state shows capacity for the new jobs of an enqueue. Returns false if the wait ends first.
+    /// </summary>
     private async Task<bool> HasRoomAsync(
         ShardId shard, byte[] queue, ReadOnlyMemory<byte> command, long waitUntilMicroseconds, CancellationToken callerGone)
     {
@@ -278,7 +298,7 @@ public sealed class Node : IAsyncDisposable
         return (await answer.Task.ConfigureAwait(false)).Found;
     }
 
-    // In the caller's thread: what is registered only posts to a loop, and a pool thread would make simulated runs differ.
+    // Cancels synchronously. The callbacks only post to a loop, and using a pool thread would make simulations nondeterministic.
     private static void Cancel(CancellationTokenSource source) => source.Cancel();
 
     private void Read(PendingRead read, ReadConsistency consistency)

@@ -4,9 +4,9 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The world a node lives in: real in production, simulated in tests. With <see cref="InlineCompletions"/> whoever waits for an
-/// answer goes on inside the loop that gives it, so that a simulation stays in one thread. Where it
-/// <see cref="WarmsUpJit"/>, what applying needs is compiled before the first entry.
+/// A node's external dependencies, which are real in production and simulated in tests. With <see cref="InlineCompletions"/>,
+/// continuations run on the loop that completes the request, so that a simulation stays on one thread. With
+/// <see cref="WarmsUpJit"/>, the apply code is JIT-compiled before the first entry.
 /// </summary>
 public sealed record NodeEnvironment(
     IDisk Disk,

@@ -3,12 +3,12 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>What to make of the exception with which a node ended (<see cref="Node.Completion"/>).</summary>
+/// <summary>Classifies the exception that stopped a node (see <see cref="Node.Completion"/>).</summary>
 public static class NodeFailure
 {
     /// <summary>
-    /// The node could not read something of its own, or found that its state is not that of the others: all that is left to do is to start it again,
-    /// which mends that. Not so after a failed write or fsync, nor after a bug.
+    /// Returns whether a restart repairs the failure. This is the case if the node could not read its own data or found that its
+    /// state diverged from the other nodes. It is not the case after a failed write or fsync, or after a bug.
     /// </summary>
     public static bool IsMendedByStart(Exception why)
     {

@@ -2,7 +2,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>A loop of the node. Its exception ends the node: it is told to <paramref name="failed"/> and then to the loop host.</summary>
+/// <summary>
+/// Wraps one of the node's loops. An exception in the loop stops the node: it is passed to <paramref name="failed"/> and then
+/// rethrown to the loop host.
+/// </summary>
 internal sealed class NodeLoop(string name, ILoopBody body, IClock clock, Action<Exception> failed) : ILoopBody
 {
     private const long LatelyMicroseconds = 60_000_000;
@@ -10,7 +13,7 @@ internal sealed class NodeLoop(string name, ILoopBody body, IClock clock, Action
     private long _longest;
     private long _longestAt;
 
-    /// <summary>Any thread.</summary>
+    /// <summary>May be read from any thread.</summary>
     public LoopStatus Status => new(name, IsOld(clock.MonotonicMicroseconds) ? 0 : Volatile.Read(ref _longest));
 
     public long RunOnce()

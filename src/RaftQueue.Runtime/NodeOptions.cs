@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>The settings of one node, checked by whoever read them.</summary>
+/// <summary>The settings of one node. The code that loads them is responsible for validating them.</summary>
 public sealed record NodeOptions
 {
     public required string ClusterId { get; init; }
@@ -12,19 +12,25 @@ public sealed record NodeOptions
 
     public required string DataDirectory { get; init; }
 
-    /// <summary>Where peers connect, for example "127.0.0.1:9090".</summary>
+    /// <summary>The address on which the node listens for peers, for example "127.0.0.1:9090".</summary>
     public required string PeerListen { get; init; }
 
-    /// <summary>The URL under which users reach this node, as told to the other nodes; empty: they know it from who added the node.</summary>
+    /// <summary>
+    /// The URL at which clients reach this node, as advertised to the other nodes. If empty, they use the URL that was given when
+    /// the node was added.
+    /// </summary>
     public required string HttpAdvertised { get; init; }
 
-    /// <summary>No cluster has more.</summary>
+    /// <summary>The maximum number of members in a cluster.</summary>
     public const int MostMembers = 9;
 
-    /// <summary>The members of a new cluster; once the log holds a membership only that counts.</summary>
+    /// <summary>The initial members of a new cluster. Once the log contains a membership, it takes precedence.</summary>
     public required IReadOnlyList<MemberOptions> Members { get; init; }
 
-    /// <summary>This node is new to a cluster that runs: it waits until it is added and never begins one. <see cref="Members"/> are those to call.</summary>
+    /// <summary>
+    /// Whether this node joins a running cluster. It then waits to be added and never bootstraps a cluster. <see cref="Members"/>
+    /// lists the nodes to contact.
+    /// </summary>
     public bool Join { get; init; }
 
     public int Shards { get; init; } = 1;
@@ -36,47 +42,64 @@ public sealed record NodeOptions
     public Durability Durability { get; init; } = Durability.QuorumFsync;
 
     /// <summary>
-    /// What a shard takes beside its pages: its log's cache, its newest state hashes, what its replica holds. The first one's is there in any node.
+    /// The memory that a shard uses in addition to its pages, for its log cache, recent state hashes and replica. The first
+    /// shard's share is part of every node's baseline.
     /// </summary>
     public const int ShardMiB = 2;
 
     /// <summary>
-    /// Memory for the pages of job state, shared equally by the shards; what is beyond is on disk. Each shard but the first takes
-    /// <see cref="ShardMiB"/> of it: with less than twice that a shard nearly nothing is left for pages.
+    /// The memory for job state pages, divided equally among the shards. Pages that do not fit stay on disk. Each shard except
+    /// the first uses <see cref="ShardMiB"/> of the budget, so with less than twice that per shard almost nothing is left for
+    /// pages.
     /// </summary>
     public int MemoryBudgetMiB { get; init; } = 1024;
 
-    /// <summary>What all shards but the first take of the budget.</summary>
+    /// <summary>The part of the budget that is used by the overhead of all shards except the first.</summary>
     public long OtherShardsMiB => (long)ShardMiB * (Shards - 1);
 
-    /// <summary>Instead of a share of <see cref="MemoryBudgetMiB"/>: so many pages of each shard, for tests that want it small.</summary>
+    /// <summary>
+    /// A fixed number of resident pages per shard that overrides <see cref="MemoryBudgetMiB"/>. For tests that need a small
+    /// cache.
+    /// </summary>
     public int? ResidentPagesPerShard { get; init; }
 
-    /// <summary>Limits and defaults that apply needs; the leader writes its own to the log when they differ.</summary>
+    /// <summary>
+    /// The limits and defaults that the state machine uses. The leader writes its own settings to the log if they differ from the
+    /// replicated ones.
+    /// </summary>
     public ReplicatedSettings Settings { get; init; } = new();
 
-    /// <summary>Requests of this node's users under way at once; more are refused as overloaded.</summary>
+    /// <summary>
+    /// The maximum number of this node's client requests in flight. Further requests are rejected as overloaded.
+    /// </summary>
     public int MaxPendingRequests { get; init; } = 16_384;
 
-    /// <summary>Bytes of command bodies under way at once; more are refused as overloaded.</summary>
+    /// <summary>The maximum total size of the command bodies in flight. Further requests are rejected as overloaded.</summary>
     public long MaxPendingBytes { get; init; } = 32L * 1024 * 1024;
 
-    /// <summary>Lease requests that wait for jobs of one shard on its leader, of all nodes; more are refused as overloaded.</summary>
+    /// <summary>
+    /// The maximum number of lease requests, from all nodes, that may wait on one shard's leader. Further requests are rejected
+    /// as overloaded.
+    /// </summary>
     public int MaxLeaseWaiters { get; init; } = 65_536;
 
-    /// <summary>About what these may take in memory, in bytes: one may name a thousand queues.</summary>
+    /// <summary>
+    /// The approximate memory limit for waiting lease requests, in bytes. A single request may list a thousand queues.
+    /// </summary>
     public long MaxLeaseWaiterBytes { get; init; } = 32 << 20;
 
-    /// <summary>Reads of this node's users under way at once; more are left undecided at once.</summary>
+    /// <summary>
+    /// The maximum number of this node's client reads in flight. Further reads immediately complete as undecided.
+    /// </summary>
     public int MaxOpenReads { get; init; } = 131_072;
 
-    /// <summary>How long a request waits for a leader before it is refused.</summary>
+    /// <summary>How long a request waits for a leader before it is rejected.</summary>
     public int LeaderWaitMs { get; init; } = 3_000;
 
-    /// <summary>How long a request that was sent may stay undecided before its outcome is called unknown.</summary>
+    /// <summary>How long a submitted request may stay undecided before its outcome is reported as unknown.</summary>
     public int RequestTimeoutMs { get; init; } = 10_000;
 
-    /// <summary>A checkpoint is named when the log has grown by this much since the last one.</summary>
+    /// <summary>A checkpoint is requested when the log has grown by this much since the previous one.</summary>
     public int CheckpointLogMiB { get; init; } = 64;
 
     public long WalSegmentBytes { get; init; } = 64L * 1024 * 1024;

@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>The pieces of a node, put together in the order in which they depend on each other.</summary>
-/// <param name="Source">Gives checkpoints to peers and backups.</param>
+/// <summary>The components of a node, constructed in dependency order.</summary>
+/// <param name="Source">Serves checkpoints to peers and backups.</param>
 internal sealed record NodeParts(
     NodeShared Shared,
     ReplicaLoop Replica,
@@ -29,7 +29,7 @@ internal sealed record NodeParts(
         }
         catch
         {
-            // Mostly the peers' address is taken.
+            // The usual cause is that the peer address is already in use.
             directory.Dispose();
             throw;
         }
@@ -76,7 +76,7 @@ internal sealed record NodeParts(
         return new NodeParts(shared, replica, apply, applies, directory.Files, source, pages, directory.Lock);
     }
 
-    /// <summary>Of what the node begins with.</summary>
+    /// <summary>Reports the checkpoints that exist at startup.</summary>
     private static void TellCheckpoints(CheckpointFile file, ShardApply shard, StateHashWatch hashes)
     {
         if (file.Older is { } older) hashes.BeginsWith(shard.Shard, older.Index, file.OlderRootHash);
@@ -84,13 +84,13 @@ internal sealed record NodeParts(
         shard.Link.CheckpointWritten(LogIndex.Zero, 0, 0, file.FileBytes);
     }
 
-    /// <param name="host">Runs them.</param>
-    /// <param name="ended">Told why the node must not go on.</param>
+    /// <summary>Starts the loops and the peer network.</summary>
+    /// <param name="ended">Called with the exception if the node must stop.</param>
     public void StartLoops(ILoopHost host, Action<Exception> ended)
     {
         void Failed(Exception exception)
         {
-            Shared.Log.Error("a loop failed; the node stops", exception);
+            Shared.Log.Error("a loop failed; stopping the node", exception);
             ended(exception);
         }
 
@@ -108,7 +108,7 @@ internal sealed record NodeParts(
         Pages.Checkpoints.Handle = Start("checkpoint", Pages.Checkpoints, givesWay: true);
         Pages.Evictions.Handle = Start("eviction", Pages.Evictions);
         Apply.Handle = Start("apply", Apply);
-        // Before the door opens: a caller that is no peer yet would be refused.
+        // Register the peers before listening, because connections from unknown nodes are rejected.
         Replica.Peers.Follow(Replica.Shards);
         Shared.Network.Start(new PeerEvents(Shared, Replica, ended));
         Replica.Handle = Start("replica", Replica);
@@ -118,7 +118,7 @@ internal sealed record NodeParts(
         Apply.Handle.Wake();
     }
 
-    /// <summary>Ends peers and loops, answers what is still open, closes the directory.</summary>
+    /// <summary>Stops the peer network and the loops, completes all open requests, and closes the data directory.</summary>
     public async Task CloseAsync()
     {
         await Replica.Transfers.StopAsync().ConfigureAwait(false);

@@ -4,7 +4,7 @@ using RaftQueue.Transport;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>What all loops of a node share; everything in it is safe from any thread.</summary>
+/// <summary>The state that all loops of a node share. All members are thread-safe.</summary>
 internal sealed class NodeShared(NodeOptions options, NodeEnvironment environment, OpenedDirectory directory)
 {
     private const int BootShift = 40;
@@ -15,7 +15,10 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
 
     public Incarnation Incarnation { get; } = directory.Incarnation;
 
-    /// <summary>Counts the starts of this data directory; the high bits of request numbers, so that none repeats.</summary>
+    /// <summary>
+    /// The number of times a node has started on this data directory. It forms the high bits of request numbers, so that they
+    /// never repeat.
+    /// </summary>
     public ulong Boot { get; } = directory.Boot;
 
     public IClock Clock { get; } = environment.Clock;
@@ -32,7 +35,7 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
     public bool WarmsUpJit { get; } = environment.WarmsUpJit;
 
     /// <summary>
-    /// Monotonic time since which the apply loop, which all shards share, works on one slice of one of them; zero while it rests.
+    /// The monotonic time at which the apply loop, which all shards share, started its current slice, or zero while it is idle.
     /// </summary>
     public long ApplyBusySinceMicroseconds
     {
@@ -40,42 +43,49 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>Pages of the state that should leave memory find no place on the disk. Written by the apply loop.</summary>
+    /// <summary>Whether there is no disk space for state pages that need to be evicted. Written by the apply loop.</summary>
     public bool StateShortOfSpace
     {
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>There is not even memory for them: nothing is applied, so that nothing is taken. Written by the apply loop.</summary>
+    /// <summary>
+    /// Whether there is also no memory left for those pages. No entries are applied then, so no requests are accepted. Written by
+    /// the apply loop.
+    /// </summary>
     public bool StateOutOfSpace
     {
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>The disk is full: no new work is taken.</summary>
+    /// <summary>Whether the disk is full, in which case new work is rejected.</summary>
     public bool IsDiskFull => Wal.IsFull || StateShortOfSpace;
 
     /// <summary>Set once, before any loop runs.</summary>
     public IPeerNetwork Network { get; set; } = null!;
 
-    /// <summary>Tells this process from any other that runs as this node. Set once, before any loop runs.</summary>
+    /// <summary>
+    /// Distinguishes this process from any other process that runs with the same node id. Set once, before any loop runs.
+    /// </summary>
     public ulong Process { get; set; }
 
-    /// <summary>How answers reach those who wait for them.</summary>
+    /// <summary>The options for the tasks that callers await.</summary>
     public TaskCreationOptions CompletionOptions { get; } =
         environment.InlineCompletions ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously;
 
     public NodeId Self => Options.NodeId;
 
-    /// <summary>Whether this process gave out a request number, and not an earlier one on the same directory.</summary>
+    /// <summary>
+    /// Returns whether a request number was issued by this process rather than by an earlier one on the same directory.
+    /// </summary>
     public bool IsOfThisBoot(ulong requestNumber) => requestNumber >> BootShift == Boot;
 
-    /// <summary>Numbers above this one were not used before this start.</summary>
+    /// <summary>Request numbers above this value were not used before this start.</summary>
     public ulong FirstNumber => Boot << BootShift;
 
-    /// <summary>The newest number that was given out, <see cref="FirstNumber"/> when none was.</summary>
+    /// <summary>The most recently issued request number, or <see cref="FirstNumber"/> if none has been issued.</summary>
     public ulong LastRequestNumber => FirstNumber | (ulong)Interlocked.Read(ref _lastRequest);
 
     public ulong NextRequestNumber() => FirstNumber | (ulong)Interlocked.Increment(ref _lastRequest);

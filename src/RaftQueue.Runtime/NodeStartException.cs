@@ -1,4 +1,4 @@
 namespace RaftQueue.Runtime;
 
-/// <summary>The node cannot start as configured; the message is one line for the operator.</summary>
+/// <summary>Thrown when the node cannot start as configured. The message is a single line for the operator.</summary>
 public sealed class NodeStartException(string message, Exception? innerException = null) : Exception(message, innerException);

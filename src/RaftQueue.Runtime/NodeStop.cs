@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// A graceful stop: hand over leadership, answer what waits, and let what is under way finish, until nothing is left or
-/// the time for it is over. Replica loop.
+/// Performs a graceful stop: transfers leadership, completes waiting requests, and lets requests in flight finish until none are
+/// left or the deadline passes. Runs on the replica loop.
 /// </summary>
 internal sealed class NodeStop(NodeShared node, long deadlineMicroseconds)
 {
@@ -18,7 +18,7 @@ internal sealed class NodeStop(NodeShared node, long deadlineMicroseconds)
         bool leads = false;
         foreach (ShardReplica shard in loop.Shards)
         {
-            // The only voter has nobody to hand over to.
+            // A sole voter has no peer to transfer leadership to.
             if (shard.Raft is not { Role: Role.Leader, Membership.Voters.Count: > 1 }) continue;
             leads = true;
             if (!shard.Raft.IsTransferring) shard.Raft.TransferLeadership(NodeId.None, nowMicroseconds / 1000);

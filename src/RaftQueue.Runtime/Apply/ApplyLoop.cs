@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The loop that owns the job state of all shards: applies committed entries, answers requests, runs reads between entries,
-/// and keeps the leader's waiting lease requests. It works in slices, so that none of these starves another.
+/// The loop that owns the job state of all shards. It applies committed entries, completes requests, runs reads between entries,
+/// and holds the leader's waiting lease requests. It works in time slices so that none of these tasks starves another.
 /// </summary>
 internal sealed class ApplyLoop(NodeShared node) : ILoopBody
 {
@@ -19,13 +19,15 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
 
     public ILoopHandle? Handle { get; set; }
 
-    /// <summary>What the lease requests that wait at this node take, of all shards. This loop.</summary>
+    /// <summary>
+    /// The memory used by the lease requests waiting on this node, across all shards. Accessed only on this loop.
+    /// </summary>
     public long WaitingLeaseBytes { get; set; }
 
-    /// <summary>Before the loop starts.</summary>
+    /// <summary>Sets the shards. Must be called before the loop starts.</summary>
     public void Use(ShardApply[] shards) => _shards = shards;
 
-    /// <summary>Any thread: <paramref name="action"/> runs on this loop between two entries.</summary>
+    /// <summary>Runs <paramref name="action"/> on this loop between two entries. May be called from any thread.</summary>
     public void Post(Action action)
     {
         _inbox.Add(action);
@@ -57,7 +59,10 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
         return more ? 0 : next;
     }
 
-    /// <summary>What was posted, for some ms at a time: thousands of lease requests may arrive at once. True when more is waiting.</summary>
+    /// <summary>
+    /// Runs posted actions for at most a few milliseconds, because thousands of lease requests may arrive together. Returns true
+    /// if more are queued.
+    /// </summary>
     private bool TakeInputs()
     {
         if (_nextInput == _inputs.Count) (_inputs, _nextInput) = (_inbox.TakeAll(), 0);
@@ -75,11 +80,11 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
     {
         if (outOfSpace == node.StateOutOfSpace) return;
         node.StateOutOfSpace = outOfSpace;
-        if (outOfSpace) node.Log.Error("the disk is full, and memory holds more of the state than it should: applying waits until there is room");
-        else node.Log.Info("the disk takes pages of the state again: applying goes on");
+        if (outOfSpace) node.Log.Error("the disk is full and the state exceeds its memory budget; applying entries is paused until disk space is available");
+        else node.Log.Info("disk space is available for state pages again; applying entries has resumed");
     }
 
-    /// <summary>Nobody waits yet: neither does it count as work that stands still.</summary>
+    /// <summary>Runs before any request is waiting, and does not count as a stalled slice.</summary>
     private void Rehearse()
     {
         _rehearsed = true;

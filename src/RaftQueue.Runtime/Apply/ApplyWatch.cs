@@ -1,9 +1,11 @@
 namespace RaftQueue.Runtime;
 
-/// <summary>Sees from the replica loop whether the apply loop, which all shards share, has stopped in the middle of a slice.</summary>
+/// <summary>
+/// Runs on the replica loop and detects whether the apply loop, which all shards share, has stalled in the middle of a slice.
+/// </summary>
 internal sealed class ApplyWatch(NodeShared node)
 {
-    /// <summary>Longer than between two looks of a loop that runs.</summary>
+    /// <summary>An upper bound on the interval between two sweeps while the replica loop runs normally.</summary>
     private const long LongestBetweenMicroseconds = 100_000;
 
     private (long Slice, long Headway) _seen;
@@ -11,18 +13,20 @@ internal sealed class ApplyWatch(NodeShared node)
     private long _lookedAt;
 
     /// <summary>
-    /// Since when the apply loop is in one slice, of whatever shard, without touching another job; 0 while it rests. A long slice is not
-    /// meant: every other node has the same entries to apply, and where that takes long leadership would only go round.
+    /// The time since which the apply loop has been in the same slice, of any shard, without advancing to another job, or 0 while
+    /// it is idle. A long slice that makes progress does not count: every node must apply the same entries, so stepping down
+    /// would only rotate the leadership.
     /// </summary>
     public long StuckSinceMicroseconds { get; private set; }
 
-    /// <summary>Every few dozen milliseconds.</summary>
+    /// <summary>Called every few dozen milliseconds.</summary>
     public void Sweep(IReadOnlyList<ShardReplica> shards, long nowMicroseconds)
     {
         long headway = 0;
         foreach (ShardReplica shard in shards) headway += shard.Apply.Headway;
         (long Slice, long Headway) seen = (node.ApplyBusySinceMicroseconds, headway);
-        // While the replica loop got no time itself, as in a process that was stopped, the apply loop may have got none either.
+        // Discount time in which the replica loop itself did not run, as in a suspended process. The apply loop may not have run
+        // either.
         _seenAt += Math.Max(0, nowMicroseconds - _lookedAt - LongestBetweenMicroseconds);
         _lookedAt = nowMicroseconds;
         if (seen != _seen) _seenAt = nowMicroseconds;

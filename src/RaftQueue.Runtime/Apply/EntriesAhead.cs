@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>Committed entries that were read from the log together and are not applied yet. Apply loop.</summary>
+/// <summary>A read-ahead buffer of committed entries that have not been applied yet. Used on the apply loop.</summary>
 internal sealed class EntriesAhead(IStoredLog log)
 {
     private const long ReadBytes = 512 * 1024;
@@ -12,8 +12,8 @@ internal sealed class EntriesAhead(IStoredLog log)
     private int _next;
 
     /// <summary>
-    /// Sees to it that <paramref name="next"/> can be taken, and reads through <paramref name="committed"/> if need be.
-    /// False when the log does not hold it.
+    /// Ensures that entry <paramref name="next"/> is buffered, reading up to <paramref name="committed"/> if necessary. Returns
+    /// false if the log does not contain it.
     /// </summary>
     public bool TryRead(LogIndex next, LogIndex committed)
     {
@@ -22,12 +22,12 @@ internal sealed class EntriesAhead(IStoredLog log)
         return log.Read(next, committed, ReadBytes, _entries) > 0;
     }
 
-    /// <summary>The next entry, unless it is above <paramref name="committed"/> or not read yet.</summary>
+    /// <summary>Returns the next entry, or null if it is above <paramref name="committed"/> or has not been read yet.</summary>
     public LogEntry? Take(LogIndex committed)
     {
         if (_next == _entries.Count || _entries[_next].Index > committed) return null;
         LogEntry entry = _entries[_next++];
-        if (_next == _entries.Count) Forget(); // it may be long, and the shard's next one far away
+        if (_next == _entries.Count) Forget(); // the entry may be large, and the shard may now stay idle
         return entry;
     }
 

@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Writes the pages of all shards that leave memory next, so that the apply loop does not wait for the disk: a batch at a time in
-/// order of arrival. Its inbox may be filled from any thread.
+/// Writes out the pages of all shards that will be evicted next, so that the apply loop does not wait for the disk. Batches are
+/// written one at a time in arrival order. Any thread may post to the inbox.
 /// </summary>
 internal sealed class EvictionLoop : ILoopBody
 {
@@ -14,7 +14,7 @@ internal sealed class EvictionLoop : ILoopBody
 
     public ILoopHandle? Handle { get; set; }
 
-    /// <summary>Before the apply loop uses the pages.</summary>
+    /// <summary>Attaches this loop to a page store. Must be called before the apply loop uses the pages.</summary>
     public void Serve(PageStore pages) => pages.AttachWriter(() =>
     {
         _inbox.Add(pages);

@@ -4,12 +4,12 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>How long jobs wait and run, for whoever listens to the process's metrics.</summary>
+/// <summary>Records the wait and run times of jobs as process metrics.</summary>
 internal static class JobTimes
 {
     private static readonly Meter Meter = new("RaftQueue");
-    private static readonly Histogram<double> Waited = New("raftqueue.job.wait.duration", "For how long jobs had been due when they were leased.");
-    private static readonly Histogram<double> Ran = New("raftqueue.job.run.duration", "How long attempts took, from the lease to its end.");
+    private static readonly Histogram<double> Waited = New("raftqueue.job.wait.duration", "Time from when a job became due until it was leased.");
+    private static readonly Histogram<double> Ran = New("raftqueue.job.run.duration", "Duration of an attempt, from the start of its lease to its end.");
 
     public static void Record(ApplyOutput output)
     {
@@ -29,7 +29,7 @@ internal static class JobTimes
         KeyValuePair<string, object?> label = default;
         foreach ((byte[] queue, long milliseconds) in times)
         {
-            // Mostly the jobs of an entry are of one queue.
+            // The jobs of an entry usually belong to the same queue.
             if (queue != named) label = new("queue", Encoding.UTF8.GetString(queue));
             named = queue;
             histogram.Record(milliseconds / 1000.0, label);

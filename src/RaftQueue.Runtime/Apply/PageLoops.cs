@@ -1,4 +1,4 @@
 namespace RaftQueue.Runtime;
 
-/// <summary>Who works on the pages of all shards beside the apply loop.</summary>
+/// <summary>The loops other than the apply loop that work on the pages of all shards.</summary>
 internal sealed record PageLoops(CheckpointLoop Checkpoints, EvictionLoop Evictions);

@@ -7,8 +7,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// One shard on the apply loop: its state, what waits for it to become newer, and the leases that wait for jobs. Members
-/// that say so may be called from the replica loop; all others belong to the apply loop.
+/// One shard on the apply loop: its state, the reads that wait for it to advance, and the lease requests that wait for jobs.
+/// Members belong to the apply loop unless their documentation names another thread.
 /// </summary>
 internal sealed class ShardApply
 {
@@ -69,7 +69,7 @@ internal sealed class ShardApply
 
     public JobStore Store => State.Store;
 
-    /// <summary>See <see cref="JobStore.Headway"/>. Any thread.</summary>
+    /// <summary>See <see cref="JobStore.Headway"/>. May be read from any thread.</summary>
     public long Headway => State.Store.Headway;
 
     public LeaseWaiters Leases { get; }
@@ -81,24 +81,27 @@ internal sealed class ShardApply
     public StateHashAnswers Hashes { get; }
 
     /// <summary>
-    /// Not zero: the state began blank though this node held one; its log ended here. It is not read before it is there again. Set
-    /// at the start.
+    /// If nonzero, the state started empty although this node previously had one, and this is where its log ended. The state must
+    /// not be read until it has reached this index again. Set at startup.
     /// </summary>
     public LogIndex HeldUpTo { get; set; }
 
-    /// <summary>Nothing is applied, or not again what this node held when it started: no request is answered from this state.</summary>
+    /// <summary>
+    /// Whether nothing has been applied, or the state has not yet caught up with what this node held before it started. No
+    /// request is served from such a state.
+    /// </summary>
     public bool LacksState => Store.AppliedIndex < HeldUpTo || Store.AppliedIndex == LogIndex.Zero;
 
-    /// <summary>Where reads write; one at a time.</summary>
+    /// <summary>The output buffer for reads, which run one at a time.</summary>
     public PooledBuffer ReadBuffer { get; } = new(64 * 1024);
 
-    /// <summary>The same shard on the replica loop, once the node is put together.</summary>
+    /// <summary>This shard's counterpart on the replica loop. Set while the node is constructed.</summary>
     public ShardReplica Replica { get; set; } = null!;
 
-    /// <summary>Any thread: <paramref name="action"/> runs on the apply loop between two entries.</summary>
+    /// <summary>Runs <paramref name="action"/> on the apply loop between two entries. May be called from any thread.</summary>
     public void Post(Action action) => _loop.Post(action);
 
-    /// <summary>Replica loop: entries up to here may be applied.</summary>
+    /// <summary>Allows entries up to this index to be applied. Called on the replica loop.</summary>
     public void Committed(LogIndex index)
     {
         Interlocked.CompareExchange(ref _oldThrough, index.Value, NotKnown);
@@ -106,21 +109,26 @@ internal sealed class ShardApply
         _loop.Handle?.Wake();
     }
 
-    /// <summary>Replica loop: confirmed reads, to be served from a state applied at least through <paramref name="index"/>.</summary>
+    /// <summary>
+    /// Queues confirmed reads until the state has been applied through <paramref name="index"/>. Called on the replica loop.
+    /// </summary>
     public void AddReads(List<PendingRead> reads, LogIndex index) => _loop.Post(() =>
     {
         foreach (PendingRead read in reads) _reads.Add(read, index);
     });
 
-    /// <summary>Any thread: a read that waits for nothing. Of a state without a beginning it is told nothing that could be taken for true.</summary>
+    /// <summary>
+    /// Runs a read without waiting. If the shard lacks its state, the read reports this instead of returning a misleading result.
+    /// May be called from any thread.
+    /// </summary>
     public void ReadNow(PendingRead read) => _loop.Post(() =>
     {
         if (!LacksState || !read.TryGiveUp(ReadOutcome.WithoutState(Shard))) read.Execute(this);
     });
 
     /// <summary>
-    /// Checkpoint loop: a state at <paramref name="index"/> is about to be installed; apply stays below it until then.
-    /// Answers false on the apply loop when it is past it already.
+    /// Keeps the applied index below <paramref name="index"/> until the state at that index is installed. The callback runs on
+    /// the apply loop and receives false if the index has already been applied. Called on the checkpoint loop.
     /// </summary>
     public void HoldBelow(LogIndex index, Action<bool> answer) => _loop.Post(() =>
     {
@@ -129,13 +137,16 @@ internal sealed class ShardApply
         answer(holds);
     });
 
-    /// <summary>Checkpoint loop: nothing is going to be installed after all.</summary>
+    /// <summary>Releases the hold because the installation was canceled. Called on the checkpoint loop.</summary>
     public void Unhold() => _loop.Post(() => _holdBelow = NoHold);
 
-    /// <summary>Replica loop: the state was fetched from a peer and is durable here, and consensus knows of it.</summary>
+    /// <summary>
+    /// Installs a state that was fetched from a peer, is durable locally and has been reported to Raft. Called on the replica
+    /// loop.
+    /// </summary>
     public void Install(ShardState state) => _loop.Post(() => InstallNow(state));
 
-    /// <summary>Applies some committed entries. True when more are waiting.</summary>
+    /// <summary>Applies committed entries for one time slice. Returns true if more remain.</summary>
     public bool ApplySlice()
     {
         LogIndex committed = LogIndex.Min(new LogIndex(Volatile.Read(ref _committed)), _holdBelow.Previous);
@@ -149,7 +160,7 @@ internal sealed class ShardApply
             return false;
         }
 
-        // Cold pages make entries slow: reads and waiting leases have their turn in between all the same.
+        // Cold pages make entries slow to apply. The time limit lets reads and waiting leases run in between.
         long begin = _node.Clock.MonotonicMicroseconds;
         while (_entries.Take(committed) is { } entry)
         {
@@ -165,7 +176,7 @@ internal sealed class ShardApply
         return false;
     }
 
-    /// <summary>What was committed when the node started is applied: what of the start's time went into it. Not worth a line where it was little.</summary>
+    /// <summary>Logs how long it took after startup to apply the committed entries, unless there were only a few.</summary>
     private void TellReplay((LogIndex Index, long At) from)
     {
         _replayFrom = null;
@@ -173,11 +184,13 @@ internal sealed class ShardApply
         long took = _node.Clock.MonotonicMicroseconds - from.At;
         PageCounters pages = State.Pages.Counters;
         _node.Log.Info(
-            $"shard {Shard}: {Store.AppliedIndex.Value - from.Index.Value} entries applied to catch up, {took / 1000} ms after the state was opened;"
-            + $" {pages.ColdReads} pages read, {pages.EvictionWaits} waits for pages to leave");
+            $"shard {Shard}: caught up by applying {Store.AppliedIndex.Value - from.Index.Value} entries, {took / 1000} ms after the state was opened;"
+            + $" {pages.ColdReads} pages read, {pages.EvictionWaits} waits for eviction");
     }
 
-    /// <summary>Runs what waited for the state; returns when it wants to run again, monotonic microseconds.</summary>
+    /// <summary>
+    /// Serves the requests that wait for the state. Returns the time of the next run in monotonic microseconds.
+    /// </summary>
     public long Serve(long nowMicroseconds)
     {
         long reads = _reads.Serve(nowMicroseconds);
@@ -186,40 +199,43 @@ internal sealed class ShardApply
         return Math.Min(reads, Math.Min(waiters, Watches.Serve(nowMicroseconds)));
     }
 
-    /// <summary>Tells a node, or this one, that a request of its users does not wait here.</summary>
+    /// <summary>Notifies the origin node, which may be this one, that its request is not waiting here.</summary>
     public void Reject(NodeId originNode, NotAppliedReason reason, ulong number)
     {
         if (originNode == _node.Self) Replica.Loop.Post(_ => Replica.Router.Rejected(originNode, reason, number));
         else NodeMessageCodec.Send(_node, originNode, Shard, NodeMessageKind.Rejected, (ulong)reason, number);
     }
 
-    /// <summary>A checkpoint that ended left more to do than the last <see cref="TendPages"/> did, or there is room again for what waits.</summary>
+    /// <summary>
+    /// Whether a finished checkpoint left work that the last <see cref="TendPages"/> did not complete, or applying can resume
+    /// because space is available again.
+    /// </summary>
     public bool HasMore => State.Pages.IsUnsettled || (_waitsForSpace && !IsOutOfSpace);
 
-    /// <summary>Applying waits until the disk has room for pages that should leave memory.</summary>
+    /// <summary>Whether applying is paused until there is disk space for the pages that must be evicted.</summary>
     public bool IsOutOfSpace => State.Pages.IsOutOfSpace;
 
-    /// <summary>Looks after the memory of the state; whether it is short of space on the disk.</summary>
+    /// <summary>Performs memory maintenance on the state's pages. Returns whether the state is short of disk space.</summary>
     public bool TendPages(long nowMicroseconds)
     {
         PageStore pages = State.Pages;
         bool due = pages.WantsTending && nowMicroseconds >= Volatile.Read(ref _tendNotBefore);
         if (due && Interlocked.CompareExchange(ref _tending, 1, 0) == 0) _checkpoints.Tend(State, Tended);
         pages.CollectAhead();
-        // While new work is refused nothing else may come that asks for room.
+        // Retry here, because nothing else may trigger an allocation while new work is rejected.
         if (pages.IsShortOfSpace) pages.MakeRoomAgain();
         if (pages.IsUnsettled) Settle(pages);
         return pages.IsShortOfSpace || pages.HasNoReserve;
     }
 
-    /// <summary>Checkpoint loop. On a full disk it is tried again now and then.</summary>
+    /// <summary>Called on the checkpoint loop. If the disk is full, maintenance is retried after a delay.</summary>
     private void Tended(bool hasRoom)
     {
         if (!hasRoom) Volatile.Write(ref _tendNotBefore, _node.Clock.MonotonicMicroseconds + FullDiskMicroseconds);
         Volatile.Write(ref _tending, 0);
     }
 
-    /// <summary>The node stops, or its state is in doubt: reads that wait for it are not answered any more.</summary>
+    /// <summary>Abandons the reads that wait for the state, because the node is stopping or its state is in doubt.</summary>
     public void Abandon()
     {
         _reads.Abandon();
@@ -228,11 +244,12 @@ internal sealed class ShardApply
 
     private void Apply(LogEntry entry)
     {
-        Invariant.That(entry.Index == Store.AppliedIndex.Next, "entries are applied in order, none twice");
+        Invariant.That(entry.Index == Store.AppliedIndex.Next, "entries are applied in order and only once");
         Store.Apply(entry.Header, entry.Bytes.Span, _output);
         if (entry.Membership is { } membership) State.Membership = membership;
         foreach (CommandResult result in _output.Results) Answer(result);
-        // All nodes apply it. Its leader tells, and not again when it has to apply it once more after a restart.
+        // Every node applies the entry, but only the leader of its term records metrics, so a replay after a restart does not
+        // count twice.
         if (Link.View is { Role: Role.Leader } view && view.Term == entry.Term) JobTimes.Record(_output);
         Leases.Applied(_output);
         Watches.Applied(_output);
@@ -241,7 +258,7 @@ internal sealed class ShardApply
         TrimBuffers();
     }
 
-    /// <summary>Nothing long is kept until the shard's next entry or read, which may be far away.</summary>
+    /// <summary>Releases large buffers, because the shard's next entry or read may be a long time away.</summary>
     public void TrimBuffers()
     {
         ReadBuffer.Clear(ApplyOutput.KeptBytes);
@@ -250,7 +267,7 @@ internal sealed class ShardApply
 
     private void Answer(in CommandResult result)
     {
-        // A lease that found nothing keeps its place: the leader answers when the wait is over.
+        // A lease request that found nothing keeps waiting. The leader responds when its wait expires.
         if (result.Code == ResultCode.Empty) return;
         if (_node.Replies.TryTake(Shard, result.RequestNumber, out PendingRequest? request))
         {
@@ -268,25 +285,27 @@ internal sealed class ShardApply
     }
 
     /// <summary>
-    /// A grant that no request here waits for any more: its request was answered as unknown, or granted twice across a change of
-    /// leader. Grants from before this start of the node may be in use, and a keyed request's can be asked for again.
+    /// Revokes a grant that no request waits for, because the request was completed as unknown or was granted twice across a
+    /// leader change. Not used for grants from before this start of the node, which may be in use, or for requests with an
+    /// idempotency key, which can be repeated.
     /// </summary>
     private void GiveBack(ReadOnlyMemory<byte> grants) => Replica.Loop.Post(_ => Replica.Router.Revoke(grants.Span));
 
     /// <summary>
-    /// What was committed when the node started is applied again. A checkpoint on the way would make a long start longer, and is worth
-    /// little: the next position is near.
+    /// Returns whether a position is far behind what was already committed at startup. A checkpoint there would prolong a slow
+    /// start for little benefit, because a later checkpoint position follows soon.
     /// </summary>
     private bool IsOld(LogIndex position) => Volatile.Read(ref _oldThrough) - position.Value > FarBehindEntries;
 
     private void NameCheckpoint(LogEntry entry)
     {
         _checkpointIndex = entry.Index;
-        // Pages of one that was given up may still be on their way back. A restart has to apply again what is skipped here: it stays counted.
+        // The pages of an abandoned checkpoint may still be frozen. If this checkpoint is skipped, the counters are not reset,
+        // because a restart would have to replay the same entries.
         if (IsOld(entry.Index) || State.Pages.IsFrozen || !_checkpoints.TryBegin(Shard)) return;
         _startedCheckpointIndex = entry.Index;
         Link.AppliedMicroseconds = 0;
-        // The log counts from here again.
+        // Measure log growth from this checkpoint.
         Replica.Loop.Post(_ => Replica.LogBytesSinceCheckpoint = 0);
         long begin = _node.Clock.MonotonicMicroseconds;
         var info = new CheckpointInfo
@@ -315,7 +334,7 @@ internal sealed class ShardApply
 
     private void InstallNow(ShardState state)
     {
-        Invariant.That(state.Store.AppliedIndex > Store.AppliedIndex, "apply stays below a checkpoint that is being installed");
+        Invariant.That(state.Store.AppliedIndex > Store.AppliedIndex, "the applied index stays below a checkpoint that is being installed");
         ShardState old = State;
         _loops.Evictions.Serve(state.Pages);
         State = state;
@@ -329,12 +348,14 @@ internal sealed class ShardApply
         Publish();
     }
 
-    /// <summary>In time: what is new work waits until keys are forgotten once there are as many as may be.</summary>
+    /// <summary>
+    /// Warns before the limit on idempotency keys is reached, because new work may then be rejected until keys expire.
+    /// </summary>
     private void TellOfKeys((long Count, long Most) keys)
     {
         bool areMany = keys.Count > keys.Most / 5 * 4;
         if (areMany && !_toldOfKeys)
-            _node.Log.Warning($"shard {Shard}: {keys.Count} idempotency keys are remembered, of {keys.Most} that may be. When it is full the oldest make way, and new work is refused where these are younger than five minutes");
+            _node.Log.Warning($"shard {Shard}: {keys.Count} of at most {keys.Most} idempotency keys are stored. At the limit, the oldest keys are evicted, and new work is rejected if they are less than five minutes old");
         if (areMany || keys.Count < keys.Most / 2) _toldOfKeys = areMany;
     }
 
@@ -358,7 +379,7 @@ internal sealed class ShardApply
             StartedCheckpointIndex = _startedCheckpointIndex,
         };
         TellOfKeys(Link.Applied.IdempotencyKeys);
-        // The replica loop sleeps until the due time it knew; it must hear of another one, and of work that is due already.
+        // The replica loop sleeps until the last due time it saw, so wake it if that time changed or work is already due.
         if (Store.NextDueMs != publishedDueMs || Store.HasDueWork || Store.AwaitsScheduleTimes || Link.Applied.HasMessages) Replica?.Loop.Handle?.Wake();
     }
 }

@@ -4,7 +4,9 @@ using RaftQueue.Pages;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>The state of one shard: pages, the job store laid out in them, and the membership as of what was applied.</summary>
+/// <summary>
+/// The state of one shard: its pages, the job store in those pages, and the membership as of the applied index.
+/// </summary>
 internal sealed class ShardState(PageStore pages, JobStore store, MembershipRecord? membership)
 {
     public PageStore Pages { get; } = pages;

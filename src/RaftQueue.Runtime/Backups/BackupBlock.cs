@@ -4,17 +4,19 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// What stands in front of each part of a backup, 16 bytes, little endian: magic u32, kind u8, 0, shard u16, bytes of the part i32, CRC-32C u32 of the
-/// 12 bytes before and of the part.
+/// The 16-byte little-endian header of each block of a backup: magic u32, kind u8, 0, shard u16, payload length i32, and a
+/// CRC-32C u32 of the preceding 12 bytes and the payload.
 /// </summary>
 internal readonly record struct BackupBlock(BackupBlock.Kinds Kind, ShardId Shard, int Length)
 {
     public const int HeadBytes = 16;
 
-    /// <summary>No part is longer.</summary>
+    /// <summary>The maximum payload length.</summary>
     public const int MaxBytes = 1 << 20;
 
-    /// <summary>In front of each page and node: its level i32 and number u32, as in <see cref="PageName"/>.</summary>
+    /// <summary>
+    /// The size of the prefix of each page and table node: level i32 and number u32, as in <see cref="PageName"/>.
+    /// </summary>
     public const int PlaceBytes = 8;
 
     private const uint Magic = 0x4B42_5152; // "RQBK"
@@ -22,20 +24,25 @@ internal readonly record struct BackupBlock(BackupBlock.Kinds Kind, ShardId Shar
 
     internal enum Kinds : byte
     {
-        /// <summary>The first: <c>[ format, clusterId, shards ]</c>.</summary>
+        /// <summary>The first block: <c>[ format, clusterId, shards ]</c>.</summary>
         Head = 1,
 
-        /// <summary>Pages and table nodes of a shard, each behind its place. Of several for one place the last counts.</summary>
+        /// <summary>
+        /// Pages and table nodes of a shard, each preceded by its level and number. If several have the same level and number,
+        /// the last one wins.
+        /// </summary>
         Pages = 2,
 
-        /// <summary>One for each shard, in order, after all pages: its <see cref="CheckpointInfoCodec"/> record.</summary>
+        /// <summary>
+        /// A shard's <see cref="CheckpointInfoCodec"/> record. There is one per shard, in order, after all pages.
+        /// </summary>
         Checkpoint = 3,
 
-        /// <summary>The last of all, empty.</summary>
+        /// <summary>The last block, which is empty.</summary>
         End = 4,
     }
 
-    /// <summary>Writes the head in front of a part that stands in its place.</summary>
+    /// <summary>Writes the header into a block that already contains its payload.</summary>
     public void Seal(Span<byte> block)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(block, Magic);
@@ -46,7 +53,7 @@ internal readonly record struct BackupBlock(BackupBlock.Kinds Kind, ShardId Shar
         BinaryPrimitives.WriteUInt32LittleEndian(block[CrcOffset..], Checksum(block));
     }
 
-    /// <summary>False when it is not the beginning of a part.</summary>
+    /// <summary>Parses a header. Returns false if the bytes are not the start of a block.</summary>
     public static bool TryRead(ReadOnlySpan<byte> head, out BackupBlock block)
     {
         block = new BackupBlock(
@@ -54,7 +61,7 @@ internal readonly record struct BackupBlock(BackupBlock.Kinds Kind, ShardId Shar
         return BinaryPrimitives.ReadUInt32LittleEndian(head) == Magic && block.Length is >= 0 and <= MaxBytes;
     }
 
-    /// <summary>Whether head and part are as they were written.</summary>
+    /// <summary>Returns whether the checksum matches the header and the payload.</summary>
     public bool IsWhole(ReadOnlySpan<byte> block) => BinaryPrimitives.ReadUInt32LittleEndian(block[CrcOffset..]) == Checksum(block);
 
     private uint Checksum(ReadOnlySpan<byte> block) => Crc32C.Append(Crc32C.Compute(block[..CrcOffset]), block.Slice(HeadBytes, Length));

@@ -156,7 +156,7 @@ internal sealed class BackupCutter(NodeParts parts)
         parts.Replica.Delays.WaitAsync(durationMs, cancellationToken);
 
     /// <summary>
-    /// By shard: the index of the pause, and of the first checkpoint that was requested after all pauses were committed.
+    /// For each shard, the index of the pause and of the first checkpoint that was requested after all pauses were committed.
     /// </summary>
     private sealed record Marks(LogIndex[] Pauses, LogIndex[] Checkpoints);
 }

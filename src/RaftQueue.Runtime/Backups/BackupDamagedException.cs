@@ -1,4 +1,4 @@
 namespace RaftQueue.Runtime;
 
-/// <summary>A file is no whole backup; the message names it and says why.</summary>
+/// <summary>Thrown when a file is not a complete, intact backup. The message names the file and the reason.</summary>
 public sealed class BackupDamagedException(string message) : IOException(message);

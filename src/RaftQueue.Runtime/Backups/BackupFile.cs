@@ -4,7 +4,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>A backup that was read through once: nothing of it is missing or damaged.</summary>
+/// <summary>A backup that has been read in full and verified to be complete and intact.</summary>
 public sealed class BackupFile : IDisposable
 {
     private readonly Stream _stream;
@@ -12,26 +12,28 @@ public sealed class BackupFile : IDisposable
     private readonly byte[] _block = new byte[BackupBlock.HeadBytes + BackupBlock.MaxBytes];
     private readonly List<StoredShard> _shards = [];
 
-    /// <summary>Reads all of it. Throws <see cref="BackupDamagedException"/> when it is no whole backup.</summary>
-    /// <param name="stream">One that can seek; closed with this.</param>
-    /// <param name="name">What to call it when something is wrong.</param>
+    /// <summary>
+    /// Reads and verifies the backup. Throws <see cref="BackupDamagedException"/> if it is incomplete or corrupt.
+    /// </summary>
+    /// <param name="stream">A seekable stream, which is closed with this instance.</param>
+    /// <param name="name">The name to use in error messages.</param>
     public BackupFile(Stream stream, string name)
     {
         _stream = stream;
         _name = name;
         _stream.Position = 0;
-        if (!TryReadHead(out string clusterId, out int shards)) throw new BackupDamagedException($"'{name}' is no backup that this version of raftqueue can read.");
+        if (!TryReadHead(out string clusterId, out int shards)) throw new BackupDamagedException($"'{name}' is not a backup that this version of raftqueue can read.");
         ClusterId = clusterId;
         ReadShards(shards);
         if (Next().Kind != BackupBlock.Kinds.End || _stream.Position != _stream.Length) throw Damaged(_stream.Position);
     }
 
-    /// <summary>Of the cluster that it was taken of.</summary>
+    /// <summary>The id of the cluster that was backed up.</summary>
     public string ClusterId { get; }
 
     public int Shards => _shards.Count;
 
-    /// <summary>The cluster's time of the oldest state in it, Unix ms.</summary>
+    /// <summary>The cluster time of the oldest shard state in the backup, in Unix milliseconds.</summary>
     public long TakenAtMs => _shards.Min(shard => shard.Checkpoint.Info.TimestampMs);
 
     /// <inheritdoc cref="BackupFile(Stream, string)"/>
@@ -53,11 +55,15 @@ public sealed class BackupFile : IDisposable
 
     internal OfferedCheckpoint CheckpointOf(ShardId shard) => _shards[shard.Value].Checkpoint;
 
-    /// <summary>What the checkpoint's table says there, <see cref="PageName.NodeBytes"/> long; empty when the backup does not have it.</summary>
+    /// <summary>
+    /// Returns a node of the checkpoint's page table (<see cref="PageName.NodeBytes"/> bytes), or an empty array if the backup
+    /// does not contain it.
+    /// </summary>
     internal byte[] NodeOf(ShardId shard, int level, uint number) => _shards[shard.Value].Nodes.GetValueOrDefault((level, number), []);
 
     /// <summary>
-    /// Reads a shard's pages once more, each under the name that it has in the checkpoint. Of several for one number the last is the one that is named.
+    /// Reads a shard's pages again and passes each with the name it has in the checkpoint. If a page number occurs several times,
+    /// only the last occurrence matches that name.
     /// </summary>
     internal void ReadPages(ShardId shard, PageTaker take)
     {
@@ -74,10 +80,10 @@ public sealed class BackupFile : IDisposable
         }
     }
 
-    /// <summary>Its checksums hold, and it is no state all the same.</summary>
-    internal BackupDamagedException Wrong() => new($"'{_name}' holds no state that this version of raftqueue can read.");
+    /// <summary>Creates the exception for a backup that has valid checksums but does not contain a valid state.</summary>
+    internal BackupDamagedException Wrong() => new($"'{_name}' does not contain a state that this version of raftqueue can read.");
 
-    private BackupDamagedException Damaged(long position) => new($"'{_name}' is damaged at byte {position}: take another backup.");
+    private BackupDamagedException Damaged(long position) => new($"'{_name}' is corrupt at byte {position}. Use another backup.");
 
     private bool TryReadHead(out string clusterId, out int shards)
     {
@@ -136,7 +142,7 @@ public sealed class BackupFile : IDisposable
 
     private ReadOnlySpan<byte> PartOf(BackupBlock block) => _block.AsSpan(BackupBlock.HeadBytes, block.Length);
 
-    /// <summary>Reads a block, whole.</summary>
+    /// <summary>Reads the next block and verifies its checksum.</summary>
     private BackupBlock Next()
     {
         long position = _stream.Position;
@@ -149,7 +155,7 @@ public sealed class BackupFile : IDisposable
     private void Read(int at, int count)
     {
         if (_stream.ReadAtLeast(_block.AsSpan(at, count), count, throwOnEndOfStream: false) == count) return;
-        throw new BackupDamagedException($"'{_name}' is not whole: it breaks off after {_stream.Length} bytes. Take another backup.");
+        throw new BackupDamagedException($"'{_name}' is incomplete: it ends after {_stream.Length} bytes. Use another backup.");
     }
 
     internal delegate void PageTaker(PageName page, ReadOnlySpan<byte> content);

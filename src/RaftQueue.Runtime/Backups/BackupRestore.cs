@@ -5,16 +5,16 @@ using RaftQueue.Storage;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Makes the data directory of a node of a new cluster that begins with the state of a backup. The cluster begins once all members have one with the
-/// same state (<see cref="BootstrapRounds"/>), so that no part of them can begin alone.
+/// Creates the data directory for a node of a new cluster from a backup. The cluster bootstraps only when all members have
+/// restored the same state (see <see cref="BootstrapRounds"/>), so that a subset of them cannot start alone.
 /// </summary>
 public static class BackupRestore
 {
-    private const string Unfinished = "restoring"; // a file that stands there meanwhile
+    private const string Unfinished = "restoring"; // marker file that exists during a restore
 
-    /// <summary>Restores into an empty directory and returns how many jobs there are.</summary>
-    /// <exception cref="NodeStartException">The backup is not for a node with these settings.</exception>
-    /// <exception cref="BackupDamagedException">It does not hold what it says.</exception>
+    /// <summary>Restores a backup into an empty directory and returns the number of jobs.</summary>
+    /// <exception cref="NodeStartException">The backup does not match the node's settings.</exception>
+    /// <exception cref="BackupDamagedException">The backup's contents are invalid.</exception>
     public static long Run(BackupFile backup, NodeOptions options, IDisk disk, IClock clock, IRandomSource random)
     {
         ArgumentNullException.ThrowIfNull(backup);
@@ -23,13 +23,13 @@ public static class BackupRestore
         if (backup.Shards != options.Shards)
         {
             throw new NodeStartException(
-                $"RaftQueue:Shards is {options.Shards}, and the backup is of a cluster with {backup.Shards}: queues belong to shards by their names, so it must be the same.");
+                $"RaftQueue:Shards is {options.Shards}, but the backup is from a cluster with {backup.Shards}. The numbers must match because queues are assigned to shards by name.");
         }
 
         string directory = options.DataDirectory;
         disk.CreateDirectory(directory);
         using IDisposable? directoryLock = (disk as SystemDisk)?.LockDirectory(directory);
-        if (!StateMark.TryCreate(disk, directory, Unfinished)) throw new IOException($"the disk of '{directory}' is full.");
+        if (!StateMark.TryCreate(disk, directory, Unfinished)) throw new IOException($"the disk that holds '{directory}' is full.");
         OpenedDirectory.OpenIdentity(options, disk, random);
         OpenedDirectory.OpenLog(options, disk, clock).Dispose();
         long jobs = 0;
@@ -39,11 +39,11 @@ public static class BackupRestore
         return jobs;
     }
 
-    /// <summary>Throws <see cref="NodeStartException"/> for a directory in which <see cref="Run"/> did not come to its end.</summary>
+    /// <summary>Throws <see cref="NodeStartException"/> if <see cref="Run"/> was interrupted in this directory.</summary>
     internal static void RequireFinished(IDisk disk, string directory)
     {
         if (!disk.FileExists(Path.Combine(directory, Unfinished))) return;
-        throw new NodeStartException($"DataDirectory '{directory}' holds a part of a backup, because 'raftqueue restore' broke off: empty it and run that again.");
+        throw new NodeStartException($"DataDirectory '{directory}' contains a partial backup because 'raftqueue restore' was interrupted. Empty the directory and run the command again.");
     }
 
     private static long RestoreShard(BackupFile backup, ShardId shard, string directory, IDisk disk)
@@ -58,7 +58,7 @@ public static class BackupRestore
             {
             }
 
-            if (installer.Outcome == CheckpointOutcome.DiskFull) throw new IOException($"the disk of '{directory}' is full.");
+            if (installer.Outcome == CheckpointOutcome.DiskFull) throw new IOException($"the disk that holds '{directory}' is full.");
             if (installer.Outcome != CheckpointOutcome.Ready || !InstallCheckpointJob.IsWhatItSays(installer)) throw backup.Wrong();
             installer.Commit();
         }
@@ -66,7 +66,9 @@ public static class BackupRestore
         return BeginAnew(file);
     }
 
-    /// <summary>Writes the state again as that of a new cluster, whose numbers are its own. Returns how many jobs there are.</summary>
+    /// <summary>
+    /// Rewrites the state for a new cluster, which must not reuse the old cluster's sequence numbers. Returns the number of jobs.
+    /// </summary>
     private static long BeginAnew(CheckpointFile file)
     {
         (ShardState state, CheckpointInfo info) = ShardOpening.Load(file, new PageStoreOptions());
@@ -85,7 +87,7 @@ public static class BackupRestore
         }
     }
 
-    /// <summary>The way of a checkpoint that comes from a peer, with the backup as the peer.</summary>
+    /// <summary>Installs the checkpoint in the same way as one from a peer, with the backup as the source.</summary>
     private static void Fill(CheckpointInstaller installer, BackupFile backup, ShardId shard)
     {
         while (installer.VerifyNext())
@@ -103,7 +105,7 @@ public static class BackupRestore
             }
         }
 
-        // What is refused here was replaced by a later one.
+        // A page that the installer rejects here is superseded by a later version in the backup.
         backup.ReadPages(shard, (page, content) => installer.Give(page, content));
         if (installer.Outcome == CheckpointOutcome.Writing && !installer.HasAll) throw backup.Wrong();
     }

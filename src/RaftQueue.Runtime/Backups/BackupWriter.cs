@@ -12,7 +12,7 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class BackupWriter(NodeShared node, Delays delays, Stream to)
 {
-    /// <summary>What this program writes and reads.</summary>
+    /// <summary>The backup format version that this program writes and reads.</summary>
     public const int Format = 2;
 
     private const int PagesAtOnce = 64;
@@ -25,7 +25,7 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream to)
     private readonly byte[] _contents = new byte[PagesAtOnce * PageName.PageBytes];
     private readonly byte[] _block = new byte[BackupBlock.HeadBytes + (PagesAtOnce * (BackupBlock.PlaceBytes + PageName.PageBytes))];
 
-    /// <summary>By shard and page number, the hash of the content that was written last.</summary>
+    /// <summary>The hash of the most recently written content, by shard and page number.</summary>
     private readonly ulong[][] _written = [.. Enumerable.Repeat(Array.Empty<ulong>(), node.Options.Shards)];
 
     private ShardId _shard;
@@ -66,7 +66,7 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream to)
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>Writes a node of the table and what is below it. False when the checkpoint is not kept any more.</summary>
+    /// <summary>Writes a page table node and its subtree. Returns false if the checkpoint is no longer retained.</summary>
     private async Task<bool> TryWriteAsync(ITransferReader reader, PageName parent, CancellationToken cancel)
     {
         _names[0] = parent;
@@ -108,12 +108,15 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream to)
         return written[page.Number] == page.Hash;
     }
 
-    /// <summary>Reads what is named into the block, each behind its place. False when the checkpoint is not kept any more.</summary>
+    /// <summary>
+    /// Reads the named pages into the block, each preceded by its level and number. Returns false if the checkpoint is no longer
+    /// retained.
+    /// </summary>
     private bool TryRead(ITransferReader reader, int count, out int bytes)
     {
         bytes = 0;
         if (!reader.TryRead(_names.AsSpan(0, count), _found.AsSpan(0, count), _contents, out _)) return false;
-        if (_found.AsSpan(0, count).Contains(false)) throw new IOException($"shard {_shard}: a page of the checkpoint on this node's disk is damaged");
+        if (_found.AsSpan(0, count).Contains(false)) throw new IOException($"shard {_shard}: a checkpoint page on this node's disk is corrupt");
         ReadOnlySpan<byte> contents = _contents;
         foreach (PageName name in _names.AsSpan(0, count))
         {
@@ -134,7 +137,7 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream to)
         return PutAsync(kind, part.Length, cancel);
     }
 
-    /// <summary>Writes the block, in which so many bytes stand in their place.</summary>
+    /// <summary>Writes the block, whose first <paramref name="length"/> payload bytes have already been filled in.</summary>
     private async ValueTask PutAsync(BackupBlock.Kinds kind, int length, CancellationToken cancel)
     {
         new BackupBlock(kind, _shard, length).Seal(_block);

@@ -4,22 +4,20 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Reads the pages of the newest checkpoints, whether anybody needs them or not: what a disk has lost is to be known while others still have
-/// it. Some pages a second, one shard after the other, then an hour of rest. Gives way to every other job of the loop.
+/// Scrubs the pages of the newest checkpoints in the background, so that data lost by the disk is detected while peers still have
+/// a copy. It reads a few pages per second, shard by shard, and starts at most one pass per hour. All other jobs of the loop take
+/// priority.
 /// </summary>
-/// <param name="loop">Whose it is.</param>
-/// <param name="files">What is read.</param>
-/// <param name="node">Its clock, log and number of shards.</param>
-/// <param name="onDamage">These pages of a shard could not be read as they were written.</param>
+/// <param name="onDamage">Called with the pages of a shard that were found to be corrupt.</param>
 internal sealed class CheckPagesJob(CheckpointLoop loop, CheckpointFiles files, NodeShared node, Action<ShardId, PageName[]> onDamage) : ICheckpointJob
 {
-    /// <summary>Pages that are read at a time.</summary>
+    /// <summary>The number of pages that are read per slice.</summary>
     public const int Pages = 64;
 
-    private const long StartMicroseconds = 10_000_000; // a start has better things to read
+    private const long StartMicroseconds = 10_000_000; // leave the disk to startup reads first
     private const long PaceMicroseconds = 1_000_000;
     private const long PassMicroseconds = 3_600_000_000;
-    private const int RestTimes = 50; // as long as a slow disk took
+    private const int RestTimes = 50; // pause for this multiple of the read time
 
     private readonly PageName[] _names = new PageName[Pages];
     private readonly bool[] _found = new bool[Pages];
@@ -51,7 +49,7 @@ internal sealed class CheckPagesJob(CheckpointLoop loop, CheckpointFiles files, 
         return ILoopBody.Never;
     }
 
-    /// <summary>False at the end of a shard's checkpoint.</summary>
+    /// <summary>Verifies the next batch of pages. Returns false at the end of a shard's checkpoint.</summary>
     private bool CheckSome()
     {
         var shard = new ShardId(_shard);
@@ -60,7 +58,7 @@ internal sealed class CheckPagesJob(CheckpointLoop loop, CheckpointFiles files, 
         if (count > 0) reader!.Read(_names.AsSpan(0, count), _found, _contents);
         if (reader?.TakeDamaged() is { Length: > 0 } damaged)
         {
-            node.Log.Error($"shard {shard}: read to check it, checkpoint damaged: {reader.Damage}");
+            node.Log.Error($"shard {shard}: background scrub found a corrupt checkpoint: {reader.Damage}");
             onDamage(shard, damaged);
         }
 

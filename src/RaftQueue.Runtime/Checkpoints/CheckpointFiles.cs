@@ -4,24 +4,27 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The checkpoint file of each shard, and how the pages of its state are kept in memory. The checkpoint loop writes and
-/// replaces them; readers for other nodes may be opened from any thread.
+/// Holds each shard's checkpoint file and page cache options. The checkpoint loop writes and replaces the files; readers for
+/// peers may be opened from any thread.
 /// </summary>
-/// <param name="disk">Where they are.</param>
-/// <param name="options">The node's: its directory, shards and memory, an equal share of which each shard's pages get.</param>
-/// <param name="clock">Measures how long pages that leave memory hold somebody up.</param>
-/// <param name="log">Told of pages that cannot be read.</param>
+/// <param name="options">
+/// Provides the data directory, the shard count and the memory budget, which the shards share equally.
+/// </param>
+/// <param name="clock">Measures how long page evictions block their callers.</param>
+/// <param name="log">Receives errors about unreadable pages.</param>
 internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock clock, INodeLog log) : IDisposable
 {
     private const int ReservedSegments = 2;
 
     private readonly Lock _gate = new();
-    private readonly Lock _marking = new(); // over what is done to marks on the disk: rarely, and by whoever ends the process
-    private readonly HashSet<(ShardId Shard, StateMark Mark)> _found = []; // since the process started
-    private readonly HashSet<(ShardId Shard, StateMark Mark)> _marked = []; // of these, what is told on the disk
+    // guards the marker files; taken rarely, also by the thread that stops the process
+    private readonly Lock _marking = new();
+    private readonly HashSet<(ShardId Shard, StateMark Mark)> _found = []; // problems found since the process started
+    private readonly HashSet<(ShardId Shard, StateMark Mark)> _marked = []; // the subset of _found that has a marker file
     private readonly CheckpointFile?[] _files = new CheckpointFile?[options.Shards];
     private readonly bool[] _needRepair = new bool[options.Shards];
-    private readonly bool[] _inDoubt = [.. Enumerable.Repeat(true, options.Shards)]; // until it was compared
+    // true until the state has been compared
+    private readonly bool[] _inDoubt = [.. Enumerable.Repeat(true, options.Shards)];
     private readonly LogIndex?[] _again = new LogIndex?[options.Shards];
     private readonly bool[] _agreedSince = new bool[options.Shards];
 
@@ -44,7 +47,7 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
         }
     }
 
-    /// <summary>How a shard's pages are kept in memory.</summary>
+    /// <summary>Returns the page cache options for a shard.</summary>
     public PageStoreOptions StoreOptions(ShardId shard) => new()
     {
         MaxResidentPages = options.ResidentPagesPerShard ?? SharedPages(),
@@ -52,14 +55,14 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
         OnUnreadable = exception =>
         {
             log.Error(
-                $"shard {shard}: a page of the state cannot be read; this node stops. Its next start reads all of the checkpoint and,"
-                + " when none on this disk is whole, takes what is damaged from a peer",
+                $"shard {shard}: a state page cannot be read; stopping the node. The next start verifies the entire checkpoint and,"
+                + " if no local checkpoint is intact, fetches the corrupt pages from a peer",
                 exception);
             TryMark(shard, StateMark.Damaged);
         },
     };
 
-    /// <summary>Opens the file of a shard, closing the one that was open.</summary>
+    /// <summary>Opens a shard's file, closing the previous instance.</summary>
     public CheckpointFile Open(ShardId shard)
     {
         lock (_gate)
@@ -70,7 +73,10 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
         }
     }
 
-    /// <summary>Whether what a shard's file holds was found damaged or wrong: nothing of it is used again without being read.</summary>
+    /// <summary>
+    /// Returns whether a shard's file was found to be corrupt or diverged, so that none of its pages may be reused without
+    /// verification.
+    /// </summary>
     public bool NeedsRepair(ShardId shard)
     {
         lock (_gate) return _needRepair[shard.Value];
@@ -83,8 +89,8 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     }
 
     /// <summary>
-    /// Any thread: something was found wrong just now, and the next start has to look. False, and told in the log, when the disk has no room for
-    /// a name: whoever goes on tries again. Any other failure throws, and the process must stop.
+    /// Records a problem in a marker file for the next start. Returns false and logs an error if the disk is too full to create
+    /// the file; a caller that keeps running must retry. Any other failure throws, and the process must then stop. Thread-safe.
     /// </summary>
     public bool TryMark(ShardId shard, StateMark mark)
     {
@@ -94,7 +100,7 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
             if (_marked.Contains((shard, mark))) return true;
             if (!mark.TrySet(disk, DirectoryOf(shard)))
             {
-                log.Error($"shard {shard}: {mark.PathIn(DirectoryOf(shard))} cannot be made, the disk is full");
+                log.Error($"shard {shard}: cannot create {mark.PathIn(DirectoryOf(shard))}: the disk is full");
                 return false;
             }
 
@@ -103,7 +109,10 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
         }
     }
 
-    /// <summary>Before the loops start: every page was read just now, and no checkpoint is left that has a damaged one.</summary>
+    /// <summary>
+    /// Records that every page has just been verified and that no remaining checkpoint has a corrupt page. Called before the
+    /// loops start.
+    /// </summary>
     public void AllRead(ShardId shard)
     {
         lock (_marking)
@@ -114,8 +123,8 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     }
 
     /// <summary>
-    /// A shard's newest checkpoint has taken the place of what earlier processes found damaged or wrong. What this one found since it started
-    /// may be part of it: that stays marked.
+    /// Clears the markers left by earlier processes, now that a new checkpoint has replaced the corrupt or diverged state.
+    /// Markers set by this process remain, because the new checkpoint may still contain those problems.
     /// </summary>
     public void Repaired(ShardId shard)
     {
@@ -137,8 +146,8 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     }
 
     /// <summary>
-    /// Before anything is loaded: <paramref name="agreed"/> is where the log goes on from, and where the state was in doubt it is applied again from
-    /// there, or from a later checkpoint that the mark names. Whether it was.
+    /// Prepares a shard's file before anything is loaded. <paramref name="agreed"/> is the index from which the log continues. If
+    /// a replay marker exists, rolls back to that index, or to a later checkpoint that the marker names, and returns true.
     /// </summary>
     public bool Begin(ShardId shard, LogIndex agreed)
     {
@@ -152,15 +161,18 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
         return true;
     }
 
-    /// <summary>The log was applied again since the last time that a majority agreed on a checkpoint: once more would tell nothing new.</summary>
+    /// <summary>
+    /// Returns whether the log has already been replayed since a majority last agreed on a checkpoint, in which case another
+    /// replay would not help.
+    /// </summary>
     public bool WentBack(ShardId shard)
     {
         lock (_gate) return _again[shard.Value] is not null;
     }
 
     /// <summary>
-    /// The next start goes back to the last state on which a majority agreed. False when this one did so already, or the disk has no room for the
-    /// mark.
+    /// Makes the next start roll back to the last state that a majority agreed on. Returns false if this start already did so or
+    /// the disk is too full for the marker.
     /// </summary>
     public bool TryMarkAgain(ShardId shard)
     {
@@ -169,8 +181,9 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     }
 
     /// <summary>
-    /// A majority agrees with the checkpoint at this index: it is kept until there is a later one of that kind, and the log behind it. When it is later
-    /// than the one that the node went back to, the mark of that goes with the next.
+    /// Records that a majority agrees with the checkpoint at this index. That checkpoint and the log after it are retained until
+    /// a later one is agreed. If it is later than the checkpoint that the node rolled back to, the next checkpoint clears the
+    /// replay marker.
     /// </summary>
     public void Agreed(ShardId shard, LogIndex index)
     {
@@ -181,34 +194,34 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
         }
     }
 
-    /// <summary>Whether a checkpoint is one of the two that the file keeps without a reader.</summary>
+    /// <summary>Returns whether a checkpoint is one of the two that the file retains even without an open reader.</summary>
     public bool Keeps(ShardId shard, LogIndex index)
     {
         lock (_gate) return _files[shard.Value] is { } file && (file.Newest?.Index == index || file.Older?.Index == index);
     }
 
     /// <summary>
-    /// While the state of a shard is in doubt, or was not compared since the start, nobody takes it over: who did could not be asked any more
-    /// which one is right.
+    /// Sets whether a shard's state is in doubt or has not been compared since startup. Such a state is not served to peers,
+    /// because a peer that copied it would no longer be an independent witness of the correct state.
     /// </summary>
     public void SetInDoubt(ShardId shard, bool inDoubt)
     {
         lock (_gate) _inDoubt[shard.Value] = inDoubt;
     }
 
-    /// <summary>As <see cref="SetInDoubt"/> said last. Any thread.</summary>
+    /// <summary>Returns the value last passed to <see cref="SetInDoubt"/>. Thread-safe.</summary>
     public bool IsInDoubt(ShardId shard)
     {
         lock (_gate) return _inDoubt[shard.Value];
     }
 
-    /// <summary>A reader of a shard's newest checkpoint for a peer, or null when there is none or its state is in doubt.</summary>
+    /// <summary>Opens a shard's newest checkpoint for a peer. Returns null if there is none or the state is in doubt.</summary>
     public CheckpointReader? OpenReader(ShardId shard)
     {
         lock (_gate) return _inDoubt[shard.Value] ? null : _files[shard.Value]?.OpenReader();
     }
 
-    /// <summary>The same for this node itself, in doubt or not.</summary>
+    /// <summary>Opens a shard's newest checkpoint for local use, even if the state is in doubt.</summary>
     public CheckpointReader? OpenOwnReader(ShardId shard)
     {
         lock (_gate) return _files[shard.Value]?.OpenReader();
@@ -225,7 +238,8 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     private int SharedPages()
     {
         const long PagesPerMiB = (1 << 20) / PageStore.PageSize;
-        // The rest is for what a load beside a checkpoint takes for a while: that grows with the state, and the process has a bound too.
+        // Reserve 1/32 of the budget for the temporary memory that load during a checkpoint needs. That memory grows with the
+        // state, and the process has a memory limit too.
         long pages = (options.MemoryBudgetMiB - options.OtherShardsMiB) * PagesPerMiB / 32 * 31;
         return (int)Math.Clamp(pages / options.Shards, PageStore.MinResidentPages, PageStore.MaxPages);
     }

@@ -5,8 +5,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// What a receiver must know of a checkpoint first:
-/// <c>[ shard, index, term, timestampMs, stateHash, membership bin, rootHash, pages ]</c>.
+/// Encodes the metadata that the receiver of a checkpoint needs first: <c>[ shard, index, term, timestampMs, stateHash,
+/// membership bin, rootHash, pages ]</c>.
 /// </summary>
 internal static class CheckpointInfoCodec
 {
@@ -29,7 +29,7 @@ internal static class CheckpointInfoCodec
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>Null for anything that <see cref="Encode"/> does not write.</summary>
+    /// <summary>Returns null if the bytes are not valid output of <see cref="Encode"/>.</summary>
     public static OfferedCheckpoint? Decode(ReadOnlySpan<byte> bytes)
     {
         var reader = new MessagePackReader(bytes);

@@ -3,19 +3,19 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>Work of the checkpoint loop, done in bounded slices.</summary>
+/// <summary>A job of the checkpoint loop that runs in bounded slices.</summary>
 internal interface ICheckpointJob
 {
     /// <summary>
-    /// One slice; the monotonic time at which the next one should run (now or earlier: at once), or
+    /// Runs one slice. Returns the monotonic time of the next slice (a time in the past means immediately), or
     /// <see cref="Primitives.ILoopBody.Never"/> when the job is done.
     /// </summary>
     long RunSlice(long nowMicroseconds);
 }
 
 /// <summary>
-/// Syncs what the apply loop evicted to a checkpoint file, before it is so much that the log's fsync would wait long behind it,
-/// and takes space ahead, so that the apply loop has to do neither.
+/// Syncs the pages that the apply loop evicted to a checkpoint file before they accumulate enough to delay the log's fsync, and
+/// preallocates space, so that the apply loop has to do neither.
 /// </summary>
 internal sealed class TendPagesJob(PageStore pages, Action<bool> done) : ICheckpointJob
 {
@@ -27,8 +27,8 @@ internal sealed class TendPagesJob(PageStore pages, Action<bool> done) : ICheckp
 }
 
 /// <summary>
-/// Marks a shard's state as damaged while the node goes on; posted as often as there is a reason. Where the disk has no room for a name it is tried
-/// again, until it has.
+/// Marks a shard's state as corrupt while the node keeps running. The job is posted for every detection, and retries for as long
+/// as the disk is too full to create the marker.
 /// </summary>
 internal sealed class MarkDamagedJob(CheckpointLoop loop, CheckpointFiles files, ShardId shard) : ICheckpointJob
 {
@@ -46,7 +46,7 @@ internal sealed class MarkDamagedJob(CheckpointLoop loop, CheckpointFiles files,
     }
 }
 
-/// <summary>Something short that has its turn behind the jobs that are there.</summary>
+/// <summary>A short action that runs after the jobs that are already queued.</summary>
 internal sealed class CheckpointTask(Action action) : ICheckpointJob
 {
     public long RunSlice(long nowMicroseconds)

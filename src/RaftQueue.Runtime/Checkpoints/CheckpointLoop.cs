@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Writes and installs checkpoints of all shards, one job at a time in order of arrival, beside the apply loop. Its inbox may
-/// be filled from any thread; the checkpoint files belong to it.
+/// Writes and installs the checkpoints of all shards concurrently with the apply loop, one job at a time in arrival order. This
+/// loop owns the checkpoint files. Any thread may post to its inbox.
 /// </summary>
 internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, CheckpointFiles files) : ILoopBody
 {
@@ -13,28 +13,33 @@ internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, Chec
     private readonly Queue<ICheckpointJob> _jobs = new();
     private readonly List<(ICheckpointJob Job, long At)> _later = [];
     private readonly int[] _busy = new int[node.Options.Shards];
-    private long _restsUntil; // the first job's next slice
+    private long _restsUntil; // when the current job's next slice is due
 
     public ILoopHandle? Handle { get; set; }
 
-    /// <summary>Apply loop: claims the shard for one checkpoint. False while the last one is still being written or installed.</summary>
+    /// <summary>
+    /// Claims the shard for one checkpoint. Returns false while the previous one is being written or installed. Called on the
+    /// apply loop.
+    /// </summary>
     public bool TryBegin(ShardId shard) => Interlocked.CompareExchange(ref _busy[shard.Value], 1, 0) == 0;
 
-    /// <summary>Any thread: whether a checkpoint of the shard is being written or installed.</summary>
+    /// <summary>Returns whether a checkpoint of the shard is being written or installed. Thread-safe.</summary>
     public bool IsBusy(ShardId shard) => Volatile.Read(ref _busy[shard.Value]) != 0;
 
-    /// <summary>The claim is over, however it went.</summary>
+    /// <summary>Releases the claim, whether or not the checkpoint succeeded.</summary>
     public void End(ShardId shard) => Volatile.Write(ref _busy[shard.Value], 0);
 
-    /// <summary>Apply loop, after <see cref="TryBegin"/>.</summary>
+    /// <summary>Queues a checkpoint for writing. Called on the apply loop after <see cref="TryBegin"/>.</summary>
     public void Write(FrozenPages frozen) => Post(new WriteCheckpointJob(node, this, replicas, files, frozen));
 
-    /// <summary>Apply loop: this state is not used any more; jobs before this one may still read its pages.</summary>
+    /// <summary>
+    /// Disposes a replaced state after the queued jobs, which may still read its pages. Called on the apply loop.
+    /// </summary>
     public void Retire(ShardState state) => Post(new CheckpointTask(state.Pages.Dispose));
 
     /// <summary>
-    /// Apply loop: pages were evicted. <paramref name="done"/> is called on this loop once they are synced and there is room for
-    /// more, or (false) none to be had.
+    /// Syncs evicted pages and preallocates space for more. <paramref name="done"/> runs on this loop afterward and receives
+    /// false if no space is available. Called on the apply loop.
     /// </summary>
     public void Tend(ShardState state, Action<bool> done) => Post(new TendPagesJob(state.Pages, done));
 
@@ -44,7 +49,7 @@ internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, Chec
         Handle?.Wake();
     }
 
-    /// <summary>This loop: the job runs at that time, behind those that are there by then.</summary>
+    /// <summary>Schedules a job to be queued at the given time. Must be called on this loop.</summary>
     public void PostLater(ICheckpointJob job, long atMicroseconds) => _later.Add((job, atMicroseconds));
 
     public long RunOnce()
@@ -52,8 +57,8 @@ internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, Chec
         long now = node.Clock.MonotonicMicroseconds;
         foreach (ICheckpointJob job in _inbox.TakeAll())
         {
-            // Between two slices of a long job: whoever evicts pages would have to wait for the disk himself, and a mark is for the case that
-            // the process does not live to see the end of it.
+            // These jobs run between the slices of a long job. Otherwise eviction would have to wait for the disk itself, and a
+            // marker might not be written before the process dies.
             if (job is TendPagesJob or MarkDamagedJob) job.RunSlice(now);
             else _jobs.Enqueue(job);
         }

@@ -5,9 +5,10 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// DIR/shard-N/names: of what the newest two checkpoints are, once more, with the membership there. A log that goes on from one of them is
-/// kept by it when the checkpoint file is gone or cannot be read: else entries that only this node and another such one have acknowledged
-/// would be lost. Two places of 4 KiB, written in turn; each is a CRC-32C of what follows it, the length and <see cref="CheckpointInfoCodec"/>.
+/// The file DIR/shard-N/names, which duplicates the metadata and membership of the two newest checkpoints. If the checkpoint file
+/// is missing or unreadable, this lets the node keep a log that continues from one of them. Otherwise entries acknowledged only
+/// by this node and another affected node would be lost. The file has two 4 KiB slots that are written alternately. Each holds a
+/// CRC-32C of the rest of the slot, a length and a <see cref="CheckpointInfoCodec"/> record.
 /// </summary>
 internal static class CheckpointManifest
 {
@@ -15,7 +16,10 @@ internal static class CheckpointManifest
     private const int Places = 2;
     private const int HeaderBytes = 2 * sizeof(uint);
 
-    /// <summary>Makes a checkpoint durable by name, before any log is given up for it. False when the disk has no room for the file.</summary>
+    /// <summary>
+    /// Durably records a checkpoint's metadata. Must be called before the log is truncated for that checkpoint. Returns false if
+    /// the disk is too full for the file.
+    /// </summary>
     public static bool TryAdd(CheckpointFiles files, ShardId shard, CheckpointInfo info)
     {
         string path = PathIn(files.DirectoryOf(shard));
@@ -30,7 +34,7 @@ internal static class CheckpointManifest
         return true;
     }
 
-    /// <summary>The newest first. Empty when there is no such file, or nothing in it can be read.</summary>
+    /// <summary>Returns the recorded checkpoints, newest first, or an empty list if the file is missing or unreadable.</summary>
     public static IReadOnlyList<CheckpointInfo> Read(IDisk disk, string shardDirectory)
     {
         if (!disk.FileExists(PathIn(shardDirectory))) return [];
@@ -58,7 +62,7 @@ internal static class CheckpointManifest
     private static byte[] Encode(CheckpointInfo info)
     {
         byte[] body = CheckpointInfoCodec.Encode(new OfferedCheckpoint(info, RootHash: 0, Pages: 0));
-        Invariant.That(body.Length <= PlaceBytes - HeaderBytes, "a checkpoint's name fits its place");
+        Invariant.That(body.Length <= PlaceBytes - HeaderBytes, "a checkpoint's metadata fits in a manifest slot");
         byte[] place = new byte[PlaceBytes];
         BinaryPrimitives.WriteInt32LittleEndian(place.AsSpan(sizeof(uint)), body.Length);
         body.CopyTo(place, HeaderBytes);

@@ -4,34 +4,34 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The root hashes of one shard's checkpoints, by index: this node's newest ones, and those that voters told of. A node that skipped
-/// a position has nothing to say about it. Bounded: <see cref="Kept"/> positions of each. Replica loop.
+/// The root hashes of one shard's checkpoints by index, both this node's and those that voters reported. A node that skipped a
+/// position has no vote on it. At most <see cref="Kept"/> positions are stored per node. Used on the replica loop.
 /// </summary>
 internal sealed class CheckpointRoots
 {
-    /// <summary>Positions that are remembered of this node and of each voter.</summary>
+    /// <summary>The number of positions that are stored for this node and for each voter.</summary>
     public const int Kept = 8;
 
     private readonly List<(LogIndex Index, ulong Root)> _own = [];
     private readonly Dictionary<NodeId, List<(LogIndex Index, ulong Root)>> _told = [];
 
-    /// <summary>This node's, in the order of their indexes.</summary>
+    /// <summary>This node's roots in index order.</summary>
     public IReadOnlyList<(LogIndex Index, ulong Root)> Own => _own;
 
-    /// <summary>This node has a checkpoint.</summary>
+    /// <summary>Records a local checkpoint.</summary>
     public void Add(LogIndex index, ulong root) => Put(_own, index, root);
 
-    /// <summary>This node's checkpoints were of a state that it has no longer.</summary>
+    /// <summary>Discards this node's roots because its state has been replaced.</summary>
     public void ForgetOwn() => _own.Clear();
 
-    /// <summary>A voter has one.</summary>
+    /// <summary>Records a checkpoint that a voter reported.</summary>
     public void Told(NodeId voter, LogIndex index, ulong root)
     {
         if (!_told.TryGetValue(voter, out List<(LogIndex Index, ulong Root)>? roots)) _told.Add(voter, roots = []);
         Put(roots, index, root);
     }
 
-    /// <summary>Forgets what was told by those who are no voters.</summary>
+    /// <summary>Discards the reports of nodes that are not voters.</summary>
     public void KeepOnly(IReadOnlyList<MemberInfo> voters)
     {
         foreach (NodeId peer in _told.Keys.ToList())
@@ -41,7 +41,8 @@ internal sealed class CheckpointRoots
     }
 
     /// <summary>
-    /// The worst that is said of one of this node's roots above the newest position on which a majority agrees with it, and of which.
+    /// Compares this node's roots above the newest agreed position with the voters' roots. Returns the worst verdict and the
+    /// checkpoint that it applies to.
     /// </summary>
     public (HashVerdict Verdict, LogIndex Index, ulong Root) Judge(NodeId self, IReadOnlyList<MemberInfo> voters)
     {
@@ -57,10 +58,13 @@ internal sealed class CheckpointRoots
         return worst;
     }
 
-    /// <summary>The newest position on which a majority is known to agree with this node; zero before the first.</summary>
+    /// <summary>The newest position on which a majority is known to agree with this node, or zero if there is none yet.</summary>
     public LogIndex Agreed { get; private set; }
 
-    /// <summary>This node and each of these voters have a checkpoint at this position or behind it; zero while somebody has told of none.</summary>
+    /// <summary>
+    /// Returns the highest position at or after which this node and all given voters have a checkpoint, or zero if any of them
+    /// has reported none.
+    /// </summary>
     public LogIndex HeldByAll(IEnumerable<NodeId> others)
     {
         LogIndex held = NewestOf(_own);
@@ -69,15 +73,16 @@ internal sealed class CheckpointRoots
     }
 
     /// <summary>
-    /// Voters have told different roots of a position, above the newest on which a majority agrees with this node, that this node skipped:
-    /// it does not know who of them is right, and could say.
+    /// Returns whether voters reported different roots for a position that this node skipped, above the newest agreed one. This
+    /// node does not know which is correct, but a checkpoint of its own could break the tie.
     /// </summary>
     public bool OthersDiffer() => _told.Values.SelectMany(roots => roots).Any(told =>
         told.Index > Agreed && !_own.Exists(own => own.Index == told.Index) && VotesAt(told.Index).AnyDiffers(told.Root));
 
     /// <summary>
-    /// Voters have told of a position that this node skipped, and no majority has the same there or behind it: whoever has it may be in doubt
-    /// for what another told before it began anew, and only a further position ends that.
+    /// Returns whether voters reported a position that this node skipped, and no majority agrees on that position or a later one.
+    /// A node with that checkpoint may be in doubt because of a root that another node reported before restarting, and only a new
+    /// checkpoint position can resolve that.
     /// </summary>
     public bool IsOpenElsewhere(IReadOnlyList<MemberInfo> voters)
     {

@@ -5,14 +5,14 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Gives pages of this node's newest checkpoints to peers. An open checkpoint keeps its place in the file, so how many are open
-/// is bounded, and one that would not be kept without its reader is gone after a minute: the receiver compares with the next.
+/// Serves the pages of this node's newest checkpoints to peers. An open checkpoint pins its space in the file, so the number of
+/// readers is limited, and a checkpoint that only its reader retains is dropped after a minute. The receiver then continues with
+/// the next checkpoint.
 /// </summary>
-/// <param name="files">Where they are.</param>
-/// <param name="clock">Monotonic.</param>
-/// <param name="log">Told of pages that cannot be read.</param>
+/// <param name="log">Receives errors about unreadable pages.</param>
 /// <param name="onDamage">
-/// Any thread: these pages of a checkpoint that this node goes on from could not be read as they were written. The next start has to look.
+/// Called on any thread with the corrupt pages of a checkpoint that this node depends on. The next start must verify that
+/// checkpoint.
 /// </param>
 internal sealed class CheckpointSource(CheckpointFiles files, IClock clock, INodeLog log, Action<ShardId, PageName[]> onDamage) : ITransferSource
 {
@@ -37,7 +37,8 @@ internal sealed class CheckpointSource(CheckpointFiles files, IClock clock, INod
     private Transfer? Open(ShardId shard, LogIndex atLeast, bool isForPeer)
     {
         if (files.OpenReader(shard) is not { } reader) return null;
-        // Who took over one of a cluster that has yet to begin would not know its members: the first entry names the next.
+        // A restored checkpoint has no membership, so a peer that installed it would not know the members. The cluster's first
+        // entry triggers a new checkpoint.
         if (reader.Info.Index >= atLeast && !reader.Info.IsRestored)
             return new Transfer(this, reader, Now + PinMicroseconds, isForPeer);
         reader.Dispose();
@@ -81,8 +82,8 @@ internal sealed class CheckpointSource(CheckpointFiles files, IClock clock, INod
     private void Tell(CheckpointReader reader, PageName[] damaged, bool isFirst)
     {
         ShardId shard = reader.Info.Shard;
-        if (isFirst) log.Error($"shard {shard}: read for a peer, checkpoint damaged: {reader.Damage}");
-        // Of one that only the reader keeps nobody depends on.
+        if (isFirst) log.Error($"shard {shard}: a read for a peer found a corrupt checkpoint: {reader.Damage}");
+        // The node does not depend on a checkpoint that only the reader retains.
         if (!Keeps(reader.Info)) return;
         onDamage(shard, damaged);
     }

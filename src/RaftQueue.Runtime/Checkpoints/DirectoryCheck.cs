@@ -7,12 +7,12 @@ using RaftQueue.Storage;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// What `raftqueue check DIR` does: every checksum of identity, hard state, log and checkpoints, and whether they belong together. Changes
-/// nothing; the node must be stopped.
+/// Implements <c>raftqueue check DIR</c>: verifies every checksum of the identity, hard state, log and checkpoints, and that they
+/// are consistent with each other. The check is read-only and requires the node to be stopped.
 /// </summary>
 public static class DirectoryCheck
 {
-    /// <summary>Reads everything. <paramref name="progress"/> is told what is read.</summary>
+    /// <summary>Reads the entire directory and reports each step to <paramref name="progress"/>.</summary>
     public static CheckReport Check(IDisk disk, string directory, Action<string> progress)
     {
         CheckReport storage = StorageCheck.Check(disk, directory, progress);
@@ -31,22 +31,23 @@ public static class DirectoryCheck
         problems.AddRange(report.Damage.Select(damage => $"{path}: {damage}"));
         if (report.DamageCount > report.Damage.Count) problems.Add($"{path}: and {report.DamageCount - report.Damage.Count} more");
         foreach (CheckpointInfo info in report.Checkpoints) notes.Add($"{path}: checkpoint at index {info.Index}");
-        if (report.WasFetching) notes.Add($"{path}: a peer's checkpoint was being fetched; the next start goes on with what is here of it");
+        if (report.WasFetching) notes.Add($"{path}: a peer's checkpoint was being fetched; the next start resumes the transfer");
         CheckMarks(disk, shardDirectory, problems);
 
         LogIndex newest = report.Checkpoints.Count == 0 ? LogIndex.Zero : report.Checkpoints.Max(info => info.Index);
         if (newest < log.FirstIndex.Previous)
         {
-            string what = newest == LogIndex.Zero ? "there is no checkpoint in front of it" : $"the newest checkpoint ends at {newest}";
+            string what = newest == LogIndex.Zero ? "no checkpoint precedes it" : $"the newest checkpoint ends at {newest}";
             problems.Add($"shard {log.Shard}: the log begins at {log.FirstIndex}, and {what}");
         }
         else if (report.DamageCount == 0 && CheckpointManifest.Read(disk, shardDirectory) is [{ } named, ..] && named.Index > newest)
         {
-            problems.Add($"{path}: the checkpoint at index {named.Index} is gone");
+            problems.Add($"{path}: the checkpoint at index {named.Index} is missing");
         }
         else if (newest > log.LastIndex)
         {
-            // Right after a checkpoint came from a peer. What else it can mean, nothing on this disk tells.
+            // This is normal right after a checkpoint was fetched from a peer. Other causes cannot be detected from this disk
+            // alone.
             notes.Add($"shard {log.Shard}: the log ends at {log.LastIndex}, before the newest checkpoint");
         }
     }
@@ -54,12 +55,12 @@ public static class DirectoryCheck
     private static void CheckMarks(IDisk disk, string shardDirectory, List<string> problems)
     {
         if (StateMark.Damaged.IsSet(disk, shardDirectory))
-            problems.Add($"{StateMark.Damaged.PathIn(shardDirectory)}: a page could not be read; the next start reads all");
+            problems.Add($"{StateMark.Damaged.PathIn(shardDirectory)}: a page could not be read; the next start reads all pages");
         if (StateMark.Repair.IsSet(disk, shardDirectory))
-            problems.Add($"{StateMark.Repair.PathIn(shardDirectory)}: the state is not the cluster's; the next start takes what differs from a peer");
+            problems.Add($"{StateMark.Repair.PathIn(shardDirectory)}: the state differs from the cluster's; the next start fetches the differing pages from a peer");
 
         if (ReplayMarker.Read(disk, shardDirectory) is { } again)
-            problems.Add($"{ReplayMarker.PathIn(shardDirectory, again)}: the state was in doubt; the next start applies the log again from there");
+            problems.Add($"{ReplayMarker.PathIn(shardDirectory, again)}: the state was in doubt; the next start replays the log from this index");
     }
 
     private static bool IsState(ReadOnlySpan<byte> rootPage, CheckpointInfo info, ShardId shard) =>

@@ -5,8 +5,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Makes a fetched checkpoint this node's own: its table written and everything durable first, then loaded, then taken over by
-/// the apply loop, which meanwhile stays below its index, and by consensus.
+/// Installs a checkpoint that was fetched from a peer. Its page table is written and everything is made durable, then the state
+/// is loaded and handed to Raft and to the apply loop, which stays below the checkpoint's index in the meantime.
 /// </summary>
 internal sealed class InstallCheckpointJob(
     NodeShared node,
@@ -39,7 +39,7 @@ internal sealed class InstallCheckpointJob(
             case Hold.Asked:
                 return nowMicroseconds + PollMicroseconds;
             case Hold.Refused:
-                // The log caught up while the checkpoint travelled.
+                // The log caught up while the checkpoint was being transferred.
                 transfer.End();
                 return ILoopBody.Never;
             default:
@@ -57,7 +57,7 @@ internal sealed class InstallCheckpointJob(
         }
     }
 
-    /// <summary>The pages are those of the state that was announced, and not of another shard or index.</summary>
+    /// <summary>Returns whether the pages hold the announced state rather than that of another shard or index.</summary>
     public static bool IsWhatItSays(CheckpointInstaller installer)
     {
         CheckpointInfo info = installer.Info!;
@@ -73,7 +73,7 @@ internal sealed class InstallCheckpointJob(
         files.Repaired(apply.Shard);
         (ShardState state, CheckpointInfo loaded) = ShardOpening.Load(file, files.StoreOptions(apply.Shard));
         node.Log.Info($"shard {apply.Shard}: checkpoint at index {loaded.Index} installed, {file.Pages} pages");
-        // The claim on the shard ends once the apply loop has changed over.
+        // The claim on the shard is released once the apply loop has switched to the new state.
         apply.Replica.Loop.Post(now => apply.Replica.Install(loaded, state, now));
         transfer.End(releasesClaim: false);
     }

@@ -4,20 +4,20 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// After a purge a node's checkpoint file becomes shorter with each checkpoint, and where nobody works there would be none: then this node asks
-/// for them. Not for ever, should the file not become shorter. Replica loop.
+/// Requests checkpoints while the checkpoint file is oversized. After a purge, the file shrinks with each checkpoint, but an idle
+/// cluster would not take any. It gives up if the file does not shrink. Used on the replica loop.
 /// </summary>
 internal sealed class LongFileWatch(ShardLink link)
 {
     private const int TimesState = 3;
     private const long GraceBytes = 64 << 20;
-    private const int Tries = 8; // what the file may take falls when the largest state is six checkpoints old
+    private const int Tries = 8; // the file's allowed size drops once the largest state is six checkpoints old
 
     private LogIndex _seen;
     private long _shortest = long.MaxValue;
     private int _tries;
 
-    /// <summary>Whether the file is far longer than the state, and checkpoints may help.</summary>
+    /// <summary>Returns whether the file is much larger than the state and another checkpoint may shrink it.</summary>
     public bool WantsCheckpoint()
     {
         long file = link.Checkpoint.FileBytes;

@@ -3,15 +3,17 @@ using RaftQueue.Storage;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>A data directory that is this node's, locked, recovered and ready to run on.</summary>
+/// <summary>This node's data directory after it has been locked and recovered.</summary>
 internal sealed record OpenedDirectory(
     IDisposable? Lock, WriteAheadLog Wal, CheckpointFiles Files, ShardOpening[] Shards, Incarnation Incarnation, ulong Boot) : IDisposable
 {
-    /// <summary>Recent entries in memory, of all shards together, and of one at least.</summary>
+    /// <summary>
+    /// The size of the cache of recent log entries for all shards together. The next constant is the minimum per shard.
+    /// </summary>
     private const long LogCacheBytes = 8 << 20;
     private const long LeastLogCacheBytes = 1 << 20;
 
-    /// <summary>Throws <see cref="NodeStartException"/> when the directory is not for this node.</summary>
+    /// <summary>Locks and recovers the directory. Throws <see cref="NodeStartException"/> if this node cannot use it.</summary>
     public static OpenedDirectory Open(NodeOptions options, NodeEnvironment environment)
     {
         IDisk disk = environment.Disk;
@@ -33,7 +35,7 @@ internal sealed record OpenedDirectory(
         }
     }
 
-    /// <summary>The directory's identity, made where it is new.</summary>
+    /// <summary>Opens the directory's identity, creating it in a new directory.</summary>
     public static NodeIdentity OpenIdentity(NodeOptions options, IDisk disk, IRandomSource random)
     {
         var configured = new NodeIdentity
@@ -46,7 +48,7 @@ internal sealed record OpenedDirectory(
         return NodeIdentityFile.Open(disk, options.DataDirectory, configured, random);
     }
 
-    /// <summary>The directory's log, made where there is none.</summary>
+    /// <summary>Opens the directory's log, creating it if it does not exist.</summary>
     public static WriteAheadLog OpenLog(NodeOptions options, IDisk disk, IClock clock)
     {
         var walOptions = new WalOptions
@@ -59,7 +61,9 @@ internal sealed record OpenedDirectory(
         return WriteAheadLog.Open(disk, clock, options.DataDirectory, walOptions);
     }
 
-    /// <summary>Closes all of it, of a start that failed. The parts of a node that runs close it themselves.</summary>
+    /// <summary>
+    /// Closes everything after a failed start. In a running node, the components close these resources themselves.
+    /// </summary>
     public void Dispose()
     {
         Wal.Dispose();
@@ -86,7 +90,7 @@ internal sealed record OpenedDirectory(
             }
 
             long took = environment.Clock.MonotonicMicroseconds - walOpened;
-            environment.Log.Info($"the log was opened in {(walOpened - began) / 1000} ms, the checkpoints in {took / 1000} ms");
+            environment.Log.Info($"opened the log in {(walOpened - began) / 1000} ms and the checkpoints in {took / 1000} ms");
             return directory;
         }
         catch

@@ -4,14 +4,15 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// An empty file beside a shard's checkpoint: the state was in doubt, and the next start applies the log again from the checkpoint at the
-/// index in its name, on which a majority had agreed. It stands until a majority agrees on a later one, so that it is done once.
+/// An empty file next to a shard's checkpoint, which indicates that the state was in doubt. The next start replays the log from
+/// the majority-agreed checkpoint whose index is in the file name. The file remains until a majority agrees on a later
+/// checkpoint, so that the replay is attempted only once.
 /// </summary>
 internal static class ReplayMarker
 {
     private const string Prefix = "again-";
 
-    /// <summary>The lowest index, or null when there is no such mark.</summary>
+    /// <summary>Returns the lowest marked index, or null if there is no marker.</summary>
     public static LogIndex? Read(IDisk disk, string shardDirectory) => disk.ListFiles(shardDirectory).Select(IndexIn).Min();
 
     /// <inheritdoc cref="StateMark.TryCreate"/>

@@ -7,13 +7,14 @@ using RaftQueue.Storage;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// What one shard starts from: the newest checkpoint that is whole, and the log behind it. Where only pages of the state are damaged the log is
-/// kept, and the node takes part in consensus as ever while the state comes from a peer. Consensus drops a log that does not go on where a
-/// checkpoint ends, and until a peer has brought it back to where it was the node votes only for who has all of that.
+/// Recovers a shard's starting point: the newest intact checkpoint and the log after it. If only state pages are corrupt, the log
+/// is kept and the node takes part in consensus normally while the state is fetched from a peer. Raft discards a log that does
+/// not continue from the checkpoint. Until a peer has brought the log back to its former end, the node votes only for candidates
+/// that have all of those entries.
 /// </summary>
 internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointFiles files, INodeLog nodeLog)
 {
-    private bool _isNotTheClusters; // what is stored here was found wrong, not damaged
+    private bool _isNotTheClusters; // the stored state has diverged, as opposed to being corrupt
 
     public ShardId Shard => shard;
 
@@ -23,21 +24,24 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
 
     public long LastStampMs { get; private set; }
 
-    /// <summary>The membership that the cluster was to begin with, when its first entry is not here yet.</summary>
+    /// <summary>The cluster's initial membership, if its first entry has not been stored here yet.</summary>
     public MembershipRecord? Bootstrap { get; private set; }
 
-    /// <summary>Where the log ended of a shard whose checkpoints are of no use, so that its state begins blank; else zero.</summary>
+    /// <summary>
+    /// The last log index if the shard's checkpoints are unusable and its state therefore starts empty; otherwise zero.
+    /// </summary>
     public LogIndex HeldUpTo { get; private set; }
 
     /// <summary>
-    /// Not null: the log is whole and begins behind this index, and the state in front of it is damaged. A peer's checkpoint from here on takes its place.
+    /// If not null, the log is intact and starts after this index, but the preceding state is corrupt. A peer's checkpoint at or
+    /// after this index replaces it.
     /// </summary>
     public LogIndex? StateNeeded { get; private set; }
 
-    /// <summary>Nothing was ever stored but, perhaps, the state of a backup.</summary>
+    /// <summary>Whether the shard has never stored anything, except possibly a restored backup.</summary>
     public bool IsBlank { get; private set; }
 
-    /// <summary>The root hash of that state; 0 where there is none.</summary>
+    /// <summary>The root hash of the restored state, or 0 if there is none.</summary>
     public ulong RestoredRoot { get; private set; }
 
     public static ShardOpening Open(ShardId shard, WriteAheadLog wal, CheckpointFiles files, INodeLog log)
@@ -47,7 +51,7 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
         return opening;
     }
 
-    /// <summary>The state of a checkpoint file's newest checkpoint, with what it is a checkpoint of. Reads few of its pages.</summary>
+    /// <summary>Loads the state and metadata of a file's newest checkpoint. Only a few pages are read.</summary>
     public static (ShardState State, CheckpointInfo Info) Load(CheckpointFile file, PageStoreOptions options)
     {
         PageStore pages = file.Load(options);
@@ -57,8 +61,8 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
         try
         {
             JobStore store = JobStore.Open(pages);
-            Invariant.That(store.AppliedIndex == info.Index && store.StateHash == info.StateHash, "a checkpoint is what it says");
-            _ = store.NextDueMs; // the loops ask for it before they run: if its page is damaged, now is the time to find out
+            Invariant.That(store.AppliedIndex == info.Index && store.StateHash == info.StateHash, "a checkpoint's state matches its metadata");
+            _ = store.NextDueMs; // the loops read this before they run, so detect a corrupt page now
             return (new ShardState(pages, store, membership), info);
         }
         catch
@@ -77,12 +81,12 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
     private void Run()
     {
         RecoveredShard recovered = wal.Recovered(shard);
-        if (recovered.DamageReport is { } report) nodeLog.Error($"shard {shard}: the log is damaged: {report}");
+        if (recovered.DamageReport is { } report) nodeLog.Error($"shard {shard}: the log is corrupt: {report}");
         if (recovered.HardState is null)
         {
             nodeLog.Error(
-                $"shard {shard}: both copies of the hard state are damaged: what this node promised is unknown, so it takes no part."
-                + " Stop it, move its data directory away and start it with an empty one: it joins again by itself");
+                $"shard {shard}: both copies of the hard state are corrupt. This node's term and vote are unknown, so it cannot take part in consensus."
+                + " Stop it, move its data directory aside and start it with an empty one; it then rejoins automatically");
         }
 
         files.Disk.CreateDirectory(files.DirectoryOf(shard));
@@ -112,7 +116,7 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
         PageStoreOptions options = files.StoreOptions(shard);
         if (StateMark.Repair.IsSet(files.Disk, files.DirectoryOf(shard)))
         {
-            nodeLog.Error($"shard {shard}: what is stored here is not the cluster's state; it comes from the log or a peer");
+            nodeLog.Error($"shard {shard}: the stored state differs from the cluster's; it will be rebuilt from the log or a peer");
             _isNotTheClusters = true;
             file.Disown(isOnlyDamaged: false);
             files.SetNeedsRepair(shard);
@@ -120,14 +124,14 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
         else
         {
             if (files.Begin(shard, WhereTheLogBegins(file)))
-                nodeLog.Warning($"shard {shard}: the state was in doubt: the log is applied again from {file.Newest?.Index ?? LogIndex.Zero}");
+                nodeLog.Warning($"shard {shard}: the state was in doubt; replaying the log from {file.Newest?.Index ?? LogIndex.Zero}");
             if (StateMark.Damaged.IsSet(files.Disk, files.DirectoryOf(shard))) VerifyAll(file);
             CheckpointInfo? info = TryLoad(file, options);
-            foreach (CheckpointDamage damage in file.Damage) nodeLog.Error($"shard {shard}: checkpoint damaged: {damage}");
+            foreach (CheckpointDamage damage in file.Damage) nodeLog.Error($"shard {shard}: corrupt checkpoint: {damage}");
             if (info is not null) return info;
             if (file.Damage.Count > 0)
             {
-                nodeLog.Error($"shard {shard}: no checkpoint is whole; what is damaged comes from a peer");
+                nodeLog.Error($"shard {shard}: no checkpoint is intact; the corrupt pages will be fetched from a peer");
                 file.Disown(isOnlyDamaged: true);
                 files.SetNeedsRepair(shard);
             }
@@ -138,8 +142,9 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
     }
 
     /// <summary>
-    /// What the log goes on from though that is damaged or gone: for consensus it is enough to know which entry that is. Else entries that only this
-    /// node and another damaged one have acknowledged would be lost. Null: there is no such, or all of the log is here to be applied again.
+    /// Returns the metadata of the corrupt or missing checkpoint from which the log continues, which is all that Raft needs to
+    /// keep the log. Otherwise entries acknowledged only by this node and another corrupt node would be lost. Returns null if no
+    /// checkpoint matches, or if the complete log is available for replay.
     /// </summary>
     private CheckpointInfo? KeepLog(IStoredLog log)
     {
@@ -158,12 +163,15 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
     private static MembershipRecord? MembershipOf(CheckpointInfo info) =>
         MembershipRecord.TryDecode(info.Membership, out MembershipRecord? membership) ? membership : null;
 
-    /// <summary>The oldest state here from which the log goes on. Log is only given up behind a state on which a majority agreed.</summary>
+    /// <summary>
+    /// Returns the index of the oldest local state from which the log continues. The log is truncated only up to a state that a
+    /// majority agreed on.
+    /// </summary>
     private LogIndex WhereTheLogBegins(CheckpointFile file)
     {
         IStoredLog log = wal.Log(shard);
         if (file.Newest is not { } newest) return LogIndex.Zero;
-        if (log.LastIndex < newest.Index) return newest.Index; // it begins anew behind this one
+        if (log.LastIndex < newest.Index) return newest.Index; // the log restarts after this checkpoint
         if (log.FirstIndex == LogIndex.Zero.Next) return LogIndex.Zero;
         return file.Older is { } older && log.FirstIndex <= older.Index.Next ? older.Index : newest.Index;
     }
@@ -179,7 +187,7 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
             }
             catch (CheckpointDamagedException)
             {
-                // One of the few pages that opening reads. Now all of them are read, and what is damaged is dropped.
+                // One of the few pages read during loading is corrupt. Verify all pages and drop the corrupt checkpoints.
                 VerifyAll(file);
             }
         }
@@ -187,10 +195,10 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
         return null;
     }
 
-    /// <summary>Reads every page and drops the checkpoints that have a damaged one.</summary>
+    /// <summary>Reads every page and drops the checkpoints that contain a corrupt one.</summary>
     private void VerifyAll(CheckpointFile file)
     {
-        nodeLog.Warning($"shard {shard}: a page could not be read before: every page is read now");
+        nodeLog.Warning($"shard {shard}: a page could not be read earlier; verifying all pages");
         try
         {
             if (file.Newest is not null) file.Verify();
@@ -198,7 +206,7 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
         }
         catch (CheckpointDamagedException exception)
         {
-            nodeLog.Error($"shard {shard}: none is whole", exception);
+            nodeLog.Error($"shard {shard}: every checkpoint failed verification", exception);
         }
 
         files.AllRead(shard);

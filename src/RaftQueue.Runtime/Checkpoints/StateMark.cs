@@ -3,21 +3,26 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// An empty file beside a shard's checkpoint that tells the next start not to trust it. It takes no room on the disk, and stands until a
-/// checkpoint that is known to be whole and the cluster's is the newest.
+/// An empty file next to a shard's checkpoint, which warns the next start not to trust the checkpoint. It needs no data blocks,
+/// and remains until the newest checkpoint is known to be intact and to match the cluster's state.
 /// </summary>
 internal sealed class StateMark(string name)
 {
     /// <summary>
-    /// A page of this checkpoint could not be read as it was written: every page is read before one is used, and when one is
-    /// damaged the node goes on from the checkpoint before, or from a peer's.
+    /// A page of the checkpoint was corrupt. The next start verifies every page before using any, and falls back to the previous
+    /// checkpoint or a peer's if it finds corruption.
     /// </summary>
     public static StateMark Damaged { get; } = new("damaged");
 
-    /// <summary>The state in this directory is not the cluster's: it is not used until a peer's has taken its place.</summary>
+    /// <summary>
+    /// The state in this directory differs from the cluster's and must not be used until a peer's state has replaced it.
+    /// </summary>
     public static StateMark Repair { get; } = new("repair");
 
-    /// <summary>Makes an empty file. False when the disk has no room for the name. Any other failure throws, and the process must stop.</summary>
+    /// <summary>
+    /// Creates an empty file. Returns false if the disk is too full for the directory entry. Any other failure throws, and the
+    /// process must then stop.
+    /// </summary>
     public static bool TryCreate(IDisk disk, string directory, string name)
     {
         IDiskFile file;

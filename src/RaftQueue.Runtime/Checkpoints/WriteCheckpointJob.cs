@@ -5,23 +5,23 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Writes one checkpoint and, once the node's own log is durable to its index, makes it the newest. The log is then needed
-/// only from the checkpoint before it, which stays usable should the newest turn out damaged. Were it the newest earlier, nothing that was
-/// promised would be lost, but a power loss could end the log short of it: it would begin anew behind the newest, and the one before
-/// would lead nowhere.
+/// Writes a checkpoint and commits it once the local log is durable up to its index. The log is then needed only from the
+/// previous checkpoint, which remains usable if the new one turns out to be corrupt. Committing earlier would lose no
+/// acknowledged data, but after a power loss the log could end before the new checkpoint. The log would then restart after that
+/// checkpoint, which would make the previous one useless.
 /// </summary>
 internal sealed class WriteCheckpointJob(
     NodeShared node, CheckpointLoop loop, ReplicaLoop replicas, CheckpointFiles files, FrozenPages frozen) : ICheckpointJob
 {
     private const long LogPollMicroseconds = 2_000;
     private const long MostRestMicroseconds = 500_000;
-    private const int RestTimes = 3; // as long as it worked
+    private const int RestTimes = 3; // pause for this multiple of the time spent working
     private const int SegmentsInHaste = 6;
 
     private CheckpointWriter? _writer;
     private long _began;
     private long _took;
-    private long _logged = -1; // when the last slice ended
+    private long _logged = -1; // the number of logged entries when the last slice ended
     private bool _isTrimming;
 
     public long RunSlice(long nowMicroseconds)
@@ -41,17 +41,17 @@ internal sealed class WriteCheckpointJob(
             if (node.Wal.DurableIndex(shard) < frozen.Info.Index) return nowMicroseconds + LogPollMicroseconds;
             _writer.Commit();
             if (!CheckpointManifest.TryAdd(files, shard, frozen.Info))
-                node.Log.Warning($"shard {shard}: the disk has no room for {CheckpointManifest.PathIn(files.DirectoryOf(shard))}: should the checkpoints be lost, the log is too");
+                node.Log.Warning($"shard {shard}: no disk space for {CheckpointManifest.PathIn(files.DirectoryOf(shard))}; if the checkpoints are lost, the log will be lost too");
             files.Repaired(shard);
             Committed(file, shard);
             _writer.Dispose();
-            // What is left is done before the next job: the next position need not be skipped for it.
+            // Release the claim now. Trimming finishes before the next job runs, so the next checkpoint need not be skipped.
             loop.End(shard);
             _isTrimming = true;
             return TrimSlice(file, nowMicroseconds);
         }
 
-        node.Log.Warning($"shard {shard}: no checkpoint at {frozen.Info.Index}: {_writer.Outcome}");
+        node.Log.Warning($"shard {shard}: could not write the checkpoint at {frozen.Info.Index}: {_writer.Outcome}");
         _writer.Dispose();
         loop.End(shard);
         return ILoopBody.Never;
@@ -61,14 +61,14 @@ internal sealed class WriteCheckpointJob(
     {
         if (file.ForgetFree()) return RestUntil(nowMicroseconds);
         if (file.Trim()) return RestUntil(nowMicroseconds);
-        if (file.ReserveAhead()) return nowMicroseconds; // one extent a call
+        if (file.ReserveAhead()) return nowMicroseconds; // one extent per call
         Tell(file);
         return ILoopBody.Never;
     }
 
     /// <summary>
-    /// A disk that takes long for a slice has others to serve, the log's fsync above all: the writer rests three times as long as it worked. Not
-    /// while nobody uses the log, nor while it waits for this checkpoint to be able to give up its segments.
+    /// Throttles the writer by pausing three times as long as the slice took, which leaves a slow disk to other users, above all
+    /// the log's fsync. There is no pause while the log is idle or is waiting for this checkpoint to release its segments.
     /// </summary>
     private long RestUntil(long beganMicroseconds)
     {
@@ -80,7 +80,7 @@ internal sealed class WriteCheckpointJob(
         return now + Math.Min(RestTimes * (now - beganMicroseconds), MostRestMicroseconds);
     }
 
-    /// <summary>Of all shards: they share the log.</summary>
+    /// <summary>Returns the total for all shards, because they share the log.</summary>
     private long LoggedEntries() =>
         Enumerable.Range(0, node.Options.Shards).Sum(shard => node.Wal.DurableIndex(new ShardId((ushort)shard)).Value);
 
@@ -96,7 +96,7 @@ internal sealed class WriteCheckpointJob(
         Tell(file);
         ulong root = _writer!.RootHash;
         replicas.Post(_ => replicas.Hashes.HasCheckpoint(replicas.Shard(shard), frozen.Info.Index, root));
-        if (file.Older is not { IsRestored: false } older) return; // no log stands in front of a restored one
+        if (file.Older is not { IsRestored: false } older) return; // no log precedes a restored checkpoint
         bool decoded = MembershipRecord.TryDecode(older.Membership, out MembershipRecord? membership);
         Invariant.That(decoded, "a checkpoint holds the membership of its index");
         replicas.Post(_ =>

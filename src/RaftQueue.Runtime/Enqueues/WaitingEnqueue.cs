@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// An enqueue whose command is not sent before the state of its node shows room in the queue. Found: there is room, or the command
-/// need not wait for any. Apply loop.
+/// An enqueue whose command is held back until the local state shows capacity in the queue. The outcome is "found" if there is
+/// capacity or the command needs none. Used on the apply loop.
 /// </summary>
 internal sealed class WaitingEnqueue(
     ShardId shard,
@@ -16,10 +16,10 @@ internal sealed class WaitingEnqueue(
     CancellationToken callerGone)
     : PendingUserRead(shard, arrivedMicroseconds, completion)
 {
-    /// <summary>Its name, in UTF-8.</summary>
+    /// <summary>The queue name in UTF-8.</summary>
     public byte[] Queue => queue;
 
-    /// <summary>New ones: a job whose unique key is held needs no room.</summary>
+    /// <summary>The number of new jobs. A job whose unique key is already held needs no capacity.</summary>
     public int Jobs { get; private set; }
 
     public override void Execute(ShardApply apply)

@@ -4,15 +4,17 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Enqueues of this node's users that wait for room in queues of one shard (<c>onFull: wait</c>), in no order. From one look at the
-/// queues to the next no more are let go than there was room for: thousands that wait do not all try for one place. Apply loop.
+/// This node's enqueues that wait for capacity in one shard's queues (<c>onFull: wait</c>), in no particular order. Between two
+/// checks, no more jobs are released than there was capacity for, so that thousands of waiters do not compete for one free slot.
+/// Used on the apply loop.
 /// </summary>
 internal sealed class WaitingEnqueues(ShardApply apply)
 {
     private const long PauseMicroseconds = 10_000;
 
     private readonly List<WaitingEnqueue> _waiting = [];
-    private readonly Dictionary<byte[], long> _room = new(QueueNameComparer.Instance); // at the last look, without what was let go since
+    // capacity at the last check, minus the jobs released since
+    private readonly Dictionary<byte[], long> _room = new(QueueNameComparer.Instance);
     private long _lookAt;
     private bool _endsWaits;
 
@@ -21,10 +23,10 @@ internal sealed class WaitingEnqueues(ShardApply apply)
         if (!TryLetGo(enqueue)) _waiting.Add(enqueue);
     }
 
-    /// <summary>The node stops: from now on nothing waits for long.</summary>
+    /// <summary>Ends current and future waits promptly, because the node is stopping.</summary>
     public void EndWaits() => _endsWaits = true;
 
-    /// <summary>Returns when to look again, monotonic microseconds.</summary>
+    /// <summary>Releases or expires waiting enqueues. Returns the time of the next check in monotonic microseconds.</summary>
     public long Serve(long nowMicroseconds)
     {
         if (nowMicroseconds >= _lookAt)

@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>The round after which "nothing to be had" may be said.</summary>
+/// <summary>The leadership confirmation that must complete before an empty lease response may be sent.</summary>
 internal sealed class EmptyLeaseConfirmation(ShardApply shard, LeaseWaiter waiter, long arrivedMicroseconds)
     : PendingRead(shard.Shard, arrivedMicroseconds)
 {
@@ -12,7 +12,9 @@ internal sealed class EmptyLeaseConfirmation(ShardApply shard, LeaseWaiter waite
     public override void Undecided() => shard.Post(() => shard.Leases.Unconfirmed(waiter));
 }
 
-/// <summary>The leader's "nothing to be had", told once this node has applied what the leader had when it said so.</summary>
+/// <summary>
+/// Delivers the leader's empty lease response once this node has applied the index at which the leader produced it.
+/// </summary>
 internal sealed class EmptyLeaseAnswer(NodeShared node, PendingRequest request, LogIndex index)
     : PendingRead(request.Shard, request.ArrivedMicroseconds)
 {
@@ -21,7 +23,7 @@ internal sealed class EmptyLeaseAnswer(NodeShared node, PendingRequest request, 
         if (node.Replies.TryTake(request)) request.Complete(CommandOutcome.Applied(Shard, index, ResultCode.Empty, default));
     }
 
-    /// <summary>The node stops, and whoever waits is answered with all others.</summary>
+    /// <summary>Does nothing, because the node is stopping and completes this request along with all other open ones.</summary>
     public override void Undecided()
     {
     }

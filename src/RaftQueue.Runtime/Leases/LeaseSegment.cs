@@ -2,5 +2,8 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>A run of a lease request's queues that live in one shard, as the body of a lease command, which stays as it is until the request is answered.</summary>
+/// <summary>
+/// Consecutive queues of a lease request that belong to one shard, encoded as a lease command. The body must not change until the
+/// request completes.
+/// </summary>
 public readonly record struct LeaseSegment(ShardId Shard, ReadOnlyMemory<byte> Body);

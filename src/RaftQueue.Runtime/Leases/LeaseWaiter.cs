@@ -18,65 +18,70 @@ internal sealed class LeaseWaiter
 
     public required ReadOnlyMemory<byte> Body { get; init; }
 
-    /// <summary>One in each of its queues, in the order of its wishes.</summary>
+    /// <summary>The request's node in the wait list of each of its queues, in order of preference.</summary>
     public required LinkedListNode<LeaseWaiter>[] Places { get; init; }
 
     public required int MaxJobs { get; init; }
 
     public required long PullAheadMs { get; init; }
 
-    /// <summary>Its idempotency key: it may be the repeat of one that was granted. Null for none.</summary>
+    /// <summary>The idempotency key, or null. A request with a key may be a retry of one that was already granted.</summary>
     public required UInt128? Key { get; init; }
 
     public required long WaitUntilMicroseconds { get; init; }
 
-    /// <summary>Its lease command is on its way through the log.</summary>
+    /// <summary>Whether the lease command has been proposed but not yet applied.</summary>
     public bool InFlight { get; set; }
 
-    /// <summary>The queue whose jobs it counts on while in flight.</summary>
+    /// <summary>The queue whose jobs the command in flight expects to lease.</summary>
     public WaitingQueue? InFlightQueue { get; set; }
 
-    /// <summary>Among those that pull jobs ahead of their time.</summary>
+    /// <summary>The node in the list of requests that pull jobs ahead of their due time.</summary>
     public LinkedListNode<LeaseWaiter>? PlaceAhead { get; set; }
 
-    /// <summary>Among those with the same idempotency key.</summary>
+    /// <summary>The node in the list of requests with the same idempotency key.</summary>
     public LinkedListNode<LeaseWaiter>? PlaceOfKey { get; set; }
 
-    /// <summary>About what it takes in memory, its queues' own not counted.</summary>
+    /// <summary>The approximate memory used by the request, excluding its queues.</summary>
     public int Bytes => OwnBytes + Body.Length + (Places.Length * PlaceBytes) + (Key is null ? 0 : KeyBytes);
 
-    /// <summary>A confirmation round for its empty answer is under way.</summary>
+    /// <summary>Whether a confirmation round for the empty response is in progress.</summary>
     public bool Confirming { get; set; }
 
-    /// <summary>Its wait was over while its command was under way: should that come back empty, it is answered.</summary>
+    /// <summary>
+    /// Whether the wait expired while the command was in flight. The request then completes if the command returns no jobs.
+    /// </summary>
     public bool IsDue { get; set; }
 
     /// <summary>
-    /// Until when its empty response may be delayed for permits from another shard; null before the first delay.
+    /// The time until which the empty response may be delayed for permits from another shard, or null before the first delay.
     /// </summary>
     public long? PermitDeadlineMicroseconds { get; set; }
 
-    /// <summary>Its caller is gone, and its command is still under way.</summary>
+    /// <summary>Whether the caller left while the command was in flight.</summary>
     public bool IsCancelled { get; set; }
 
-    /// <summary>Answered or forgotten.</summary>
+    /// <summary>Whether the request has been completed or removed.</summary>
     public bool IsOver { get; set; }
 }
 
-/// <summary>The lease requests that wait for jobs of one queue, in order of arrival. Each keeps its places, so that leaving costs the same however many wait.</summary>
-/// <param name="name">The queue's, in UTF-8.</param>
+/// <summary>
+/// The lease requests that wait for jobs of one queue, in arrival order. Each request holds its list nodes, so removal takes
+/// constant time.
+/// </summary>
+/// <param name="name">The queue name in UTF-8.</param>
 internal sealed class WaitingQueue(byte[] name) : LinkedList<LeaseWaiter>
 {
-    /// <summary>What one takes beside its name, in bytes.</summary>
+    /// <summary>The memory used by an instance, excluding its name, in bytes.</summary>
     public const int Bytes = 200;
 
     public byte[] Name => name;
 
-    /// <summary>Jobs that commands under way count on. They may take fewer, or others.</summary>
+    /// <summary>The number of jobs that commands in flight expect to lease. They may lease fewer or different jobs.</summary>
     public long InFlightJobs { get; set; }
 }
 
-/// <summary>Queue names as bytes, found by a span of them.</summary>
+/// <summary>Compares queue names as bytes and supports lookup by span.</summary>
 internal sealed class QueueNameComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 {
     public static readonly QueueNameComparer Instance = new();

@@ -8,10 +8,11 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The lease requests that wait for jobs, on the leader of one shard, in order of arrival. Waiting writes nothing to the log. When a queue gets
-/// jobs, as many of its requests are proposed as there are jobs. A request that was proposed and got none keeps its place. Whenever a proposed request
-/// has been applied its queue is looked at again, because it may have left jobs. A request whose wait is over is answered with no jobs, after a round
-/// of heartbeats has confirmed the leader and if its queues are still empty at the index of that round. Used by the apply loop only.
+/// The lease requests that wait for jobs on a shard's leader, in arrival order. Waiting writes nothing to the log. When a queue
+/// receives jobs, enough requests are proposed to lease them. A proposed request that gets no jobs keeps its position. Whenever a
+/// proposed request has been applied, its queue is checked again because jobs may be left. A request whose wait has expired gets
+/// an empty response after a heartbeat round has confirmed the leadership, provided that its queues are still empty at that
+/// round's index. Used only on the apply loop.
 /// </summary>
 internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared node)
 {
@@ -21,10 +22,12 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     private const long PermitCheckMicroseconds = 2_000;
     private const long MaxPermitWaitMicroseconds = 1_000_000;
 
-    /// <summary>A longer lease command names many queues.</summary>
+    /// <summary>A lease command longer than this is considered to list many queues.</summary>
     private const int ManyQueuesBytes = 1024;
 
-    /// <summary>At how many queues one look for jobs to pull ahead goes by, so that it takes a few ms at most.</summary>
+    /// <summary>
+    /// The maximum number of queues visited in one pull-ahead scan, which keeps a scan within a few milliseconds.
+    /// </summary>
     private const int QueuesInALook = 20_000;
 
     private readonly Dictionary<(Incarnation Origin, ulong Number), LeaseWaiter> _byRequest = [];
@@ -44,7 +47,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
 
     public int Count => _byRequest.Count;
 
-    /// <summary>About what they take in memory.</summary>
+    /// <summary>The approximate memory used by the waiting requests.</summary>
     public long Bytes { get; private set; }
 
     public void LeadershipChanged(Term term, LeaderClock clock)
@@ -52,7 +55,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         if (term == _term) return;
         _term = term;
         _clock = clock;
-        // The requests that wait here are sent to the new leader by their nodes; answers come from there.
+        // The origin nodes resend these requests to the new leader, which responds to them.
         foreach (LeaseWaiter waiter in _byRequest.Values) waiter.IsOver = true;
         _byRequest.Clear();
         _byQueue.Clear();
@@ -76,7 +79,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
 
         if (_byRequest.TryGetValue((origin, number), out LeaseWaiter? known))
         {
-            // A repeat: the caller's wait may be over by now.
+            // This is a resent request, whose wait may have been shortened.
             _byDeadline.Add(known, Math.Min(waitUntilMicroseconds, known.WaitUntilMicroseconds));
             return;
         }
@@ -104,7 +107,9 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         foreach (LinkedListNode<LeaseWaiter> place in waiter.Places) RenewReservation(QueueOf(place));
     }
 
-    /// <summary>Those that name many queues leave a quarter to all others.</summary>
+    /// <summary>
+    /// Returns whether another request fits. Requests that list many queues must leave a quarter of the memory for the others.
+    /// </summary>
     private bool HasRoomFor(int bodyBytes)
     {
         long mostBytes = node.Options.MaxLeaseWaiterBytes;
@@ -112,30 +117,34 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         return _byRequest.Count < node.Options.MaxLeaseWaiters && loop.WaitingLeaseBytes + bodyBytes <= mostBytes;
     }
 
-    /// <summary>The caller has left.</summary>
+    /// <summary>Cancels a request whose caller has left.</summary>
     public void Cancel(Incarnation origin, ulong number)
     {
         if (!_byRequest.TryGetValue((origin, number), out LeaseWaiter? waiter)) return;
-        // A repeat under its key has to wait for a command that is under way.
+        // Keep a request in flight, because a retry with the same key must wait for its command.
         if (waiter.InFlight) waiter.IsCancelled = true;
         else Forget(waiter);
     }
 
-    /// <summary>The node is not connected any more: grants for it might not arrive.</summary>
+    /// <summary>Removes the requests of a disconnected node, because grants might not reach it.</summary>
     public void ForgetFrom(NodeId originNode)
     {
         List<LeaseWaiter> gone = [.. _byRequest.Values.Where(waiter => waiter.OriginNode == originNode)];
         foreach (LeaseWaiter waiter in gone) Forget(waiter);
     }
 
-    /// <summary>An entry was applied: requests that were granted jobs are done, the others keep their places, and queues may have new jobs.</summary>
+    /// <summary>
+    /// Processes an applied entry. Requests that were granted jobs are finished, the others keep their positions, and queues with
+    /// new jobs are woken.
+    /// </summary>
     public void Applied(ApplyOutput output)
     {
         if (_byRequest.Count == 0) return;
         foreach (GrantOutcome grant in output.Grants)
         {
             if (_byRequest.TryGetValue((grant.Origin, grant.RequestNumber), out LeaseWaiter? waiter)) Landed(waiter, grant.Code);
-            else if (grant.Code == ResultCode.Ok) _wokenRepeats.UnionWith(_byKey.Values); // under whichever key
+            // the key is unknown, so wake all of them
+            else if (grant.Code == ResultCode.Ok) _wokenRepeats.UnionWith(_byKey.Values);
         }
 
         foreach (byte[] name in output.QueueWakes)
@@ -145,8 +154,9 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// A checkpoint took the place of entries, which a leader whose apply is far behind can meet as well: it is not known which queues these woke,
-    /// or what became of the commands among them. A node that is granted jobs twice gives one grant back.
+    /// Handles a checkpoint that replaced unapplied entries, which can happen even on a leader whose apply loop is far behind. It
+    /// is unknown which queues those entries woke and how their lease commands ended, so everything is retried. A node that is
+    /// granted jobs twice revokes one grant.
     /// </summary>
     public void StateReplaced()
     {
@@ -159,7 +169,9 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         _wokenRepeats.UnionWith(_byKey.Values);
     }
 
-    /// <summary>Proposes the requests that can be granted jobs, and answers those whose wait is over; returns when to look again.</summary>
+    /// <summary>
+    /// Proposes the requests that can be granted jobs and completes the expired ones. Returns the time of the next check.
+    /// </summary>
     public long Serve(long nowMicroseconds)
     {
         if (_byRequest.Count == 0) return long.MaxValue;
@@ -178,7 +190,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         return Math.Min(next, _byDeadline.Next);
     }
 
-    /// <summary>The round for an empty answer was confirmed, and the state is new enough.</summary>
+    /// <summary>Called when the round for an empty response has been confirmed and the state has reached its index.</summary>
     public void Confirmed(LeaseWaiter waiter, LogIndex index)
     {
         waiter.Confirming = false;
@@ -200,7 +212,9 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         NodeMessageCodec.Send(node, waiter.OriginNode, apply.Shard, NodeMessageKind.LeaseEmpty, waiter.Number, (ulong)index.Value);
     }
 
-    /// <summary>No leader confirmed the empty answer in time: it is tried again while this node leads.</summary>
+    /// <summary>
+    /// Called when the empty response was not confirmed in time. It is retried as long as this node is the leader.
+    /// </summary>
     public void Unconfirmed(LeaseWaiter waiter)
     {
         waiter.Confirming = false;
@@ -221,7 +235,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         for (int i = 0; i < waiter.Places.Length; i++)
         {
             bool isRead = queues.TryReadString(out ReadOnlySpan<byte> name);
-            Invariant.That(isRead, "a lease command that was read has its queues");
+            Invariant.That(isRead, "a parsed lease command contains its queue names");
             waiter.Places[i] = QueueOf(name).AddLast(waiter);
         }
 
@@ -245,7 +259,10 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         loop.WaitingLeaseBytes += bytes;
     }
 
-    /// <summary>A command came back. One that came too late is looked at again: what has come to its queues meanwhile passed it by.</summary>
+    /// <summary>
+    /// Handles an applied lease command. If it got no jobs, its queues are checked again, because the request was skipped for
+    /// jobs that arrived while it was in flight.
+    /// </summary>
     private void Landed(LeaseWaiter waiter, ResultCode code)
     {
         if (code == ResultCode.Ok && waiter.PlaceOfKey is { } place) _wokenRepeats.Add(place.List!);
@@ -307,7 +324,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Permits stay reserved only while the log shows that a worker asks, so a request is proposed even without a job for it.
+    /// Permits stay reserved only while the log shows demand from a worker, so a request is proposed even if no job is available
+    /// for it.
     /// </summary>
     private void RenewReservation(WaitingQueue queue)
     {
@@ -331,7 +349,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         }
     }
 
-    /// <summary>The first request under a key was granted: its repeats that wait here are told the same.</summary>
+    /// <summary>Proposes the waiting retries of a granted request, so that they receive the same result.</summary>
     private void WakeRepeats(LinkedList<LeaseWaiter> repeats)
     {
         foreach (LeaseWaiter waiter in repeats)
@@ -341,8 +359,9 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Commands came back: what they did not take is free for the next in the order of arrival. The first that finds nothing ends it, so that
-    /// an entry costs no walk over all requests; those for other queues are looked at within 10 ms.
+    /// Offers the jobs that applied commands did not lease to the next requests in arrival order. It stops at the first request
+    /// that finds nothing, so that an entry does not cost a scan of all requests. Requests for other queues are checked within 10
+    /// ms.
     /// </summary>
     private void WakePullingAhead()
     {
@@ -364,7 +383,9 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         return _pullAheadCheckedAt + PullAheadCheckMicroseconds;
     }
 
-    /// <summary>Whose jobs have come within reach. Those that were not come to this time are first the next time.</summary>
+    /// <summary>
+    /// Proposes the requests whose pull-ahead window now includes a job. The next scan resumes where this one stopped.
+    /// </summary>
     private void LookAhead()
     {
         LinkedListNode<LeaseWaiter>? at = _lookAheadFrom ?? _pullingAhead.First;
@@ -378,11 +399,14 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Sends the lease command on its way if one of its queues has a job that no earlier one is about to take, or if its idempotency key
-    /// is known: then apply tells what the first one got.
+    /// Proposes the lease command if one of its queues has a job that no earlier command is about to lease, or if its idempotency
+    /// key is known, in which case applying it returns the original result.
     /// </summary>
-    /// <param name="waiter">Has no command under way.</param>
-    /// <param name="isLast">Its wait is over: what others under way may take they may leave as well, so its own command decides.</param>
+    /// <param name="waiter">A request with no command in flight.</param>
+    /// <param name="isLast">
+    /// Whether the wait has expired. Commands in flight may leave jobs unleased, so they are ignored and this request's own
+    /// command decides.
+    /// </param>
     private bool TryPropose(LeaseWaiter waiter, bool isLast = false)
     {
         bool isRepeat = waiter.PlaceOfKey is { } own && (IsRemembered(waiter) || (isLast && own.List!.Any(other => other.InFlight)));
@@ -403,7 +427,9 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         return false;
     }
 
-    /// <summary>The command goes into the next entry. A request that waited on an earlier leadership of this node has registered anew.</summary>
+    /// <summary>
+    /// Adds the command to the next entry. It is dropped if the term has changed, because the request then registers again.
+    /// </summary>
     private void Propose(LeaseWaiter waiter, Term term)
     {
         ShardReplica replica = apply.Replica;
@@ -418,15 +444,19 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
 
     private long Available(WaitingQueue queue) => apply.Store.LeasableCount(queue.Name) - queue.InFlightJobs;
 
-    /// <summary>Whether the queue has a job for it beside so many that others take.</summary>
+    /// <summary>
+    /// Returns whether the queue has a job for the request after <paramref name="taken"/> jobs go to other requests.
+    /// </summary>
     private bool CanLease(LeaseWaiter waiter, WaitingQueue queue, long taken)
     {
-        // The state's time is that of its last entry; the horizon moves on with the clock meanwhile.
+        // The state's time is that of its last entry, but the pull-ahead horizon advances with the clock.
         long sinceLastEntry = waiter.PullAheadMs == 0 ? 0 : Math.Max(0, _clock!.NowMs - apply.Store.LastTimestampMs);
         return apply.Store.CanLease(queue.Name, waiter.PullAheadMs + sinceLastEntry, taken);
     }
 
-    /// <summary>What it counted on and did not take is there for others.</summary>
+    /// <summary>
+    /// Clears the in-flight state and makes the jobs that the command did not lease available to other requests.
+    /// </summary>
     private void Land(LeaseWaiter waiter)
     {
         if (!waiter.InFlight) return;
@@ -439,14 +469,14 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     private void Confirm(LeaseWaiter waiter, long nowMicroseconds)
     {
         if (waiter.Confirming) return;
-        // Its command decides; should that come back empty, the wait is over then.
+        // A command in flight decides the outcome. If it returns no jobs, the wait ends then.
         waiter.IsDue = waiter.InFlight;
         if (waiter.IsDue) return;
         waiter.Confirming = true;
         apply.Replica.Loop.Post(_ => apply.Replica.Reads.Add(new EmptyLeaseConfirmation(apply, waiter, nowMicroseconds)));
     }
 
-    /// <summary>A request whose wait is over still gets the permits that another shard is about to lend for its jobs.</summary>
+    /// <summary>Delays an expired request if another shard is about to lend permits for its jobs.</summary>
     private bool TryAwaitPermits(LeaseWaiter waiter, long nowMicroseconds)
     {
         if (waiter.InFlight || nowMicroseconds >= waiter.PermitDeadlineMicroseconds) return false;

@@ -4,10 +4,10 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>Turns the result of a lease command into the command that takes the leases back.</summary>
+/// <summary>Converts the result of a lease command into a command that revokes its leases.</summary>
 internal static class RevokeBody
 {
-    /// <summary>Null when the result holds no grant.</summary>
+    /// <summary>Returns the command body, or null if the result contains no grant.</summary>
     public static byte[]? FromLeaseResult(ReadOnlySpan<byte> result)
     {
         if (!CommandResultReader.TryRead(result, out CommandResultReader reader)) return null;

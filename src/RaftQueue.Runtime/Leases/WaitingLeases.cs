@@ -6,18 +6,18 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Tells who waits for jobs. Each node knows the lease requests of its own clients, whichever leader they wait at, and asks the others for theirs.
-/// Safe from any thread.
+/// Collects the lease requests that are waiting for jobs across the cluster. Each node knows the requests of its own clients,
+/// regardless of which leader they wait on, and queries the other nodes for theirs. Thread-safe.
 /// </summary>
 internal sealed class WaitingLeases(NodeShared node)
 {
-    /// <summary>Some thousand requests of a node; what goes beyond is left out.</summary>
+    /// <summary>Enough for a few thousand requests per node. Further requests are omitted.</summary>
     private const int MostBytes = 256 * 1024;
 
     private readonly ConcurrentDictionary<ulong, TaskCompletionSource<ReadOnlyMemory<byte>>> _asked = [];
     private ulong _last = node.FirstNumber;
 
-    /// <summary>Lease commands of this node and of those peers that answer in time.</summary>
+    /// <summary>Returns the lease commands of this node and of the peers that respond in time.</summary>
     public async Task<ReadOnlyMemory<byte>[]> ReadAsync(IReadOnlyList<NodeId> peers, CancellationToken patience) =>
         [Own(), .. await Task.WhenAll(peers.Select(peer => AskAsync(peer, patience))).ConfigureAwait(false)];
 

@@ -2,12 +2,14 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>How an operator wants one shard to be. Asking for it again does no harm, and finishes what was left half done.</summary>
+/// <summary>
+/// An operator's desired change to one shard. Repeating a change is safe and completes a partially applied one.
+/// </summary>
 public sealed record ClusterChange(ClusterChangeKind Kind, NodeId Node)
 {
-    /// <summary>Of a new member: where its peers reach it, "host:port".</summary>
+    /// <summary>The peer address of a new member, as "host:port".</summary>
     public string Peer { get; init; } = "";
 
-    /// <summary>Of a new member: where its users reach it.</summary>
+    /// <summary>The HTTP address of a new member.</summary>
     public string Http { get; init; } = "";
 }

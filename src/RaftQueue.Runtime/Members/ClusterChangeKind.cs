@@ -1,14 +1,14 @@
 namespace RaftQueue.Runtime;
 
-/// <summary>What a <see cref="ClusterChange"/> does. The numbers are the wire's.</summary>
+/// <summary>The kind of a <see cref="ClusterChange"/>. The numeric values are part of the wire format.</summary>
 public enum ClusterChangeKind : byte
 {
-    /// <summary>The node leads.</summary>
+    /// <summary>Makes the node the leader.</summary>
     Lead = 1,
 
-    /// <summary>The node is a member: a learner first, and by itself a voter when it has caught up.</summary>
+    /// <summary>Adds the node as a learner, which is promoted to voter automatically once it has caught up.</summary>
     Add = 2,
 
-    /// <summary>The node is no member.</summary>
+    /// <summary>Removes the node from the membership.</summary>
     Remove = 3,
 }

@@ -1,35 +1,35 @@
 namespace RaftQueue.Runtime;
 
-/// <summary>What became of a <see cref="ClusterChange"/>. The numbers are the wire's.</summary>
+/// <summary>The result of a <see cref="ClusterChange"/>. The numeric values are part of the wire format.</summary>
 public enum ClusterChangeResult : byte
 {
-    /// <summary>It is so.</summary>
+    /// <summary>The change is in effect.</summary>
     Done = 0,
 
-    /// <summary>The leader carries it out; it was not done in time, and may be done later.</summary>
+    /// <summary>The leader is carrying out the change. It did not finish in time but may finish later.</summary>
     UnderWay = 1,
 
     /// <summary>No leader was found in time.</summary>
     NoLeader = 2,
 
-    /// <summary>The node is no member.</summary>
+    /// <summary>The node is not a member.</summary>
     NotAMember = 3,
 
     /// <summary>The node is a learner, which cannot lead.</summary>
     IsLearner = 4,
 
-    /// <summary>The node does not answer, is behind, or has a full disk.</summary>
+    /// <summary>The node is unresponsive, is lagging or has a full disk.</summary>
     CannotLead = 5,
 
-    /// <summary>Another member has the id or the peer address.</summary>
+    /// <summary>Another member has the same id or peer address.</summary>
     IsTaken = 6,
 
-    /// <summary>There are as many members as may be.</summary>
+    /// <summary>The cluster already has the maximum number of members.</summary>
     TooMany = 7,
 
-    /// <summary>It is the only voter.</summary>
+    /// <summary>The node is the only voter.</summary>
     LastVoter = 8,
 
-    /// <summary>Of the voters that would be left no majority answers.</summary>
+    /// <summary>No majority of the remaining voters is reachable.</summary>
     NoMajority = 9,
 }

@@ -3,11 +3,12 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>What a leader does each time when it is asked for a <see cref="ClusterChange"/>. Replica loop.</summary>
+/// <summary>The step that a leader takes each time it receives a <see cref="ClusterChange"/>. Runs on the replica loop.</summary>
 internal static class ClusterChangeStep
 {
     /// <summary>
-    /// Of a member that has never been here. When it connects it is taken for one that was wiped, and is swapped in by the leader under its own.
+    /// The placeholder incarnation of a member that has never connected. When the member connects, it is treated like a wiped
+    /// node, and the leader replaces the placeholder with its real incarnation.
     /// </summary>
     public static Incarnation Awaited => new(1);
 
@@ -21,7 +22,7 @@ internal static class ClusterChangeStep
         {
             ClusterChangeKind.Add => Add(raft, change, nowMicroseconds / 1000),
             ClusterChangeKind.Remove => Remove(shard, change.Node, nowMicroseconds / 1000),
-            _ => ClusterChangeResult.NoLeader, // of a later version
+            _ => ClusterChangeResult.NoLeader, // a kind from a newer version
         };
     }
 
@@ -51,7 +52,7 @@ internal static class ClusterChangeStep
 
         if (raft.Membership.Voters.Count + raft.Membership.Learners.Count >= NodeOptions.MostMembers) return ClusterChangeResult.TooMany;
         var learner = new MemberInfo(change.Node, Awaited, change.Peer, change.Http) { PromoteWhenCaughtUp = true };
-        // Should anything be in the way now, the next question tries again.
+        // If the change cannot be proposed now, the next request retries it.
         raft.ProposeMembershipChange(MembershipChange.AddLearner(learner), nowMs);
         return ClusterChangeResult.UnderWay;
     }
@@ -65,7 +66,7 @@ internal static class ClusterChangeStep
             List<MemberInfo> left = [.. membership.Voters.Where(voter => voter.Id != id)];
             if (left.Count == 0) return ClusterChangeResult.LastVoter;
             if (left.Count(voter => voter.Id == shard.Self || shard.IsThere(voter.Id, nowMs)) <= left.Count / 2) return ClusterChangeResult.NoMajority;
-            // A leader that goes would leave the others to an election.
+            // Transfer leadership first, because removing the leader would force an election.
             if (id == shard.Self) return shard.Raft.TransferLeadership(NodeId.None, nowMs) ? ClusterChangeResult.UnderWay : ClusterChangeResult.NoMajority;
         }
 

@@ -6,8 +6,8 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// What this node's operators want of a shard: its leader is asked, whoever that is, again and again until it says that it is so. The replica loop
-/// sweeps; the rest is safe from any thread.
+/// Tracks the cluster changes requested on this node. Each is sent repeatedly to the shard's current leader until the leader
+/// reports it as done. Sweeping runs on the replica loop; all other members are thread-safe.
 /// </summary>
 internal sealed class ClusterChanges(NodeShared node)
 {
@@ -20,7 +20,7 @@ internal sealed class ClusterChanges(NodeShared node)
     private ulong _last = node.FirstNumber;
     private bool _isClosed;
 
-    /// <summary>Answers when it is done or refused, or when the time for it is over.</summary>
+    /// <summary>Completes when the change is done, is rejected or times out.</summary>
     public Task<ClusterChangeResult> AskAsync(ShardId shard, ClusterChange change)
     {
         var wish = new Wish(shard, change, node.Clock.MonotonicMicroseconds, new TaskCompletionSource<ClusterChangeResult>(node.CompletionOptions));
@@ -43,7 +43,7 @@ internal sealed class ClusterChanges(NodeShared node)
         }
     }
 
-    /// <summary>Another node asks this one, which it takes for the leader.</summary>
+    /// <summary>Handles a change from a peer that considers this node the leader.</summary>
     public void Asked(NodeId peer, ShardReplica shard, ulong number, ClusterChangeKind kind, NodeId about, ReadOnlySpan<byte> addresses, long nowMicroseconds)
     {
         string[] texts = Encoding.UTF8.GetString(addresses).Split(Between);
@@ -52,13 +52,13 @@ internal sealed class ClusterChanges(NodeShared node)
         NodeMessageCodec.Send(node, peer, shard.Shard, NodeMessageKind.ChangeReply, number, (ulong)result);
     }
 
-    /// <summary>A leader elsewhere answers.</summary>
+    /// <summary>Handles a remote leader's response.</summary>
     public void Answered(ulong number, ClusterChangeResult result)
     {
         if (Open().Find(wish => wish.Number == number) is { } open) Take(open, result);
     }
 
-    /// <summary>The node has stopped.</summary>
+    /// <summary>Completes all open changes because the node has stopped.</summary>
     public void Abandon()
     {
         lock (_gate) _isClosed = true;
@@ -97,10 +97,10 @@ internal sealed class ClusterChanges(NodeShared node)
 
     private void Take(Wish wish, ClusterChangeResult result)
     {
-        // A leader took it out meanwhile.
+        // A leader has removed the node since the previous attempt.
         if (result == ClusterChangeResult.NotAMember && wish is { Change.Kind: ClusterChangeKind.Remove, Last: ClusterChangeResult.UnderWay }) result = ClusterChangeResult.Done;
         wish.Last = result;
-        // Who leads may have been elected just now and have heard of nobody yet: such a refusal has to last.
+        // A newly elected leader may not have heard from its followers yet, so these rejections are final only if they persist.
         bool mayChange = result is ClusterChangeResult.UnderWay or ClusterChangeResult.NoLeader or ClusterChangeResult.CannotLead or ClusterChangeResult.NoMajority;
         if (!mayChange) End(wish, result);
     }
@@ -117,7 +117,7 @@ internal sealed class ClusterChanges(NodeShared node)
 
         public long SentAt { get; set; } = long.MinValue / 2;
 
-        /// <summary>What a leader said last.</summary>
+        /// <summary>The most recent response from a leader.</summary>
         public ClusterChangeResult Last { get; set; } = ClusterChangeResult.NoLeader;
     }
 }

@@ -4,8 +4,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// How this node learns that it is to go. As long as the membership is joint it still gets the log, sees that it is only in the old half, and has a
-/// moment to answer what is under way. After that nobody sends it anything, so the leader tells it. Replica loop, but for the tasks.
+/// Detects that this node is being removed from the cluster. During the joint configuration it still receives the log, sees that
+/// it is only in the outgoing set, and has a short time to finish requests in flight. After that it receives no more entries, so
+/// the leader notifies it explicitly. Used on the replica loop, except for the tasks.
 /// </summary>
 internal sealed class Removal(NodeShared node)
 {
@@ -15,13 +16,13 @@ internal sealed class Removal(NodeShared node)
     private bool _wasMember;
     private bool _saidWaiting;
 
-    /// <summary>Completes when a shard is about to take this node out, and nothing can stop that any more.</summary>
+    /// <summary>Completes when a shard has irrevocably started to remove this node.</summary>
     public Task Began => _began.Task;
 
-    /// <summary>Completes when this node is a member of no shard.</summary>
+    /// <summary>Completes when this node is no longer a member of any shard.</summary>
     public Task Removed => _removed.Task;
 
-    /// <summary>The leader has committed a membership without this node.</summary>
+    /// <summary>Records the leader's notice that it has committed a membership without this node.</summary>
     public void Told(ShardReplica shard, LogIndex index) => _told[shard.Shard.Value] = LogIndex.Max(_told[shard.Shard.Value], index);
 
     public void Sweep(ReplicaLoop loop)
@@ -41,19 +42,19 @@ internal sealed class Removal(NodeShared node)
         if (!isOut) return;
         if (!_wasMember)
         {
-            if (!_saidWaiting) node.Log.Info("this node is no member of the cluster yet: it waits until it is added");
+            if (!_saidWaiting) node.Log.Info("this node is not a member of the cluster yet; waiting to be added");
             _saidWaiting = true;
             return;
         }
 
-        node.Log.Warning("this node was removed from the cluster and ends; to add it again, start it with an empty directory");
+        node.Log.Warning("this node was removed from the cluster and is stopping; to add it again, start it with an empty data directory");
         _began.TrySetResult();
         _removed.TrySetResult();
     }
 
     /// <summary>
-    /// As leader: tells those who are connected and are no members. A node that was removed is none either when it is added again and comes with
-    /// its old directory: nobody can say whether what is in that belongs to this cluster.
+    /// As the leader, notifies connected nodes that are not members. This includes a removed node that was added again but still
+    /// has its old data directory, because there is no way to verify that the data belongs to this cluster.
     /// </summary>
     public void Tell(ShardReplica shard, PeerTable peers)
     {
@@ -66,7 +67,7 @@ internal sealed class Removal(NodeShared node)
         }
     }
 
-    /// <summary>The end of a joint membership takes this node out.</summary>
+    /// <summary>Returns whether leaving the joint configuration removes the given node.</summary>
     public static bool IsGoing(MembershipRecord joint, NodeId id) =>
         joint.Outgoing.Any(old => old.Id == id) && !joint.Voters.Concat(joint.Learners).Any(member => member.Id == id);
 }

@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>Carries out what a peer sent beside Raft. Garbage changes nothing. Replica loop.</summary>
+/// <summary>Dispatches the non-Raft messages from peers and ignores malformed ones. Runs on the replica loop.</summary>
 internal static class NodeMessage
 {
     private const int LeaseHeaderBytes = 1 + (2 * sizeof(ulong));
@@ -62,7 +62,7 @@ internal static class NodeMessage
         }
     }
 
-    /// <summary>What is about members and leaders.</summary>
+    /// <summary>Handles messages about membership and leadership changes.</summary>
     private static void TakeChange(
         ReplicaLoop loop, NodeId peer, ShardReplica shard, NodeMessageKind kind, ulong[] numbers, ReadOnlySpan<byte> payload, long nowMicroseconds)
     {
@@ -80,7 +80,7 @@ internal static class NodeMessage
         }
     }
 
-    /// <summary>A lease request of the peer's users waits here.</summary>
+    /// <summary>Registers a lease request that the peer forwarded for one of its clients.</summary>
     private static void TakeLease(
         ReplicaLoop loop, NodeId peer, ShardReplica shard, ulong number, ReadOnlyMemory<byte> body, long waitUntilMicroseconds)
     {

@@ -5,16 +5,16 @@ using RaftQueue.Transport;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>Writes and reads the payloads of <see cref="NodeMessageKind"/>; reading never throws.</summary>
+/// <summary>Encodes and decodes the payloads of <see cref="NodeMessageKind"/> messages. Decoding never throws.</summary>
 internal static class NodeMessageCodec
 {
-    /// <summary>No request waits longer, whatever a frame claims: a day.</summary>
+    /// <summary>The longest wait that a frame may request: one day.</summary>
     public const ulong MaxWaitMs = 86_400_000;
 
-    /// <summary>Of so many numbers a message consists at most, and so many are read of a longer one.</summary>
+    /// <summary>The maximum count of numbers in a message. No more are read from a longer one.</summary>
     private const int MostNumbers = 2 * CheckpointRoots.Kept;
 
-    /// <summary>Any thread: sends a message that is nothing but numbers. False when there is no connection.</summary>
+    /// <summary>Sends a message that consists only of numbers. Returns false if there is no connection. Thread-safe.</summary>
     public static bool Send(NodeShared node, NodeId to, ShardId shard, NodeMessageKind kind, params ReadOnlySpan<ulong> numbers)
     {
         using var buffer = new PooledBuffer(1 + (MostNumbers * sizeof(ulong)));
@@ -22,7 +22,7 @@ internal static class NodeMessageCodec
         return node.Network.Send(to, FrameKind.Forward, shard, urgent: true, buffer.WrittenSpan);
     }
 
-    /// <summary>Begins a message.</summary>
+    /// <summary>Writes the kind and the leading numbers of a message.</summary>
     public static void Write(PooledBuffer into, NodeMessageKind kind, params ReadOnlySpan<ulong> numbers)
     {
         into.Write([(byte)kind]);
@@ -33,7 +33,7 @@ internal static class NodeMessageCodec
         }
     }
 
-    /// <summary>The numbers with which a message begins behind its kind.</summary>
+    /// <summary>Returns the numbers that follow the kind byte.</summary>
     public static ulong[] NumbersOf(ReadOnlySpan<byte> payload)
     {
         ulong[] numbers = new ulong[MostNumbers];
@@ -50,7 +50,7 @@ internal static class NodeMessageCodec
         return numbers[..count];
     }
 
-    /// <summary>The length of a message's number: a reason, and whether something is granted, take one byte.</summary>
+    /// <summary>Returns the encoded size of a message's number. A rejection reason and a granted flag take one byte.</summary>
     private static int BytesOf(NodeMessageKind kind, int number) =>
         (kind, number) is (NodeMessageKind.Rejected, 0) or (NodeMessageKind.ReadIndexReply, 1) ? 1 : sizeof(ulong);
 }

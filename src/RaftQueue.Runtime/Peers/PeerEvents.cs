@@ -5,8 +5,8 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Turns what the network tells into inputs of the replica loop; decodes on the network's threads. <paramref name="ended"/> is told why the node
-/// must not go on.
+/// Converts network events into inputs for the replica loop, decoding frames on the network's threads. <paramref name="ended"/>
+/// is called with the reason if the node must stop.
 /// </summary>
 internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Exception> ended) : IPeerHandler
 {
@@ -67,7 +67,7 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
             case FrameKind.Raft:
                 var messages = new List<Message>();
                 if (MessageCodec.TryDecode(payload, messages)) replica.PostInBatch(now => Step(peer, messages, now));
-                else node.Log.Warning($"node {peer} sent a consensus frame that cannot be read");
+                else node.Log.Warning($"node {peer} sent a malformed consensus frame");
                 break;
             case FrameKind.Forward:
                 replica.PostInBatch(now => NodeMessage.Take(replica, peer, shard, payload, now));
@@ -102,10 +102,10 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
         };
     }
 
-    /// <summary>Replica loop.</summary>
+    /// <summary>Passes a peer's messages to Raft. Runs on the replica loop.</summary>
     private void Step(NodeId peer, List<Message> messages, long nowMicroseconds)
     {
-        // A frame of a connection that is closed by now is like one that came late.
+        // Drop a frame whose connection has closed in the meantime. Raft tolerates this like any late message.
         if (replica.Peers.HandshakeOf(peer) is not { } handshake) return;
         foreach (Message message in messages)
         {
@@ -118,7 +118,7 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
         }
     }
 
-    /// <summary>What repeats is told now and then.</summary>
+    /// <summary>Rate-limits repeated log messages.</summary>
     private bool IsDue(string reason)
     {
         lock (_gate)

@@ -6,8 +6,8 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The Raft messages of one round of the loop, of all shards, packed into one frame a peer; those without entries go in
-/// the urgent lane. Belongs to the replica loop.
+/// Collects the Raft messages of all shards during one loop iteration and packs them into one frame per peer. Messages without
+/// entries use the urgent lane. Owned by the replica loop.
 /// </summary>
 internal sealed class PeerOutbox(NodeShared node)
 {
@@ -69,7 +69,7 @@ internal sealed class PeerOutbox(NodeShared node)
             MessageCodec.Encode(part, _buffer);
         }
 
-        // A frame that finds no connection is lost like any other: consensus repeats what matters.
+        // Without a connection the frame is dropped, which is safe because Raft retransmits what it needs.
         node.Network.Send(peer, FrameKind.Raft, part[0].Shard, urgent, _buffer.WrittenSpan, rest);
     }
 

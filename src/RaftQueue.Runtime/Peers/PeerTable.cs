@@ -5,8 +5,8 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Who is connected, under which incarnation, and whom the network should connect to. Belongs to the replica loop;
-/// <see cref="IsConnected"/> may be asked from any thread.
+/// Tracks the connected peers with their incarnations, and the peers that the network should connect to. Owned by the replica
+/// loop, but <see cref="IsConnected"/> may be called from any thread.
 /// </summary>
 internal sealed class PeerTable(NodeShared node)
 {
@@ -29,8 +29,9 @@ internal sealed class PeerTable(NodeShared node)
     }
 
     /// <summary>
-    /// A node of this cluster that nobody here knows wants to connect: one that is about to be added, one that was added while this node was
-    /// down and may lead now, or one that was removed and does not know it. True: from now on it is let in, until it leaves.
+    /// Handles a connection attempt by an unknown node of this cluster. It may be about to be added, may have been added while
+    /// this node was down and be the leader now, or may have been removed without knowing it. Returns true if the node is newly
+    /// admitted, which lasts until it disconnects.
     /// </summary>
     public bool LetsIn(Handshake theirs) =>
         _callers.Count < MostCallers && _callers.TryAdd(theirs.Node, new PeerAddress(theirs.Node, theirs.PeerAddress));
@@ -47,10 +48,10 @@ internal sealed class PeerTable(NodeShared node)
     }
 
     /// <summary>
-    /// The union of all shards' members, of the configured ones and of those who are here is whom to connect to: a membership that lags may lack the very node that
-    /// leads now. Which incarnation of
-    /// a peer counts is not said to the network: a membership that lags may name an old one of the very node that would bring
-    /// it up to date, so consensus drops a stranger's messages itself.
+    /// Updates the network's peers to the union of all shards' members, the configured members and the connected nodes, because
+    /// an outdated membership may lack the current leader. The network does not filter by incarnation, because an outdated
+    /// membership may list an old incarnation of the node that would update it. Raft itself drops messages from unknown
+    /// incarnations.
     /// </summary>
     public void Follow(IReadOnlyList<ShardReplica> shards)
     {
@@ -65,7 +66,7 @@ internal sealed class PeerTable(NodeShared node)
         foreach (MemberOptions member in node.Options.Members) peers.TryAdd(member.Id, new PeerAddress(member.Id, member.Peer));
 
         foreach (PeerAddress caller in _callers.Values) peers.TryAdd(caller.Id, caller);
-        // Who is a member no more has to be told so.
+        // Stay connected to former members so that they can be notified of their removal.
         foreach (NodeId connected in ConnectedPeers()) peers.TryAdd(connected, new PeerAddress(connected, HandshakeOf(connected)!.PeerAddress));
         peers.Remove(node.Self);
         node.Network.UpdatePeers([.. peers.Values]);

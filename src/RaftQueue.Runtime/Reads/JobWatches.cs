@@ -2,10 +2,13 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>Readers of one shard that wait for jobs to be finished, woken by the apply that finishes them. Apply loop.</summary>
+/// <summary>
+/// The reads of one shard that wait for jobs to finish. Applying the entry that finishes a job wakes its readers. Used on the
+/// apply loop.
+/// </summary>
 internal sealed class JobWatches(ShardApply apply, NodeShared node)
 {
-    /// <summary>More readers than this are answered at once.</summary>
+    /// <summary>Reads beyond this limit complete immediately instead of waiting.</summary>
     private const int MaxWatches = 65_536;
     private const long SliceMicroseconds = 5_000;
 
@@ -14,10 +17,10 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
     private readonly Queue<PendingJobRead> _finished = new();
     private int _open;
 
-    /// <summary>Whether anybody waits for this job.</summary>
+    /// <summary>Returns whether any read is waiting for this job.</summary>
     public bool Has(JobId job) => _byJob.ContainsKey(job);
 
-    /// <summary>False when there are too many already.</summary>
+    /// <summary>Returns false if the limit on waiting reads has been reached.</summary>
     public bool TryAdd(PendingJobRead read)
     {
         if (_open >= MaxWatches) return false;
@@ -29,7 +32,7 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
         return true;
     }
 
-    /// <summary>Its reader is gone.</summary>
+    /// <summary>Removes a read whose caller has left.</summary>
     public void Remove(PendingJobRead read)
     {
         if (read.IsAnswered) return;
@@ -53,7 +56,10 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
         }
     }
 
-    /// <summary>A checkpoint took the place of entries: nobody said which jobs these finished, or removed after that.</summary>
+    /// <summary>
+    /// Rechecks all watched jobs after a checkpoint replaced entries, because it is unknown which jobs those entries finished or
+    /// removed.
+    /// </summary>
     public void StateReplaced()
     {
         foreach ((JobId job, List<PendingJobRead> list) in _byJob.ToList())
@@ -65,8 +71,8 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
     }
 
     /// <summary>
-    /// Serves who is finished or has waited long enough, for some ms at a time: thousands may wait for one job. Returns when to look again,
-    /// monotonic microseconds.
+    /// Serves the reads whose job has finished or whose wait has expired, for at most a few milliseconds because thousands may
+    /// wait for one job. Returns the time of the next check in monotonic microseconds.
     /// </summary>
     public long Serve(long nowMicroseconds)
     {

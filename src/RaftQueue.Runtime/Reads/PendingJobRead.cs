@@ -3,7 +3,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>A user's read of one job, held back until the job is finished or the wait is over. Apply loop.</summary>
+/// <summary>A client's read of one job, held until the job finishes or the wait expires. Used on the apply loop.</summary>
 internal sealed class PendingJobRead(
     JobId job,
     bool withPayload,
@@ -19,7 +19,10 @@ internal sealed class PendingJobRead(
 
     public long WaitUntilMicroseconds => waitUntilMicroseconds;
 
-    /// <summary>The job as it was finished, for when it is not kept until this is served. Null: it is not finished, or too many were at once.</summary>
+    /// <summary>
+    /// The job as it was when it finished, in case it is removed before this read is served. Null if the job has not finished or
+    /// too many jobs finished together.
+    /// </summary>
     public ReadOutcome? Finished { get; set; }
 
     public override void Execute(ShardApply apply)
@@ -35,20 +38,22 @@ internal sealed class PendingJobRead(
         if (!_isWatching) Answer(apply);
     }
 
-    /// <summary>Nobody waits for the answer any more. It is undecided now, or when the read would have been executed.</summary>
+    /// <summary>
+    /// Abandons the read because its caller has left. It completes as undecided, either now or when it would have run.
+    /// </summary>
     public void CallerLeft(ShardApply apply)
     {
         _isUnwanted = true;
         if (_isWatching) apply.Watches.Remove(this);
     }
 
-    /// <summary>The job is finished, or the wait is over.</summary>
+    /// <summary>Completes the read because the job has finished or the wait has expired.</summary>
     public void Answer(ShardApply apply)
     {
         apply.ReadBuffer.Clear();
         bool found = apply.Store.TryWriteJob(job, withPayload, new MessagePackWriter(apply.ReadBuffer));
         if (!found && Finished is { } finished) Answer(finished);
         else AnswerFromBuffer(apply, found);
-        Finished = null; // this stays in a list until its deadline
+        Finished = null; // release it, because this read stays in a list until its deadline
     }
 }

@@ -2,35 +2,35 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>A read that waits for a leader's confirmation and then for the state to be new enough.</summary>
+/// <summary>A read that waits for the leader's confirmation and then for the state to reach the confirmed index.</summary>
 internal abstract class PendingRead(ShardId shard, long arrivedMicroseconds)
 {
     public ShardId Shard { get; } = shard;
 
     public long ArrivedMicroseconds { get; } = arrivedMicroseconds;
 
-    /// <summary>Where it is counted until it is answered.</summary>
+    /// <summary>The table that counts this read until it completes.</summary>
     public ReadTable? Table { get; set; }
 
-    /// <summary>Apply loop: the state is new enough now.</summary>
+    /// <summary>Runs the read on the apply loop once the state is recent enough.</summary>
     public abstract void Execute(ShardApply apply);
 
-    /// <summary>Any loop: no leader confirmed in time, or the node stops.</summary>
+    /// <summary>Called on any loop if no leader confirmed the read in time or the node is stopping.</summary>
     public abstract void Undecided();
 
     /// <summary>
-    /// Apply loop: the state here is not one to read from, or has not become new enough in time. True when that was the answer; false when
-    /// something else ends the wait.
+    /// Called on the apply loop if the local state is unusable or did not catch up in time. Returns true if this completed the
+    /// read, or false if something else will.
     /// </summary>
     public virtual bool TryGiveUp(ReadOutcome outcome) => false;
 }
 
-/// <summary>A user's read. Safe from any thread; the first answer counts.</summary>
+/// <summary>A client's read. Thread-safe; the first completion wins.</summary>
 internal abstract class PendingUserRead(ShardId shard, long arrivedMicroseconds, TaskCompletionSource<ReadOutcome> completion)
     : PendingRead(shard, arrivedMicroseconds)
 {
-    // Let go of as it is answered: what is asked in a round of a loop stays in its lists until the round is over, and would keep the answers of
-    // thousands with it.
+    // Cleared on completion. Reads stay in a loop's lists until the end of its iteration and would otherwise keep thousands of
+    // results alive.
     private TaskCompletionSource<ReadOutcome>? _completion = completion;
 
     public bool IsAnswered => Volatile.Read(ref _completion) is null;
@@ -49,7 +49,7 @@ internal abstract class PendingUserRead(ShardId shard, long arrivedMicroseconds,
         Interlocked.Exchange(ref _completion, null)?.TrySetResult(outcome);
     }
 
-    /// <summary>Apply loop: answers with what stands in the read buffer.</summary>
+    /// <summary>Completes the read with the contents of the read buffer. Runs on the apply loop.</summary>
     protected void AnswerFromBuffer(ShardApply apply, bool found)
     {
         Answer(new ReadOutcome(true, found, Shard, apply.Store.AppliedIndex, apply.ReadBuffer.WrittenSpan.ToArray()));
@@ -57,7 +57,7 @@ internal abstract class PendingUserRead(ShardId shard, long arrivedMicroseconds,
     }
 }
 
-/// <summary>A user's read of the state of one shard.</summary>
+/// <summary>A client's read of one shard's state.</summary>
 internal sealed class PendingStateRead<TArgument>(
     ShardId shard,
     long arrivedMicroseconds,

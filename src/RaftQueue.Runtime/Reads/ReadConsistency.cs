@@ -1,11 +1,11 @@
 namespace RaftQueue.Runtime;
 
-/// <summary>How new a read must be.</summary>
+/// <summary>The consistency that a read requires.</summary>
 public enum ReadConsistency
 {
-    /// <summary>At least as new as everything answered before the read began.</summary>
+    /// <summary>The read reflects every request that completed before it began.</summary>
     Linearizable,
 
-    /// <summary>What this node has applied.</summary>
+    /// <summary>The read reflects the entries that this node has applied.</summary>
     Stale,
 }

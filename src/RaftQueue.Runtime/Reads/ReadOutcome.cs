@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// What a read found. Not <see cref="Decided"/>: no leader confirmed it in time, or this node <see cref="IsBehind"/>. <see cref="Index"/> is the applied
-/// index at which it was read.
+/// The outcome of a read. <see cref="Decided"/> is false if no leader confirmed the read in time or if this node
+/// <see cref="IsBehind"/>. <see cref="Index"/> is the applied index at which the read ran.
 /// </summary>
 public readonly record struct ReadOutcome(
     bool Decided,
@@ -13,10 +13,12 @@ public readonly record struct ReadOutcome(
     LogIndex Index,
     ReadOnlyMemory<byte> Result)
 {
-    /// <summary>A leader confirmed the read, and what it had then was not applied here in time.</summary>
+    /// <summary>Whether a leader confirmed the read, but this node did not apply the confirmed index in time.</summary>
     public bool IsBehind { get; private init; }
 
-    /// <summary>This node has not got back yet the state that it held, and has no older one either.</summary>
+    /// <summary>
+    /// Whether this node has not yet recovered the state that it previously held, and has no older state either.
+    /// </summary>
     public bool LacksState { get; private init; }
 
     public static ReadOutcome Undecided(ShardId shard) => new(false, false, shard, default, default);

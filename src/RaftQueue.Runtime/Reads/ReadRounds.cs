@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Linearizable reads of one shard (Raft thesis 6.4): whatever waits shares a round; a follower asks the leader for the round.
-/// Belongs to the replica loop.
+/// Confirms the linearizable reads of one shard (Raft thesis 6.4). All waiting reads share one round, which a follower requests
+/// from the leader. Owned by the replica loop.
 /// </summary>
 internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
 {
@@ -16,7 +16,7 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
     private readonly Dictionary<ulong, (NodeId From, ulong Batch)> _remote = [];
     private List<PendingRead> _collecting = [];
 
-    // Never one of an earlier life of this node: the leader may answer that late.
+    // Contexts never repeat across restarts, because the leader may respond late to a round from an earlier process.
     private ulong _lastContext = node.FirstNumber;
     private long _notBefore;
     private ulong _clockContext;
@@ -25,7 +25,7 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
 
     public bool IsIdle => _collecting.Count == 0 && _local.Count == 0;
 
-    /// <summary>Starts a round for all that was collected.</summary>
+    /// <summary>Starts a round for all collected reads.</summary>
     public void Flush(long nowMicroseconds)
     {
         if (_collecting.Count == 0 || nowMicroseconds < _notBefore) return;
@@ -39,7 +39,9 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
         if (leader == node.Self) replica.Raft.RequestRead(context, nowMicroseconds / 1000);
     }
 
-    /// <summary>As leader: a round whose answers were all sent from now on, and carry what the clocks of a majority show.</summary>
+    /// <summary>
+    /// As the leader, starts a round to sample the clocks of a majority. All of its responses are sent after this call.
+    /// </summary>
     public void AskClocks(long nowMicroseconds)
     {
         if (_clockContext != 0) return;
@@ -47,7 +49,7 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
         replica.Raft.RequestRead(_clockContext, nowMicroseconds / 1000);
     }
 
-    /// <summary>A follower asks for a round.</summary>
+    /// <summary>Handles a follower's request for a round.</summary>
     public void Asked(NodeId from, ulong batch, long nowMicroseconds)
     {
         if (replica.Raft.Role != Role.Leader || replica.CannotServe)
@@ -61,7 +63,7 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
         replica.Raft.RequestRead(context, nowMicroseconds / 1000);
     }
 
-    /// <summary>Consensus decided about a round that this node asked for as leader.</summary>
+    /// <summary>Handles Raft's result for a round that this node started as the leader.</summary>
     public void Decided(in ReadResult result, long nowMicroseconds)
     {
         if (result.Context == _clockContext)
@@ -80,7 +82,7 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
         Answered(result.Context, result.Granted, result.Index, nowMicroseconds);
     }
 
-    /// <summary>The leader (this node or another) answered a round of ours.</summary>
+    /// <summary>Handles the response of the leader, which may be this node, to one of this node's rounds.</summary>
     public void Answered(ulong context, bool granted, LogIndex index, long nowMicroseconds)
     {
         if (!_local.Remove(context, out ReadBatch? batch)) return;
@@ -94,7 +96,7 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
         _notBefore = nowMicroseconds + RetryMicroseconds;
     }
 
-    /// <summary>A peer's connection is gone: its next life may number its rounds like the last one.</summary>
+    /// <summary>Drops a disconnected peer's rounds, because it may reuse their numbers after a restart.</summary>
     public void Forget(NodeId peer)
     {
         foreach ((ulong context, (NodeId from, _)) in _remote)
@@ -103,7 +105,9 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
         }
     }
 
-    /// <summary>Another leader or term: rounds under way will not be answered.</summary>
+    /// <summary>
+    /// Requeues the reads of all rounds in flight, which will get no response after a change of leader or term.
+    /// </summary>
     public void LeaderChanged()
     {
         foreach (ReadBatch batch in _local.Values) _collecting.AddRange(batch.Reads);
@@ -113,7 +117,7 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
         _notBefore = 0;
     }
 
-    /// <summary>Gives up reads that waited too long and repeats rounds whose answer seems lost.</summary>
+    /// <summary>Fails reads that have waited too long and retries rounds whose response appears to be lost.</summary>
     public void Expire(long nowMicroseconds)
     {
         foreach ((ulong context, ReadBatch batch) in _local)
@@ -131,7 +135,7 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
         }
     }
 
-    /// <summary>The node stops.</summary>
+    /// <summary>Completes all reads as undecided because the node is stopping.</summary>
     public void Abandon()
     {
         LeaderChanged();

@@ -1,8 +1,6 @@
 namespace RaftQueue.Runtime;
 
-/// <summary>
-/// Reads of this node's users that are not answered yet, wherever they wait; bounded in number. Safe from any thread.
-/// </summary>
+/// <summary>A bounded set of all open reads of this node's clients, wherever they are waiting. Thread-safe.</summary>
 internal sealed class ReadTable(int maxReads)
 {
     private readonly Lock _gate = new();
@@ -17,26 +15,26 @@ internal sealed class ReadTable(int maxReads)
         }
     }
 
-    /// <summary>False when too many are under way, or the node stops.</summary>
+    /// <summary>Returns false if too many reads are in flight or the node is stopping.</summary>
     public bool TryAdd(PendingRead read)
     {
         read.Table = this;
         lock (_gate) return !_isClosed && _reads.Count < maxReads && _reads.Add(read);
     }
 
-    /// <summary>The node stops: no further read is taken.</summary>
+    /// <summary>Stops accepting reads.</summary>
     public void Close()
     {
         lock (_gate) _isClosed = true;
     }
 
-    /// <summary>It was answered.</summary>
+    /// <summary>Removes a completed read.</summary>
     public void Remove(PendingRead read)
     {
         lock (_gate) _reads.Remove(read);
     }
 
-    /// <summary>The node has stopped: nobody else will answer these.</summary>
+    /// <summary>Completes the remaining reads as undecided after the node has stopped.</summary>
     public void Abandon()
     {
         PendingRead[] open;

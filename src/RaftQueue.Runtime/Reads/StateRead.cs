@@ -3,5 +3,8 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>Looks at the state between two entries, for at most a millisecond, and writes what it saw. False: not found.</summary>
+/// <summary>
+/// Reads the state between two entries and writes the result to the buffer. Must take at most a millisecond. Returns false if
+/// nothing was found.
+/// </summary>
 public delegate bool StateRead<in TArgument>(JobStore store, TArgument argument, PooledBuffer into);

@@ -3,8 +3,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Reads of one shard that wait until its state here has reached an index. A node may be far behind what a leader has confirmed: a read
-/// that arrived longer ago than a request may stay open is answered as "behind", not kept until its caller gives up. Apply loop.
+/// The reads of one shard that wait for the local state to reach an index. A node may be far behind the index that the leader
+/// confirmed, so a read that exceeds the request timeout completes as "behind" instead of waiting until its caller gives up. Used
+/// on the apply loop.
 /// </summary>
 internal sealed class WaitingReads(ShardApply apply, NodeShared node)
 {
@@ -18,8 +19,8 @@ internal sealed class WaitingReads(ShardApply apply, NodeShared node)
     public void Add(PendingRead read, LogIndex index) => _byIndex.Enqueue(read, index.Value);
 
     /// <summary>
-    /// Runs what the state is new enough for, for some ms at a time: entries have their turn in between. Returns when to look again, monotonic
-    /// microseconds.
+    /// Runs the reads whose index has been applied, for at most a few milliseconds so that entries are applied in between.
+    /// Returns the time of the next check in monotonic microseconds.
     /// </summary>
     public long Serve(long nowMicroseconds)
     {
@@ -41,7 +42,7 @@ internal sealed class WaitingReads(ShardApply apply, NodeShared node)
         return _byIndex.TryPeek(out _, out long first) && first <= apply.Store.AppliedIndex.Value ? nowMicroseconds : _sweepAt;
     }
 
-    /// <summary>The node stops.</summary>
+    /// <summary>Completes all reads as undecided because the node is stopping.</summary>
     public void Abandon()
     {
         while (_byIndex.TryDequeue(out PendingRead? read, out _)) read.Undecided();

@@ -4,9 +4,9 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Pages of this node's own checkpoints that were found damaged: which they are, one <see cref="PageRepair"/> after the other for each
-/// shard, and how far it is. What nobody had is asked for again later, as long as the newest checkpoint has it. Replica loop, but for
-/// <see cref="Begun"/>.
+/// Tracks the corrupt pages found in this node's checkpoints, runs one <see cref="PageRepair"/> at a time per shard, and
+/// publishes the progress. Pages that no peer had are requested again later, as long as the newest checkpoint contains them. Used
+/// on the replica loop, except for <see cref="Begun"/>.
 /// </summary>
 internal sealed class DamagedPages(NodeShared node, CheckpointLoop checkpoints, CheckpointFiles files, ITransferClient client)
 {
@@ -16,7 +16,7 @@ internal sealed class DamagedPages(NodeShared node, CheckpointLoop checkpoints, 
     private readonly Lock _gate = new();
     private readonly Dictionary<ShardId, OfShard> _shards = [];
 
-    /// <summary>These pages of a shard's newest checkpoint are damaged.</summary>
+    /// <summary>Records corrupt pages of a shard's newest checkpoint.</summary>
     public void Add(ShardId shard, ShardLink link, IEnumerable<PageName> pages)
     {
         OfShard? known;
@@ -27,14 +27,15 @@ internal sealed class DamagedPages(NodeShared node, CheckpointLoop checkpoints, 
 
         foreach (PageName page in pages)
         {
-            // More than that is no matter of single pages: the next start reads all, and takes over a peer's checkpoint.
+            // Beyond this limit, repairing single pages is pointless. The next start verifies everything and installs a peer's
+            // checkpoint.
             if (known.Pages.Count < Most) known.Pages.Add(page);
         }
 
         known.Tell();
     }
 
-    /// <summary>Now and then: takes note of what is over, and begins what is due.</summary>
+    /// <summary>Collects finished repairs and starts those that are due. Called periodically.</summary>
     public void Sweep(long nowMicroseconds, PeerTable peers, CancellationToken stopping)
     {
         foreach (OfShard shard in _shards.Values)
@@ -46,7 +47,7 @@ internal sealed class DamagedPages(NodeShared node, CheckpointLoop checkpoints, 
         }
     }
 
-    /// <summary>What is under way, for who waits for its end. Any thread.</summary>
+    /// <summary>Returns the tasks of the repairs in progress. Thread-safe.</summary>
     public Task[] Begun()
     {
         lock (_gate) return [.. _shards.Values.Select(shard => shard.Running?.Begun ?? Task.CompletedTask)];
@@ -65,7 +66,7 @@ internal sealed class DamagedPages(NodeShared node, CheckpointLoop checkpoints, 
     private void End(OfShard shard, PageRepair over, long nowMicroseconds)
     {
         lock (_gate) shard.Running = null;
-        if (over.Failure is { } failure) throw new InvalidOperationException("mending a checkpoint failed", failure);
+        if (over.Failure is { } failure) throw new InvalidOperationException("repairing a checkpoint failed", failure);
         shard.Link.Mended(over.Mended);
         shard.Done += over.Mended;
         shard.Bytes += over.Bytes;
@@ -78,10 +79,10 @@ internal sealed class DamagedPages(NodeShared node, CheckpointLoop checkpoints, 
     {
         private bool _isTold;
 
-        /// <summary>Damaged and nobody was asked for them yet, or again.</summary>
+        /// <summary>The corrupt pages that are waiting for a repair attempt.</summary>
         public HashSet<PageName> Pages { get; } = [];
 
-        /// <summary>Read by other threads.</summary>
+        /// <summary>The repair in progress. Also read by other threads.</summary>
         public PageRepair? Running { get; set; }
 
         public long NotBefore { get; set; }

@@ -3,12 +3,12 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>What other voters said about one index. Bounded by the number of voters.</summary>
+/// <summary>The hashes that other voters reported for one index. Bounded by the number of voters.</summary>
 internal sealed class HashVotes
 {
     private readonly Dictionary<NodeId, ulong> _told = [];
 
-    /// <summary>What a voter has there; the newest word counts.</summary>
+    /// <summary>Records a voter's hash, replacing any earlier one.</summary>
     public void Add(NodeId voter, ulong hash) => _told[voter] = hash;
 
     public HashVerdict Weigh(NodeId self, ulong own, IReadOnlyList<MemberInfo> voters)
@@ -23,29 +23,29 @@ internal sealed class HashVotes
         return largestOther > 0 ? HashVerdict.Doubted : HashVerdict.Open;
     }
 
-    /// <summary>Somebody has something else than <paramref name="own"/>.</summary>
+    /// <summary>Returns whether any voter reported a hash other than <paramref name="own"/>.</summary>
     public bool AnyDiffers(ulong own) => _told.Values.Any(told => told != own);
 
-    /// <summary>A majority of the voters, without this node, has told the same.</summary>
+    /// <summary>Returns whether a majority of the voters reported the same hash, not counting this node's own.</summary>
     public bool HaveMajority(IReadOnlyList<MemberInfo> voters) =>
         _told.Values.Any(hash => voters.Count(voter => _told.TryGetValue(voter.Id, out ulong told) && told == hash) > voters.Count / 2);
 }
 
-/// <summary>What the voters' hashes at an index say about this node's own.</summary>
+/// <summary>The result of comparing this node's hash at an index with those of the other voters.</summary>
 internal enum HashVerdict
 {
-    /// <summary>Nobody differs, and not so many are known to agree that it is decided.</summary>
+    /// <summary>No voter disagrees, but too few are known to agree.</summary>
     Open,
 
-    /// <summary>A majority of the voters has this one.</summary>
+    /// <summary>A majority of the voters has the same hash as this node.</summary>
     Agreed,
 
-    /// <summary>Somebody differs, and no majority is known to have either.</summary>
+    /// <summary>A voter disagrees, and no hash is known to have a majority.</summary>
     Doubted,
 
-    /// <summary>A majority has another one.</summary>
+    /// <summary>A majority has a different hash.</summary>
     Outvoted,
 
-    /// <summary>All voters have told theirs, and no majority agrees on any.</summary>
+    /// <summary>All voters have reported, and no hash has a majority.</summary>
     NobodyAgrees,
 }

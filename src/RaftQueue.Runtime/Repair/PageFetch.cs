@@ -6,8 +6,8 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Asks peers for what an adopter wants, one peer after the other, as long as any of them brings something new. Every page is
-/// verified by its name; a peer that sends anything else is left.
+/// Fetches the pages that an installer needs from one peer after another, for as long as any of them makes progress. Every page
+/// is verified against the hash in its name, and a peer that sends anything else is abandoned.
 /// </summary>
 internal sealed class PageFetch(NodeShared node, ITransferClient client, ShardTransfer transfer, CheckpointInstaller adopter)
 {
@@ -24,7 +24,7 @@ internal sealed class PageFetch(NodeShared node, ITransferClient client, ShardTr
         Left,
     }
 
-    /// <summary>True when all of one checkpoint is here; false when every peer was asked and none has more.</summary>
+    /// <summary>Returns true once a complete checkpoint has been fetched, or false if no peer has any more pages.</summary>
     public async Task<bool> RunAsync(Func<(LogIndex AtLeast, NodeId[] Sources)> wanted, CancellationToken stopping)
     {
         int vain = 0;
@@ -53,7 +53,7 @@ internal sealed class PageFetch(NodeShared node, ITransferClient client, ShardTr
         {
             Pumped end = await PumpAsync(from, stream, stopping).ConfigureAwait(false);
             if (end == Pumped.Left) return false;
-            // While it came, the leader's log may have moved on beyond it: then what was taken since is worth more.
+            // The leader's log may have been truncated past this checkpoint during the transfer. In that case, fetch a newer one.
             if (end == Pumped.Whole && (adopter.Info!.Index >= wanted().AtLeast || renewals >= MaxRenewals)) return true;
             TransferOutcome again = await stream.OpenAgainAsync(wanted().AtLeast, stopping).ConfigureAwait(false);
             if (again != TransferOutcome.Opened) return false;
@@ -63,8 +63,8 @@ internal sealed class PageFetch(NodeShared node, ITransferClient client, ShardTr
     }
 
     /// <summary>
-    /// Compares with the checkpoint that the peer has now. Pages of different checkpoints are never mixed: what is put together in the
-    /// end is exactly what this one's table names, whatever it was fetched for.
+    /// Targets the checkpoint that the peer currently offers. Different checkpoints are never mixed: the result consists of
+    /// exactly the pages in this checkpoint's table, even if some were fetched for an earlier one.
     /// </summary>
     private bool TryAim(NodeId from, ReadOnlySpan<byte> offered, LogIndex atLeast)
     {
@@ -73,18 +73,18 @@ internal sealed class PageFetch(NodeShared node, ITransferClient client, ShardTr
             && MembershipRecord.TryDecode(checkpoint.Info.Membership, out _);
         if (!usable)
         {
-            node.Log.Warning($"shard {transfer.Shard}: node {from} offers a checkpoint that cannot be used");
+            node.Log.Warning($"shard {transfer.Shard}: node {from} offered an unusable checkpoint");
             return false;
         }
 
         OfferedCheckpoint target = CheckpointInfoCodec.Decode(offered)!.Value;
         adopter.Aim(target.Info, target.RootHash, target.Pages);
         transfer.Tell("comparing", from);
-        node.Log.Info($"shard {transfer.Shard}: taking over node {from}'s checkpoint at {target.Info.Index}, {target.Pages} pages");
+        node.Log.Info($"shard {transfer.Shard}: fetching node {from}'s checkpoint at {target.Info.Index}, {target.Pages} pages");
         return true;
     }
 
-    /// <summary>Keeps questions under way until everything is here, or the peer's checkpoint is gone, or the peer is of no more use.</summary>
+    /// <summary>Pipelines page requests until the checkpoint is complete, the peer no longer has it, or the peer fails.</summary>
     private async Task<Pumped> PumpAsync(NodeId from, ITransferStream stream, CancellationToken stopping)
     {
         bool gone = false;
@@ -101,12 +101,12 @@ internal sealed class PageFetch(NodeShared node, ITransferClient client, ShardTr
             TransferAnswer answer = await stream.ReadAsync(stopping).ConfigureAwait(false);
             if (answer.Broken is { } broken) return Left(from, broken);
             gone |= answer.IsGone;
-            if (!gone && !TryGive(answer)) return Left(from, "it sent what is not the page named");
+            if (!gone && !TryGive(answer)) return Left(from, "it sent a page that does not match the requested one");
             if (++_answers % TellEvery == 0) transfer.Tell(adopter.IsComparing ? "comparing" : "fetching", from);
         }
 
         if (gone) return Pumped.Gone;
-        return adopter.HasAll ? Pumped.Whole : Left(from, $"it does not have everything ({adopter.Outcome})");
+        return adopter.HasAll ? Pumped.Whole : Left(from, $"it does not have all pages ({adopter.Outcome})");
     }
 
     private bool TryGive(TransferAnswer answer)
@@ -125,7 +125,7 @@ internal sealed class PageFetch(NodeShared node, ITransferClient client, ShardTr
 
     private Pumped Left(NodeId from, string reason)
     {
-        node.Log.Warning($"shard {transfer.Shard}: the checkpoint from node {from} did not arrive whole: {reason}");
+        node.Log.Warning($"shard {transfer.Shard}: the checkpoint transfer from node {from} is incomplete: {reason}");
         return Pumped.Left;
     }
 }

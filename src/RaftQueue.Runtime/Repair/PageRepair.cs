@@ -5,10 +5,10 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Damaged pages of this node's newest checkpoint, met while it was read for a peer: each is fetched by name and hash from whichever peer
-/// has it and written again where it stands; what one peer gave is synced at once, and only then is it whole again. The state goes on meanwhile;
-/// a damaged page that it needs before ends the node as ever. What no peer has any more is left to that, or to the next start, which reads
-/// every page.
+/// Repairs corrupt pages of this node's newest checkpoint, such as those found while serving a peer. Each page is fetched by name
+/// and hash from any peer that has it and is rewritten in place. The pages from each peer are synced immediately and count as
+/// repaired only then. The node keeps running, but still stops if it needs a page before that page is repaired. Pages that no
+/// peer has remain corrupt until they are needed or until the next start, which verifies every page.
 /// </summary>
 internal sealed class PageRepair(
     NodeShared node, CheckpointFiles files, ITransferClient client, ShardId shard, PageName[] pages, NodeId[] sources, CancellationToken stopping)
@@ -24,31 +24,31 @@ internal sealed class PageRepair(
 
     public ShardId Shard => shard;
 
-    /// <summary>It is over, however it went. Any thread, like the four that follow.</summary>
+    /// <summary>Whether the repair has ended, successfully or not. This and the next four properties are thread-safe.</summary>
     public bool IsOver => _isOver;
 
-    /// <summary>Pages that are not whole yet.</summary>
+    /// <summary>The number of pages that are not repaired yet.</summary>
     public int Open => _open;
 
-    /// <summary>Pages that are whole again, and durable.</summary>
+    /// <summary>The number of pages that are durably repaired.</summary>
     public int Mended => _mended;
 
-    /// <summary>The peer that is asked.</summary>
+    /// <summary>The peer that pages are being fetched from.</summary>
     public NodeId From => new(_from);
 
-    /// <summary>Bytes of pages that came.</summary>
+    /// <summary>The number of page bytes received.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
-    /// <summary>What is under way, for who waits for its end; never fails. Completed before the beginning.</summary>
+    /// <summary>The task of the running repair. It never faults, and is a completed task before the repair starts.</summary>
     public Task Begun { get; private set; } = Task.CompletedTask;
 
-    /// <summary>What no peer had, once it is over.</summary>
+    /// <summary>The pages that no peer had. Valid after the repair has ended.</summary>
     public IReadOnlyList<PageName> Left => _left;
 
-    /// <summary>A bug or a lost disk, once it is over.</summary>
+    /// <summary>The exception from a bug or a disk failure, if any. Valid after the repair has ended.</summary>
     public Exception? Failure { get; private set; }
 
-    /// <summary>Checkpoint loop, once: begins.</summary>
+    /// <summary>Starts the repair. Called once, on the checkpoint loop.</summary>
     public long RunSlice(long nowMicroseconds)
     {
         Begun = RunAsync();
@@ -60,7 +60,8 @@ internal sealed class PageRepair(
         try
         {
             using CheckpointReader? own = files.OpenOwnReader(shard);
-            int kept = _left.Count - _left.RemoveAll(name => own?.Has(name) != true); // what has changed since is written anew
+            // pages that changed since then have been rewritten
+            int kept = _left.Count - _left.RemoveAll(name => own?.Has(name) != true);
             _open = kept;
             for (int i = 0; i < sources.Length && _left.Count > 0; i++)
             {
@@ -69,11 +70,11 @@ internal sealed class PageRepair(
                 Settle(own!);
             }
 
-            node.Log.Info($"shard {shard}: of {kept} damaged pages {kept - _left.Count} came from peers and are whole again");
+            node.Log.Info($"shard {shard}: found {kept} corrupt pages and repaired {kept - _left.Count} from peers");
         }
         catch (OperationCanceledException)
         {
-            node.Log.Info($"shard {shard}: fetching damaged pages was given up, the node stops");
+            node.Log.Info($"shard {shard}: page repair canceled because the node is stopping");
         }
         catch (Exception exception)
         {
@@ -110,7 +111,7 @@ internal sealed class PageRepair(
         }
     }
 
-    /// <summary>At most 16 MiB, so that the log's fsync does not wait long behind this one.</summary>
+    /// <summary>Syncs the repaired pages. They total at most 16 MiB, so this does not delay the log's fsync for long.</summary>
     private void Settle(CheckpointReader own)
     {
         if (_written.Count == 0) return;

@@ -5,10 +5,10 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// One shard's state coming from its peers: claims the shard's checkpoint file, verifies the own pages when they may be damaged,
-/// fetches what differs from one peer after the other, and installs it. What was fetched stays when a connection breaks, when a
-/// peer's checkpoint moves on and while no peer can go on. Passed from the checkpoint loop to the network and back; the replica
-/// loop says what is wanted.
+/// Transfers one shard's state from its peers. It claims the shard's checkpoint file, verifies the local pages if they may be
+/// corrupt, fetches the differing pages from one peer after another, and installs the result. Fetched pages are kept if a
+/// connection breaks, if a peer moves to a newer checkpoint, and while no peer can continue. Control alternates between the
+/// checkpoint loop and the network; the replica loop specifies what is needed.
 /// </summary>
 internal sealed class ShardTransfer(
     NodeShared node, CheckpointLoop checkpoints, CheckpointFiles files, ITransferClient client, ShardApply apply, CancellationToken stopping)
@@ -37,10 +37,10 @@ internal sealed class ShardTransfer(
 
     public ShardId Shard => apply.Shard;
 
-    /// <summary>The fetching that is under way or was last; never fails.</summary>
+    /// <summary>The current or most recent fetch. The task never faults.</summary>
     public Task Fetching { get; private set; } = Task.CompletedTask;
 
-    /// <summary>Nothing more happens, however it ended.</summary>
+    /// <summary>Whether the transfer has ended, successfully or not.</summary>
     public bool IsOver
     {
         get
@@ -49,13 +49,13 @@ internal sealed class ShardTransfer(
         }
     }
 
-    /// <summary>A bug or a lost disk, once it is over.</summary>
+    /// <summary>The exception from a bug or a disk failure, if any. Valid after the transfer has ended.</summary>
     public Exception? Failure { get; private set; }
 
-    /// <summary>Set from the claim on.</summary>
+    /// <summary>Set once the checkpoint file has been claimed.</summary>
     public CheckpointInstaller? Adopter { get; private set; }
 
-    /// <summary>Replica loop: what consensus needs, and whom to ask, in this order.</summary>
+    /// <summary>Sets the minimum index that Raft needs and the peers to try, in order. Called on the replica loop.</summary>
     public void Want(LogIndex atLeast, NodeId[] sources, long nowMicroseconds)
     {
         lock (_gate)
@@ -72,7 +72,9 @@ internal sealed class ShardTransfer(
         checkpoints.Post(this);
     }
 
-    /// <summary>Replica loop: a transfer that waits and that nobody asked for lately is given up, so that the file is free again.</summary>
+    /// <summary>
+    /// Abandons a paused transfer that has not been requested recently, which releases the file. Called on the replica loop.
+    /// </summary>
     public void Sweep(long nowMicroseconds)
     {
         lock (_gate)
@@ -81,13 +83,14 @@ internal sealed class ShardTransfer(
             _step = Step.Installing;
         }
 
-        node.Log.Info($"shard {Shard}: the checkpoint is not needed any more");
+        node.Log.Info($"shard {Shard}: the checkpoint is no longer needed");
         checkpoints.Post(new CheckpointTask(() => End()));
     }
 
     /// <summary>
-    /// Checkpoint loop: claims the shard's checkpoint file until <see cref="End"/>, reads the own pages when any may be damaged and what an earlier
-    /// transfer fetched, and goes on over the network until all is here or nobody has more.
+    /// Claims the shard's checkpoint file until <see cref="End"/>, verifies the local pages if any may be corrupt and the pages
+    /// of an earlier transfer, and then fetches until the checkpoint is complete or no peer has more. Runs on the checkpoint
+    /// loop.
     /// </summary>
     public long RunSlice(long nowMicroseconds)
     {
@@ -99,7 +102,7 @@ internal sealed class ShardTransfer(
 
         if (Adopter is null && !checkpoints.TryBegin(Shard))
         {
-            // A checkpoint of our own stands in the queue behind this job, or its state is just being taken over.
+            // A local checkpoint is queued after this job, or a state is being installed.
             checkpoints.PostLater(this, nowMicroseconds + PollMicroseconds);
             return ILoopBody.Never;
         }
@@ -107,7 +110,7 @@ internal sealed class ShardTransfer(
         Adopter ??= files[Shard].BeginAdopt(files.NeedsRepair(Shard));
         if (Adopter.Info is null && Adopter.VerifyNext())
         {
-            // That takes minutes where much is to be read: other shards' checkpoints have their turn in between.
+            // Verifying a large state takes minutes, so let other shards' checkpoints run in between.
             TellReading();
             checkpoints.PostLater(this, nowMicroseconds);
             return ILoopBody.Never;
@@ -117,7 +120,7 @@ internal sealed class ShardTransfer(
         return ILoopBody.Never;
     }
 
-    /// <summary>The shard's checkpoint file is free for others.</summary>
+    /// <summary>Ends the transfer and releases the shard's checkpoint file.</summary>
     public void End(Exception? failure = null, bool releasesClaim = true)
     {
         Adopter?.Dispose();
@@ -131,7 +134,7 @@ internal sealed class ShardTransfer(
         }
     }
 
-    /// <summary>Publishes how far it is.</summary>
+    /// <summary>Publishes the transfer's progress.</summary>
     public void Tell(string phase, NodeId from)
     {
         InstallProgress progress = Adopter!.Progress;
@@ -140,12 +143,12 @@ internal sealed class ShardTransfer(
             phase, from, index, progress.PagesFetched, progress.PagesNeeded, progress.BytesFetched);
     }
 
-    /// <summary>Publishes how far reading what is here already is.</summary>
+    /// <summary>Publishes the progress of verifying the local pages.</summary>
     private void TellReading()
     {
         (long needed, long done) = Adopter!.Verified;
         string phase = Adopter.IsVerifyingOwn ? "verifying" : "resuming";
-        if (apply.Link.Transfer?.Phase != phase) node.Log.Info($"shard {Shard}: {phase}, {needed} pages of this disk are to be read");
+        if (apply.Link.Transfer?.Phase != phase) node.Log.Info($"shard {Shard}: {phase}, {needed} local pages to read");
         apply.Link.Transfer = new TransferStatus(phase, NodeId.None, LogIndex.Zero, done, needed, Bytes: 0);
     }
 
@@ -160,7 +163,7 @@ internal sealed class ShardTransfer(
         }
         catch (OperationCanceledException)
         {
-            node.Log.Info($"shard {Shard}: fetching the checkpoint was given up, the node stops");
+            node.Log.Info($"shard {Shard}: checkpoint transfer canceled because the node is stopping");
             End();
         }
         catch (Exception exception)
@@ -179,8 +182,8 @@ internal sealed class ShardTransfer(
         lock (_gate) _step = Step.Installing;
         InstallProgress progress = Adopter!.Progress;
         node.Log.Info(
-            $"shard {Shard}: {progress.PagesFetched} pages of the checkpoint at {Adopter.Info!.Index} are here, {progress.BytesFetched} bytes"
-            + $" were fetched, {Adopter.DamagedPages} own pages were damaged");
+            $"shard {Shard}: received {progress.PagesFetched} pages of the checkpoint at {Adopter.Info!.Index}, {progress.BytesFetched} bytes"
+            + $" were fetched, {Adopter.DamagedPages} local pages were corrupt");
         checkpoints.Post(new InstallCheckpointJob(node, files, apply, this));
     }
 
@@ -194,16 +197,20 @@ internal sealed class ShardTransfer(
         }
     }
 
-    /// <summary>The file is free for others meanwhile. What is shown stays: nothing else tells why the node does not catch up.</summary>
+    /// <summary>
+    /// Releases the file but keeps the published status, which is the only indication of why the node is not catching up.
+    /// </summary>
     private void GiveUpWithoutSpace()
     {
-        node.Log.Error($"shard {Shard}: no space for the checkpoint");
+        node.Log.Error($"shard {Shard}: not enough disk space for the checkpoint");
         Tell("noSpace", NodeId.None);
         TransferStatus? told = apply.Link.Transfer;
         End();
         apply.Link.Transfer = told;
     }
 
-    /// <summary>Replica loop: nobody asked for a while after one that is over.</summary>
+    /// <summary>
+    /// Clears the status of a finished transfer that has not been requested again for a while. Called on the replica loop.
+    /// </summary>
     public void Forget() => apply.Link.Transfer = null;
 }

@@ -2,7 +2,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>Tells peers what this node's state hash is at an index, as soon as it was applied. Apply loop.</summary>
+/// <summary>
+/// Responds to peers' queries for this node's state hash at an index, as soon as that index has been applied. Used on the apply
+/// loop.
+/// </summary>
 internal sealed class StateHashAnswers(ShardApply apply, NodeShared node)
 {
     private const int MaxWaiting = 64;
@@ -27,7 +30,7 @@ internal sealed class StateHashAnswers(ShardApply apply, NodeShared node)
 
     private void Answer(NodeId peer, LogIndex index)
     {
-        // An index from before a restart, or too long ago: this node cannot testify.
+        // The hash is unavailable if the index is too old or was applied before a restart. No response is sent then.
         if (apply.Store.TryStateHashAt(index, out ulong hash))
             NodeMessageCodec.Send(node, peer, apply.Shard, NodeMessageKind.HashReply, (ulong)index.Value, hash);
     }

@@ -4,40 +4,44 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Compares once a second with the other voters: the state hash at the index that is applied here, and the root hashes of the page
-/// trees of checkpoints, which stand at positions that the log names. A node that differs from a majority stops: its state is wrong,
-/// and it comes back with a peer's. While somebody differs and no majority is known to agree, a leader steps down, and whoever is in doubt
-/// serves nobody; when all have told and no majority agrees, every one stops. Replica loop.
+/// Compares this node's state with the other voters once per second, using the state hash at the applied index and the page tree
+/// roots of checkpoints, whose positions are set by log entries. A node that differs from a majority stops and restarts with a
+/// peer's state. While a voter disagrees and no majority is known, a leader steps down and a node in doubt serves no requests. If
+/// all voters have reported and there is no majority, they all stop. Runs on the replica loop.
 /// </summary>
 internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
 {
     private const long AskMicroseconds = 1_000_000;
     private const long GoBackMs = 30_000;
 
-    /// <summary>The first is at the start, the second may be too early for who was connected since: after the third all have told.</summary>
+    /// <summary>
+    /// The first round runs at startup and the second may be too early for peers that connected since. All peers have reported
+    /// after the third.
+    /// </summary>
     private const int RoundsToBelieve = 3;
 
     private readonly Compared[] _shards = [.. Enumerable.Range(0, node.Options.Shards).Select(_ => new Compared())];
     private long _askedAt;
 
-    /// <summary>Before the loop starts: this is what the node begins with.</summary>
+    /// <summary>Records a checkpoint that exists at startup. Called before the loop starts.</summary>
     public void BeginsWith(ShardId shard, LogIndex index, ulong root) => _shards[shard.Value].Roots.Add(index, root);
 
     /// <summary>
-    /// A checkpoint was written. One that was taken over from a peer says nothing about who is right, and is not told; the next is.
+    /// Records and announces a locally written checkpoint. A checkpoint installed from a peer is not announced, because it is not
+    /// independent evidence of the correct state.
     /// </summary>
     public void HasCheckpoint(ShardReplica shard, LogIndex index, ulong root)
     {
         CheckpointRoots roots = _shards[shard.Shard.Value].Roots;
         roots.Add(index, root);
         if (shard.Raft.Membership is not { } membership) return;
-        // Told before it is judged: who stops for it has said what it had.
+        // Announce the root before comparing, so that peers learn it even if this node stops as a result.
         TellRoots(shard.Shard, roots, membership);
         JudgeRoots(shard);
     }
 
     /// <summary>
-    /// A peer's state has taken the place of the one here. What this node had before, and what others said of it, tells nothing about it any more.
+    /// Discards the local roots and the comparison in progress, because a peer's state has replaced the local one.
     /// </summary>
     public void Installed(ShardId shard)
     {
@@ -47,7 +51,7 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
         compared.HashDoubted = false;
     }
 
-    /// <summary>This node and every voter that is connected has a checkpoint at this index or behind it.</summary>
+    /// <summary>Returns whether this node and every connected voter have a checkpoint at or after this index.</summary>
     public bool AllHaveCheckpoint(ShardReplica shard, LogIndex index) => _shards[shard.Shard.Value].Roots.HeldByAll(
         (shard.Raft.Membership?.Voters ?? []).Select(voter => voter.Id).Where(id => id != node.Self && shard.Loop.Peers.IsConnected(id))) >= index;
 
@@ -63,7 +67,7 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
         }
     }
 
-    /// <summary>A peer has this state hash at the index that it was asked about.</summary>
+    /// <summary>Handles a peer's state hash for the queried index.</summary>
     public void Answered(ShardReplica shard, NodeId peer, LogIndex index, ulong hash)
     {
         if (_shards[shard.Shard.Value].Round is not { } round || round.Index != index || !IsVoter(shard, peer)) return;
@@ -71,7 +75,7 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
         Obey(shard, Weigh(shard, round), "state hash", index, round.Hash);
     }
 
-    /// <summary>A peer has checkpoints with these roots; garbage changes nothing.</summary>
+    /// <summary>Handles the checkpoint roots that a peer announced. Malformed input is ignored.</summary>
     public void RootsTold(ShardReplica shard, NodeId peer, ReadOnlySpan<ulong> told)
     {
         if (!IsVoter(shard, peer)) return;
@@ -112,8 +116,8 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     {
         if (verdict is not (HashVerdict.Outvoted or HashVerdict.NobodyAgrees)) return;
         bool outvoted = verdict == HashVerdict.Outvoted;
-        string others = outvoted ? "a majority of the voters has another" : "no majority of the voters agrees on any";
-        string message = $"shard {shard.Shard}: {what} at index {index} is {hash:x16} here, {others}; this node stops";
+        string others = outvoted ? "but a majority of the voters has a different one" : "and no majority of the voters agrees on any value";
+        string message = $"shard {shard.Shard}: {what} at index {index} is {hash:x16} on this node, {others}; stopping the node";
         node.Log.Error(message);
         if (outvoted) files.TryMark(shard.Shard, StateMark.Repair);
         else files.TryMarkAgain(shard.Shard);
@@ -121,8 +125,8 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     }
 
     /// <summary>
-    /// What is still undecided after a second in which all had time to answer. Where nobody answered nothing is learned: who was in doubt
-    /// still is.
+    /// Evaluates what is still undecided after all voters had a second to respond. Without responses nothing changes, so a state
+    /// in doubt stays in doubt.
     /// </summary>
     private void EndRound(ShardReplica shard, IReadOnlyList<MemberInfo> voters, long nowMs)
     {
@@ -149,8 +153,8 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     }
 
     /// <summary>
-    /// Nobody may take over a state that a voter contradicts, from the first word on: a majority would have it then, and who is right would be
-    /// outvoted. After a start the others have to tell first what they have.
+    /// Stops serving the state to peers as soon as any voter contradicts it, because a copy would give it a majority and could
+    /// outvote the correct node. After a start, the state is also withheld until the other voters have reported.
     /// </summary>
     private void NoteContradiction(ShardReplica shard, HashVerdict roots)
     {
@@ -159,16 +163,16 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     }
 
     /// <summary>
-    /// Nobody came who could decide; where the third node needs a checkpoint nobody will, because none is given while it is doubted. But the
-    /// doubters have the same log, and keep a state in front of it on which a majority agreed: whose state came to be another since
-    /// then gets the right one by applying the log again, and who was right gets the same once more. Both do so, once: what makes them
-    /// differ again is no accident, and nobody but an operator can say which one is right.
+    /// Restarts the node to replay its log when no voter has broken the tie. If the third node needs a checkpoint, it never will,
+    /// because a state in doubt is not served. The disagreeing nodes have the same log and retain an earlier state that a
+    /// majority agreed on, so a replay fixes the node that diverged and reproduces the state of the correct one. Both nodes
+    /// replay, but only once: if they differ again, the cause is not transient and only an operator can decide which is correct.
     /// </summary>
     private void ConsiderGoingBack(ShardReplica shard)
     {
         if (!files.TryMarkAgain(shard.Shard)) return;
-        string message = $"shard {shard.Shard}: the state is in doubt and nobody decides; this node stops, and its next start applies the log again"
-            + $" from {files[shard.Shard].Agreed}, where a majority agreed";
+        string message = $"shard {shard.Shard}: the state is in doubt and no voter can break the tie; stopping the node. The next start replays the log"
+            + $" from {files[shard.Shard].Agreed}, where a majority last agreed";
         node.Log.Error(message);
         throw new StateDivergedException(message);
     }
@@ -179,13 +183,13 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
         shard.SetInDoubt(inDoubt, nowMs * 1000);
         if (!inDoubt)
         {
-            node.Log.Info($"shard {shard.Shard}: a majority agrees with the state here");
+            node.Log.Info($"shard {shard.Shard}: a majority agrees with this node's state");
             return;
         }
 
         node.Log.Error(
-            $"shard {shard.Shard}: the state at index {at} is another than a voter's, and no majority is known to agree on any:"
-            + " until one does this node serves nobody");
+            $"shard {shard.Shard}: the state at index {at} differs from another voter's, and no majority is known to agree on any state;"
+            + " this node serves no requests until a majority agrees");
     }
 
     private void BeginRound(ShardReplica shard, MembershipRecord membership)
@@ -201,7 +205,10 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
         TellRoots(shard.Shard, compared.Roots, membership);
     }
 
-    /// <summary>Learners too: they have to know which of their checkpoints are right, though they have no say in it.</summary>
+    /// <summary>
+    /// Announces the local roots. Learners receive them too, because they must know which of their checkpoints are correct even
+    /// though they do not vote.
+    /// </summary>
     private void TellRoots(ShardId shard, CheckpointRoots roots, MembershipRecord membership)
     {
         if (roots.Own.Count == 0) return;
@@ -219,23 +226,25 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
 
     private sealed record Round(LogIndex Index, ulong Hash, HashVotes Votes);
 
-    /// <summary>What is known of one shard.</summary>
+    /// <summary>The comparison state of one shard.</summary>
     private sealed class Compared
     {
         public CheckpointRoots Roots { get; } = new();
 
         public Round? Round { get; set; }
 
-        /// <summary>That have ended since the start.</summary>
+        /// <summary>The number of rounds completed since startup.</summary>
         public int Rounds { get; set; }
 
-        /// <summary>By the last round of state hashes that told anything.</summary>
+        /// <summary>Whether the last conclusive round of state hashes left the state in doubt.</summary>
         public bool HashDoubted { get; set; }
 
-        /// <summary>When this node was not in doubt for the last time.</summary>
+        /// <summary>The last time at which this node was not in doubt.</summary>
         public long DoubtedSinceMs { get; set; }
 
-        /// <summary>A root was doubted a second ago. Others may still have been writing.</summary>
+        /// <summary>
+        /// Whether a root was disputed in the previous round, when other nodes may still have been writing their checkpoints.
+        /// </summary>
         public bool RootsDoubtedBefore { get; set; }
     }
 }

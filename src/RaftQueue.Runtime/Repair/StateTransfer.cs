@@ -5,8 +5,9 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Fetches what this node lacks of a checkpoint when the leader's log begins behind ours, or the own state is damaged: one <see cref="ShardTransfer"/> at a
-/// time for each shard, beside everything else. Replica loop, but for <see cref="StopAsync"/>.
+/// Fetches the missing pages of a checkpoint in the background when the leader's log starts after the end of the local one, or
+/// the local state is corrupt. Runs one <see cref="ShardTransfer"/> at a time per shard. Used on the replica loop, except for
+/// <see cref="StopAsync"/>.
 /// </summary>
 internal sealed class StateTransfer(NodeShared node, CheckpointLoop checkpoints, CheckpointFiles files, ITransferClient client)
 {
@@ -18,17 +19,16 @@ internal sealed class StateTransfer(NodeShared node, CheckpointLoop checkpoints,
     private readonly Dictionary<ShardId, ShardTransfer> _running = [];
     private readonly Dictionary<ShardId, (ShardTransfer Last, long At)> _ended = [];
 
-    /// <summary>Pages of the own checkpoints that are damaged, which are fetched beside.</summary>
+    /// <summary>The corrupt pages of local checkpoints, which are repaired independently of transfers.</summary>
     public DamagedPages Damaged { get; } = new(node, checkpoints, files, client);
 
     /// <summary>
-    /// A checkpoint is needed; said again at every heartbeat until one is installed. A transfer that is under way hears of a
-    /// newer index; one that waits for peers tries again.
+    /// Requests a checkpoint. Called on every heartbeat until one is installed. A transfer in progress learns of a newer index,
+    /// and a paused one retries.
     /// </summary>
-    /// <param name="shard">Whose.</param>
-    /// <param name="needed">At or above which index, by which leader.</param>
-    /// <param name="connected">The peers that can be asked.</param>
-    /// <param name="nowMicroseconds">Monotonic.</param>
+    /// <param name="needed">The minimum index, and the leader that requires it.</param>
+    /// <param name="connected">The peers to fetch from.</param>
+    /// <param name="nowMicroseconds">The monotonic time.</param>
     public void Need(ShardReplica shard, CheckpointNeeded needed, List<NodeId> connected, long nowMicroseconds)
     {
         if (!_running.TryGetValue(shard.Shard, out ShardTransfer? transfer))
@@ -43,7 +43,7 @@ internal sealed class StateTransfer(NodeShared node, CheckpointLoop checkpoints,
         transfer.Want(needed.Index, InOrder(connected, needed.From), nowMicroseconds);
     }
 
-    /// <summary>Now and then: damaged pages, transfers that are over, or that nobody needs any more.</summary>
+    /// <summary>Cleans up finished and unneeded transfers and drives page repair. Called periodically.</summary>
     public void Sweep(long nowMicroseconds, PeerTable peers)
     {
         foreach (ShardTransfer transfer in _running.Values.ToList())
@@ -66,8 +66,8 @@ internal sealed class StateTransfer(NodeShared node, CheckpointLoop checkpoints,
     }
 
     /// <summary>
-    /// The node stops; completes when nothing is fetched any more. Any thread. What waits for a peer ends within this call, so that a
-    /// simulation stays in its thread.
+    /// Cancels all transfers and completes when they have ended. Thread-safe. Operations that wait for a peer end synchronously
+    /// in this call, so that a simulation stays on one thread.
     /// </summary>
     public Task StopAsync()
     {
@@ -75,7 +75,7 @@ internal sealed class StateTransfer(NodeShared node, CheckpointLoop checkpoints,
         lock (_gate) return Task.WhenAll([.. _running.Values.Select(transfer => transfer.Fetching), .. Damaged.Begun()]);
     }
 
-    /// <summary>The leader last: it has enough to do.</summary>
+    /// <summary>Orders the peers with the leader last, because it is the busiest.</summary>
     private static NodeId[] InOrder(List<NodeId> connected, NodeId leader)
     {
         bool asksLeader = connected.Remove(leader);

@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// DIR/shard-N/bootstrap: the membership that a new cluster begins with, kept from the moment when all members were known to
-/// be blank. It counts only while the log is empty; the first entry of the log takes its place.
+/// The file DIR/shard-N/bootstrap, which holds the initial membership of a new cluster. It is written once all members are known
+/// to be blank, and is used only while the log is empty. The first log entry supersedes it.
 /// </summary>
 internal static class BootstrapFile
 {
@@ -27,7 +27,7 @@ internal static class BootstrapFile
         files.Disk.SyncDirectory(files.DirectoryOf(shard));
     }
 
-    /// <summary>Null when there is none, or none that is whole: then all members are asked again.</summary>
+    /// <summary>Returns null if the file is missing or corrupt, in which case all members are queried again.</summary>
     public static MembershipRecord? Read(CheckpointFiles files, ShardId shard)
     {
         if (!files.Disk.FileExists(PathOf(files, shard))) return null;

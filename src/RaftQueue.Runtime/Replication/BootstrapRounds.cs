@@ -5,10 +5,10 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The first start of a cluster: a node without a log takes part only once every configured member has answered that it
-/// is blank too, with the same ClusterId, Shards and members. All then know the same first membership, incarnations and
-/// all, and the elected leader writes it as entry 1. A member that comes late simply receives that entry. Where one begins with the state of a
-/// backup, all must begin with the same. Replica loop.
+/// Bootstraps a new cluster. A node without a log takes part only after every configured member has reported that it is also
+/// blank and has the same ClusterId, Shards and members. All nodes then know the same initial membership, including incarnations,
+/// and the elected leader writes it as entry 1. A member that starts late simply receives that entry. If any member was restored
+/// from a backup, all must have been restored from the same one. Runs on the replica loop.
 /// </summary>
 internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, ShardOpening[] shards)
 {
@@ -23,7 +23,7 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
     private long _askedAt = long.MinValue / 2;
     private long _waitsSince;
 
-    /// <summary>Any thread: what this node answers when asked.</summary>
+    /// <summary>Returns this node's response to a bootstrap query. Thread-safe.</summary>
     public BootstrapAnswer Answer()
     {
         lock (_blank)
@@ -42,10 +42,10 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
 
     public void Answered(NodeId peer, BootstrapAnswer answer) => _answers[peer] = answer;
 
-    /// <summary>What a closed connection told may be outdated.</summary>
+    /// <summary>Discards a disconnected peer's response, which may be outdated.</summary>
     public void Forget(NodeId peer) => _answers.Remove(peer);
 
-    /// <summary>Asks and decides while any shard still waits for its beginning.</summary>
+    /// <summary>Queries the peers and bootstraps each waiting shard once all of them have responded.</summary>
     public void Sweep(ReplicaLoop loop, long nowMicroseconds)
     {
         bool waiting = false;
@@ -68,14 +68,14 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
     }
 
     /// <summary>
-    /// A leader of a cluster that runs already, whose log ends in front of the state that this node was restored with: the node begins anew without that, and
-    /// gets its state from the others.
+    /// Detects the leader of an existing cluster whose commit index is below the state that this node was restored with. The node
+    /// then restarts without that state and fetches the cluster's.
     /// </summary>
     public void Heard(ShardReplica shard, Message message)
     {
         if (message.Kind is not (MessageKind.Append or MessageKind.Heartbeat) || shard.Raft.HasBegun || message.Commit >= shard.Raft.CommitIndex) return;
         foreach (ShardOpening each in shards) files.TryMark(each.Shard, StateMark.Repair);
-        string found = $"this node was restored from a backup, and finds a cluster that runs already, led by node {message.From}: it takes its state from there";
+        string found = $"this node was restored from a backup but found a running cluster led by node {message.From}; it will fetch that cluster's state instead";
         node.Log.Error(found);
         throw new StateDivergedException(found);
     }
@@ -84,7 +84,7 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
     {
         string missing = string.Join(", ", node.Options.Members.Where(member => member.Id != node.Self && !_answers.ContainsKey(member.Id)).Select(member => member.Id));
         if (missing.Length > 0 && _warned.Add($"missing {missing}"))
-            node.Log.Info($"the cluster begins when all nodes that Members names have answered; still missing: {missing}");
+            node.Log.Info($"the cluster starts when all nodes listed in Members have responded; still waiting for: {missing}");
     }
 
     private bool IsBlank(ShardId shard)
@@ -108,7 +108,7 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
             {
                 if (_warned.Add($"members of {member.Id}"))
                 {
-                    node.Log.Error($"Members differs between this node and node {member.Id}: the cluster cannot begin");
+                    node.Log.Error($"Members differs between this node and node {member.Id}; the cluster cannot start");
                 }
 
                 return false;
@@ -121,7 +121,7 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
                 if (_warned.Add($"state of {member.Id}"))
                 {
                     node.Log.Error(
-                        $"this node and node {member.Id} were not restored from the same backup: the cluster cannot begin."
+                        $"this node and node {member.Id} were not restored from the same backup; the cluster cannot start."
                         + " Run 'raftqueue restore' with the same file for every node");
                 }
 
@@ -138,18 +138,19 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
             member.Id, member.Id == node.Self ? node.Incarnation : _answers[member.Id].Incarnation, member.Peer, member.Http)));
         try
         {
-            // Durable before anybody votes: a crash before the first entry must not leave members that never knew each other.
+            // The membership must be durable before any vote. Otherwise a crash before the first entry could leave nodes with
+            // different initial memberships.
             BootstrapFile.Write(files, shard.Shard, membership);
         }
         catch (DiskException exception) when (exception.IsDiskFull)
         {
-            // Nobody knows of it yet: tried again at the next sweep, until there is room.
-            if (_warned.Add("disk full")) node.Log.Error($"shard {shard.Shard}: the disk is full: the cluster cannot begin", exception);
+            // No other node knows of the membership yet, so it is safe to retry on each sweep until there is space.
+            if (_warned.Add("disk full")) node.Log.Error($"shard {shard.Shard}: the cluster cannot start because the disk is full", exception);
             return;
         }
 
-        string state = _states[shard.Shard.Value] == 0 ? "are blank" : "have the state of the same backup";
-        node.Log.Info($"shard {shard.Shard}: all {membership.Voters.Count} members {state}; the cluster begins");
+        string state = _states[shard.Shard.Value] == 0 ? "are blank" : "were restored from the same backup";
+        node.Log.Info($"shard {shard.Shard}: all {membership.Voters.Count} members {state}; starting the cluster");
         shard.Raft.Bootstrap(membership, nowMicroseconds / 1000);
         loop.MembershipChanged();
     }

@@ -3,8 +3,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// What a node has to have applied to count as ready: all that was committed when it heard of its leader, and later what was a second or two
-/// ago. Applying is always a little behind, and under long entries never caught up with the last moment, though every request is served.
+/// The index that a node must have applied to be ready. It starts as the commit index at the time the node learned of its leader,
+/// and then trails the commit index by one to two seconds. Applying always lags slightly, so with large entries a node might
+/// never reach the latest commit index even though it serves every request.
 /// </summary>
 internal sealed class CommitToHave
 {
@@ -14,10 +15,10 @@ internal sealed class CommitToHave
     private LogIndex _next;
     private long _renewedAt;
 
-    /// <summary>Zero: nothing is known to be committed.</summary>
+    /// <summary>The index to reach, or zero if nothing is known to be committed.</summary>
     public LogIndex Index { get; private set; }
 
-    /// <summary>Every few dozen milliseconds.</summary>
+    /// <summary>Updates the index. Called every few dozen milliseconds.</summary>
     public void Note((NodeId Leader, Term Term) heard, LogIndex committed, long nowMicroseconds)
     {
         if (heard != _heard || Index == LogIndex.Zero)

@@ -10,7 +10,7 @@ internal sealed class Delays(NodeShared node)
     private readonly PriorityQueue<TaskCompletionSource, long> _waiting = new();
     private bool _isAbandoned;
 
-    /// <summary>Completes in the first sweep after <paramref name="durationMs"/>. Is canceled when the node stops.</summary>
+    /// <summary>Completes in the first sweep after <paramref name="durationMs"/>, or is canceled when the node stops.</summary>
     public Task WaitAsync(long durationMs, CancellationToken cancellationToken)
     {
         var done = new TaskCompletionSource(node.CompletionOptions);

@@ -1,6 +1,6 @@
 namespace RaftQueue.Runtime;
 
-/// <summary>Many threads add, one loop takes everything at once. Bounded by those who add.</summary>
+/// <summary>A multi-producer queue that a single loop drains in batches. The producers are responsible for bounding it.</summary>
 internal sealed class Inbox<T>
 {
     private readonly Lock _gate = new();
@@ -15,13 +15,15 @@ internal sealed class Inbox<T>
         }
     }
 
-    /// <summary>Any thread. Whoever adds wakes the loop afterwards.</summary>
+    /// <summary>Adds an item from any thread. The caller must wake the loop afterward.</summary>
     public void Add(T item)
     {
         lock (_gate) _incoming.Add(item);
     }
 
-    /// <summary>The loop only: what was added since, in order; valid until the next call.</summary>
+    /// <summary>
+    /// Returns the items added since the last call, in order. The list is valid until the next call. Only the loop may call this.
+    /// </summary>
     public List<T> TakeAll()
     {
         _taken.Clear();

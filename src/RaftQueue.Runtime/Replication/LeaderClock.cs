@@ -4,16 +4,17 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The cluster's time while this node leads: its monotonic clock plus an offset. The offset begins as the median of a majority's wall
-/// clocks and is slewed toward it. It steps forward where a majority says that it is far behind, as after machines slept, and
-/// never back; so the clock of one machine makes no job early. Written by the replica loop; <see cref="NowMs"/> may be read from any thread.
+/// The cluster time while this node is the leader: its monotonic clock plus an offset. The offset starts at the median of a
+/// majority's wall clocks and is slewed toward that median. It steps forward if a majority reports that it is far behind, as
+/// after machines were suspended, and never steps back. A single wrong clock therefore cannot make a job run early. Written by
+/// the replica loop; <see cref="NowMs"/> may be read from any thread.
 /// </summary>
 internal sealed class LeaderClock(IClock clock)
 {
     private const long SampleLifeMicroseconds = 10_000_000;
     private const long MaxSlewPercent = 10;
 
-    /// <summary>What is further behind is not slewed.</summary>
+    /// <summary>A clock that is further behind than this is stepped instead of slewed.</summary>
     private const long StepMicroseconds = 2_000_000;
 
     private readonly Dictionary<NodeId, Sample> _samples = [];
@@ -23,25 +24,25 @@ internal sealed class LeaderClock(IClock clock)
     private long _ownOffset = (clock.WallUnixMs * 1000) - clock.MonotonicMicroseconds;
 
     /// <summary>
-    /// The own wall clock went ahead of the monotonic one, which stands still while a machine sleeps, and no majority has said since what its
-    /// clocks show: all samples may be as old as that sleep.
+    /// Whether the local wall clock jumped ahead of the monotonic clock, which stops while a machine is suspended, and no
+    /// majority has reported its clocks since. All samples may then predate the suspension.
     /// </summary>
     public bool MayHaveSlept { get; private set; }
 
-    /// <summary>A peer said what its wall clock showed.</summary>
+    /// <summary>Records a sample of a peer's wall clock.</summary>
     public void Observe(NodeId peer, long wallUnixMs)
     {
         long now = clock.MonotonicMicroseconds;
         _samples[peer] = new Sample((wallUnixMs * 1000) - now, now);
     }
 
-    /// <summary>A sample of this peer is young enough to count.</summary>
+    /// <summary>Returns whether there is a sufficiently recent sample from this peer.</summary>
     public bool HasHeard(NodeId peer) =>
         _samples.TryGetValue(peer, out Sample sample) && clock.MonotonicMicroseconds - sample.TakenAt <= SampleLifeMicroseconds;
 
     /// <summary>
-    /// Leadership begins: one step to the median, but never behind <paramref name="lastStampMs"/>. The votes of a majority came with
-    /// samples.
+    /// Steps to the median at the start of a leadership, but never to a time before <paramref name="lastStampMs"/>. The votes of
+    /// the majority carried the samples.
     /// </summary>
     public void Start(long lastStampMs, IReadOnlyList<MemberInfo> voters)
     {
@@ -52,7 +53,7 @@ internal sealed class LeaderClock(IClock clock)
         Volatile.Write(ref _offsetMicroseconds, offset);
     }
 
-    /// <summary>Looks whether the machine slept; in every round of the loop, whoever leads.</summary>
+    /// <summary>Checks whether the machine was suspended. Called in every loop iteration, in any role.</summary>
     public void Look()
     {
         long own = OwnOffset(clock.MonotonicMicroseconds);
@@ -60,7 +61,7 @@ internal sealed class LeaderClock(IClock clock)
         _ownOffset = own;
     }
 
-    /// <summary>A majority has said what its clocks show, asked after <see cref="Look"/>.</summary>
+    /// <summary>Corrects the clock after a majority has responded to a round that started after <see cref="Look"/>.</summary>
     public void Heard(IReadOnlyList<MemberInfo> voters)
     {
         MayHaveSlept = false;
@@ -68,8 +69,9 @@ internal sealed class LeaderClock(IClock clock)
     }
 
     /// <summary>
-    /// Steps forward to the time that a majority says has come, where that is far ahead; else moves toward the median by at most a tenth of the
-    /// time since the last call. Not without fresh samples of a majority, as after a pause: the own clock alone may be the wrong one.
+    /// Steps forward to the time that a majority has reached if that is far ahead. Otherwise moves toward the median by at most a
+    /// tenth of the time since the last call. Does nothing without recent samples from a majority, as after a pause, because the
+    /// local clock may be the wrong one.
     /// </summary>
     public void Correct(IReadOnlyList<MemberInfo> voters)
     {
@@ -77,7 +79,7 @@ internal sealed class LeaderClock(IClock clock)
         long slew = (now - _slewedAt) * MaxSlewPercent / 100;
         _slewedAt = now;
         Collect(now, voters);
-        // A leader that is taken out is no voter any more; its clock counts as one more.
+        // A leader that is being removed is no longer a voter, so its clock counts as an additional one.
         int majority = (Math.Max(voters.Count, _offsets.Count) / 2) + 1;
         if (_offsets.Count < majority) return;
         long agreed = _offsets[^majority];
@@ -86,10 +88,10 @@ internal sealed class LeaderClock(IClock clock)
         Volatile.Write(ref _offsetMicroseconds, steps ? agreed : offset + Math.Clamp(Median() - offset, -slew, slew));
     }
 
-    /// <summary>Cluster time, Unix milliseconds; meaningful while this node leads.</summary>
+    /// <summary>The cluster time in Unix milliseconds. Valid only while this node is the leader.</summary>
     public long NowMs => (clock.MonotonicMicroseconds + Offset) / 1000;
 
-    /// <summary>The monotonic time at which <see cref="NowMs"/> will show <paramref name="unixMs"/>.</summary>
+    /// <summary>Returns the monotonic time at which <see cref="NowMs"/> will reach <paramref name="unixMs"/>.</summary>
     public long MonotonicMicrosecondsAt(long unixMs) =>
         unixMs >= long.MaxValue / 1000 ? long.MaxValue : (unixMs * 1000) - Offset;
 
@@ -97,7 +99,7 @@ internal sealed class LeaderClock(IClock clock)
 
     private long OwnOffset(long now) => (clock.WallUnixMs * 1000) - now;
 
-    /// <summary>The own offset and those that the other voters told lately, in order.</summary>
+    /// <summary>Collects the local offset and the other voters' recent offsets in ascending order.</summary>
     private void Collect(long now, IReadOnlyList<MemberInfo> voters)
     {
         _offsets.Clear();
@@ -111,7 +113,7 @@ internal sealed class LeaderClock(IClock clock)
         _offsets.Sort();
     }
 
-    /// <summary>Of two the lower.</summary>
+    /// <summary>For an even count, returns the lower of the two middle values.</summary>
     private long Median() => _offsets[(_offsets.Count - 1) / 2];
 
     private readonly record struct Sample(long OffsetMicroseconds, long TakenAt);

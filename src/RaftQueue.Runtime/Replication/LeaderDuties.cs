@@ -5,8 +5,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// What a leader proposes of its own accord: ticks when something is due, its settings, checkpoint positions; and when it
-/// hands over: a hung disk, a stuck apply, a full disk, another node that should lead this shard.
+/// The leader's background duties. It proposes ticks when timers are due, its settings, and checkpoint positions. It gives up
+/// leadership if its disk hangs or is full, its apply loop is stuck, or another node is the shard's preferred leader.
 /// </summary>
 internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyWatch applyWatch)
 {
@@ -17,8 +17,8 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     private const long CheckpointSpacingMicroseconds = 1_000_000;
     private const long DoubtMicroseconds = 5_000_000;
     private const long LeastAwaitMicroseconds = 5_000_000;
-    private const int AwaitTimes = 4; // as long as this node wrote
-    private const int PauseTimes = 2; // as long as this node wrote, since it began to
+    private const int AwaitTimes = 4; // multiple of this node's checkpoint write time
+    private const int PauseTimes = 2; // multiple of the write time, measured from the start of the write
     private const int MaxPinnedSegments = 4;
     private const int PinnedSegmentsInHaste = 8;
     private const long MostWorkMicroseconds = 2_500_000;
@@ -40,7 +40,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     private long _handOverAt;
     private long _handOverPause = BalanceMicroseconds;
 
-    /// <summary>A term began, led by whoever: nothing proposed before is waited for.</summary>
+    /// <summary>Discards pending proposals when a new term starts, regardless of which node leads it.</summary>
     public void TermStarted(long nowMicroseconds)
     {
         _tickIndex = _settingsIndex = _checkpointIndex = LogIndex.Zero;
@@ -50,10 +50,10 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         _handOverAt = nowMicroseconds + _handOverPause;
     }
 
-    /// <summary>An operator wants this node to lead: for an hour leadership is not given to another one to spread the leaders.</summary>
+    /// <summary>Suspends leader balancing for an hour because an operator chose this node as the leader.</summary>
     public void StayLeader(long nowMicroseconds) => _handOverAt = nowMicroseconds + StayMicroseconds;
 
-    /// <summary>Every round of the loop while this node leads and its term has begun.</summary>
+    /// <summary>Called in every loop iteration while this node is the leader and its term has started.</summary>
     public void Run(long nowMicroseconds)
     {
         if (nowMicroseconds - _correctedAt >= CorrectMicroseconds)
@@ -95,7 +95,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         return Math.Max(due, replica.Link.Applied.HasDueWork ? nowMicroseconds : _tickedAt + TickSpacingMicroseconds);
     }
 
-    /// <summary>Now and then while this node leads: should it?</summary>
+    /// <summary>Checks whether this node should remain the leader. Called periodically while it leads.</summary>
     public void Sweep(long nowMicroseconds)
     {
         long nowMs = nowMicroseconds / 1000;
@@ -106,14 +106,14 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         long applyMs = applySince == 0 ? 0 : (nowMicroseconds - applySince) / 1000;
         if (replica.Raft.ShouldMakeWay(logMs, applyMs, nowMs))
         {
-            if (logMs >= applyMs) StepDown("its log's disk hangs", nowMs);
+            if (logMs >= applyMs) StepDown("its log disk is stalled", nowMs);
             else StepDown("its apply loop is stuck", nowMs);
         }
         else if (node.IsDiskFull) MakeWay(nowMicroseconds, nowMs);
         else if (nowMicroseconds >= _handOverAt) ConsiderHandOver(nowMicroseconds, nowMs);
     }
 
-    /// <summary>Whoever has the state gets the log first, and then leads.</summary>
+    /// <summary>Transfers leadership to a voter that has the state, after replicating the log to it.</summary>
     private void GiveAway(long nowMs)
     {
         foreach (MemberInfo voter in replica.Raft.Membership!.Voters)
@@ -124,12 +124,13 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
 
     private void StepDown(string reason, long nowMs)
     {
-        node.Log.Warning($"shard {replica.Shard}: this node gives up leading term {replica.Raft.Term}: {reason}");
+        node.Log.Warning($"shard {replica.Shard}: stepping down as the leader of term {replica.Raft.Term} because {reason}");
         replica.Raft.StepDown(reason, nowMs);
     }
 
     /// <summary>
-    /// A full leader refuses new work. Where all are full it stays; only where it cannot even finish work leadership goes round, slowly.
+    /// Transfers leadership because a leader with a full disk rejects new work. If all voters are full, the leader stays, unless
+    /// it cannot even finish work, in which case leadership rotates slowly.
     /// </summary>
     private void MakeWay(long nowMicroseconds, long nowMs)
     {
@@ -146,12 +147,14 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     private bool CheckpointIsDue(long nowMicroseconds)
     {
         if (nowMicroseconds - _checkpointAt < CheckpointSpacingMicroseconds) return false;
-        // Those who differ serve nobody until a majority, or a third, says what it has; who skipped the last position can say it at the next.
+        // Nodes that disagree serve no requests until a majority or a third node reports its state. A node that skipped the last
+        // position can report at the next one.
         if (replica.IsStateUnconfirmed || replica.OthersDiffer) return nowMicroseconds - _checkpointAt >= DoubtMicroseconds;
         if (replica.IsOpenElsewhere && nowMicroseconds - _checkpointAt >= LongestAwait) return true;
         int pinned = node.Wal.SegmentsPinnedBy(replica.Shard);
         if (pinned <= PinnedSegmentsInHaste && AwaitsAgreement(nowMicroseconds)) return false;
-        // What changes on a full disk has the room that the last checkpoint but one gives back, and the log that of its last segments.
+        // Checkpoint more often on a full disk. Changed pages can only use the space freed from the second-newest checkpoint, and
+        // the log only that of its released segments.
         bool isAnyFull = node.IsDiskFull || replica.Raft.IsAnyFull;
         if (pinned > (isAnyFull ? 1 : MaxPinnedSegments)) return true;
         return replica.LogBytesSinceCheckpoint > node.Options.CheckpointLogMiB * 1024L * 1024
@@ -160,9 +163,10 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     }
 
     /// <summary>
-    /// Who is still writing skips a position, and would have twice as much to apply again after a kill. Were the next one named before a
-    /// majority has this one, they might never have the same, and log is given up only behind what a majority has. Not for ever: some may have
-    /// skipped this one, or be gone.
+    /// Returns whether to delay the next checkpoint position. A node that is still writing skips a position and would have twice
+    /// as much to replay after a crash. If the next position were proposed before a majority has this one, the nodes might never
+    /// share a checkpoint, and the log is truncated only up to one that a majority has. The wait is bounded because some nodes
+    /// may have skipped this position or be down.
     /// </summary>
     private bool AwaitsAgreement(long nowMicroseconds)
     {
@@ -172,13 +176,14 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         return replica.CheckpointOfAll < named && waited < AwaitTimes * replica.Link.Checkpoint.Microseconds;
     }
 
-    /// <summary>How long the next position waits for a majority to have the last, in microseconds.</summary>
+    /// <summary>The maximum time that the next position waits for a majority to have the previous one, in microseconds.</summary>
     private long LongestAwait => Math.Max(LeastAwaitMicroseconds, AwaitTimes * replica.Link.Checkpoint.Microseconds);
 
     /// <summary>
-    /// A restart would take long to apply again what little log holds: timers that fall due together, jobs on cold pages. Where the load
-    /// has ceased less is enough, because then a checkpoint disturbs nobody. Under a load that the machine hardly carries the same work takes
-    /// longer, and would make checkpoints follow each other without a pause, which makes it take longer still: then twice as much may gather.
+    /// Returns whether a restart would take long to replay the log even though it is short, as with timers that fall due together
+    /// or jobs on cold pages. The threshold is lower once the load has ceased, because a checkpoint then disturbs no requests. It
+    /// is doubled if checkpoints would run back to back: on an overloaded machine the same work takes longer, and continuous
+    /// checkpoints would slow it down further.
     /// </summary>
     private bool WorkIsMuch(long nowMicroseconds, bool isAnyFull)
     {
@@ -199,7 +204,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         if (node.Options.Shards == 1 || replica.Raft.Membership is not { IsJoint: false } membership) return;
         NodeId preferred = membership.Voters[replica.Shard.Value % membership.Voters.Count].Id;
         if (preferred == node.Self) return;
-        // Each hand-over that did not last makes the next one rarer, so that a sick node is not made leader for ever.
+        // Back off after each transfer that did not last, so that an unhealthy node is not made leader over and over.
         if (replica.CouldLead(preferred, nowMs) && replica.Raft.TransferLeadership(preferred, nowMs))
         {
             _handOverPause = Math.Min(_handOverPause * 2, 300_000_000);

@@ -8,32 +8,32 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The leader brings what jobs have for other shards there, and then says in its own log what came of each message. A repeat has no second effect. Belongs
-/// to the replica loop, but for what says so.
+/// On the leader, delivers the messages that jobs have for other shards and records each result in this shard's log. Delivery is
+/// idempotent. Runs on the replica loop unless noted otherwise.
 /// </summary>
 internal sealed class OutboxDuty(ShardReplica replica)
 {
     private const int MostAtOnce = JobLimits.MaxMessagesInFlight;
-    private const int MostBytesAtOnce = 1 << 20; // one more job may be longer
+    private const int MostBytesAtOnce = 1 << 20; // the last job may exceed this
     private const long RetryMicroseconds = 1_000_000;
 
     private int _underWay;
     private long _notBefore;
     private LogIndex _index;
 
-    /// <summary>Nothing proposed before is waited for.</summary>
+    /// <summary>Stops waiting for the proposals of earlier terms.</summary>
     public void TermStarted()
     {
         _notBefore = 0;
         _index = LogIndex.Zero;
     }
 
-    /// <summary>Every round while this node leads.</summary>
+    /// <summary>Called in every loop iteration while this node is the leader.</summary>
     public void Run(long nowMicroseconds)
     {
         AppliedView applied = replica.Link.Applied;
         if (!applied.HasMessages || _underWay > 0 || _index > applied.Index || nowMicroseconds < _notBefore) return;
-        // The shard would reject the confirmations, and the same messages would be sent again and again.
+        // During a pause the shard would reject the confirmations, and the same messages would be sent repeatedly.
         if (replica.NextStampMs() < applied.DeliveryPausedUntilMs) return;
         _underWay = 1;
         replica.Apply.Post(() =>
@@ -43,7 +43,7 @@ internal sealed class OutboxDuty(ShardReplica replica)
         });
     }
 
-    /// <summary>Apply loop.</summary>
+    /// <summary>Returns the next batch of messages. Runs on the apply loop.</summary>
     private static List<ShardMessage> Next(JobStore store)
     {
         var messages = new List<ShardMessage>();

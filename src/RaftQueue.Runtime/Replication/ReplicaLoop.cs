@@ -6,8 +6,8 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The loop that runs consensus for all shards of a node. It never waits for a disk, for apply or for a peer: everything
-/// comes in as an input and goes out as an effect, so that its heartbeats tell the truth about it.
+/// The loop that runs consensus for all shards of a node. It never blocks on a disk, the apply loop or a peer. Everything enters
+/// as an input and leaves as an effect, so its heartbeats accurately reflect whether it is alive.
 /// </summary>
 internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
 {
@@ -22,7 +22,7 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
 
     public ILoopHandle? Handle { get; set; }
 
-    /// <summary>Messages that leave at the end of this round.</summary>
+    /// <summary>The messages to send at the end of this iteration.</summary>
     public PeerOutbox Outbox { get; } = new(node);
 
     public PeerTable Peers { get; } = new(node);
@@ -43,39 +43,45 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
 
     public StateHashWatch Hashes { get; set; } = null!;
 
-    /// <summary>Set while the node stops.</summary>
+    /// <summary>Set while the node is stopping.</summary>
     public NodeStop? Stopping { get; private set; }
 
     public IReadOnlyList<ShardReplica> Shards => _shards;
 
-    /// <summary>Before the loop starts.</summary>
+    /// <summary>Sets the shards. Must be called before the loop starts.</summary>
     public void Use(ShardReplica[] shards)
     {
         _shards = shards;
-        // Peers are told whether this node is blank before the first round.
+        // Handshakes report whether this node is blank and may happen before the first iteration.
         Publish();
     }
 
     public ShardReplica Shard(ShardId shard) => _shards[shard.Value];
 
-    /// <summary>The incarnation under which a peer is connected, or null.</summary>
+    /// <summary>Returns the incarnation of a connected peer, or null if it is not connected.</summary>
     public Incarnation? IncarnationOf(NodeId peer) => Peers.HandshakeOf(peer)?.Incarnation;
 
     /// <summary>
-    /// Any thread: a membership that this node holds names it. Not so on a first start, and for a wiped node that was not swapped
-    /// in yet, whatever entries it may have received.
+    /// Whether any shard's local membership lists this node's incarnation. False on a first start, and for a wiped node that has
+    /// not been swapped in yet, regardless of the entries it has received. Thread-safe.
     /// </summary>
     public bool NamesItself => Array.Exists(
         _shards, shard => shard.Link.View.Membership?.Names(node.Self, node.Incarnation) == true);
 
-    /// <summary>Any thread: <paramref name="input"/> runs on this loop, in order of arrival, and is told the monotonic time in microseconds.</summary>
+    /// <summary>
+    /// Runs <paramref name="input"/> on this loop in arrival order, passing the monotonic time in microseconds. May be called
+    /// from any thread.
+    /// </summary>
     public void Post(Action<long> input)
     {
         _inbox.Add(input);
         Handle?.Wake();
     }
 
-    /// <summary>The same for a short command of a shard. While that gathers commands for its next entry, the loop need not wake for each.</summary>
+    /// <summary>
+    /// Posts a small command for a shard. While the shard is batching commands for its next entry, the loop is not woken for each
+    /// one.
+    /// </summary>
     public void PostCommand(ShardReplica shard, Action<long> input)
     {
         _inbox.Add(input);
@@ -84,29 +90,34 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
         else Handle?.WakeBy(gathersUntil);
     }
 
-    /// <summary>The same for a thread that calls <see cref="EndOfBatch"/> after the last input that it has at hand.</summary>
+    /// <summary>
+    /// Posts an input without waking the loop. The caller must call <see cref="EndOfBatch"/> after its last input.
+    /// </summary>
     public void PostInBatch(Action<long> input) => _inbox.Add(input);
 
-    /// <summary>The log's thread or a peer's: runs this loop itself, unless it runs. Waking its thread costs more than a turn does.</summary>
+    /// <summary>
+    /// Runs this loop on the calling log or peer thread unless it is already running, because waking the loop's thread costs more
+    /// than an iteration.
+    /// </summary>
     public void EndOfBatch()
     {
         if (!_inbox.IsEmpty) Handle?.RunHere();
     }
 
-    /// <summary>Log loop.</summary>
+    /// <summary>Called on the log loop.</summary>
     public void Persisted(ShardId shard, LogIndex index, Term term) => PostInBatch(now => Shard(shard).Raft.Persisted(index, term, now / 1000));
 
-    /// <summary>Log loop.</summary>
+    /// <summary>Called on the log loop.</summary>
     public void HardStatePersisted(ShardId shard, HardState state) => Post(now => Shard(shard).Raft.HardStatePersisted(state, now / 1000));
 
-    /// <summary>Log loop.</summary>
+    /// <summary>Called on the log loop.</summary>
     public void DiskFullChanged(bool full)
     {
-        if (full) node.Log.Error("the log's disk is full: new work is refused, finishing goes on with the reserve");
-        else node.Log.Info("the log's disk has space again");
+        if (full) node.Log.Error("the log disk is full; new work is rejected, and the reserved space is used to finish existing jobs");
+        else node.Log.Info("the log disk has free space again");
     }
 
-    /// <summary>The operator asked this node to stop.</summary>
+    /// <summary>Begins a graceful stop that the operator requested.</summary>
     public void BeginStop(NodeStop stop, long nowMicroseconds)
     {
         Stopping = stop;
@@ -116,8 +127,9 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     public void MembershipChanged() => _membershipChanged = true;
 
     /// <summary>
-    /// A blank node under an incarnation that a shard's membership does not name was wiped: the leader swaps it in by itself. So it
-    /// does where another shard has taken that incarnation in already: the node is not blank any more, but here it is still missing.
+    /// Lets the leader swap in a wiped node, which is a blank node whose incarnation is not in the shard's membership. The same
+    /// applies if another shard has already accepted the incarnation, so that the node is no longer blank but is still missing
+    /// here.
     /// </summary>
     public void NoticeIncarnation(NodeId peer, Handshake theirs, long nowMicroseconds)
     {
@@ -170,7 +182,7 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
         bool endedGathering = false;
         foreach (ShardReplica shard in _shards) endedGathering |= shard.Proposals.PublishGathering(now);
 
-        // A command that came during this turn may have counted on the end of the gathering for its wake.
+        // A command posted during this iteration may have relied on the batch deadline to wake the loop.
         return endedGathering && !_inbox.IsEmpty ? now : NextDeadline(now);
     }
 
@@ -180,21 +192,25 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     }
 
     /// <summary>
-    /// A wiped node holds the entry that names it in a log that goes another way than the leader's: that entry is lost, or will
-    /// be. Until it is swapped in its log is not brought in line either, because the answers of a stranger do not count.
+    /// Swaps in a wiped node whose membership entry is in a log that diverges from the leader's, so that the entry is or will be
+    /// lost. The node's log cannot be corrected before the swap, because responses from an unknown incarnation are ignored.
     /// </summary>
     public void SaysItsName(ShardReplica shard, NodeId peer, Term term, LogIndex index, long nowMicroseconds)
     {
         if (!shard.Raft.LeaderReady || Peers.HandshakeOf(peer) is not { } theirs) return;
         if (shard.Raft.Membership is not { } membership || membership.Names(peer, theirs.Incarnation)) return;
-        // Before the first entry here it may have been committed long ago: a node that was replaced, back from the dead.
+        // An entry before the start of the local log may have been committed long ago, in which case the peer is a replaced
+        // incarnation that has reappeared.
         bool mayBeCommitted = index > LogIndex.Zero && index <= shard.Raft.LastIndex
             && (node.Wal.Log(shard.Shard).TermAt(index) is not { } known || known == term);
         if (mayBeCommitted) return;
         shard.Raft.PeerIncarnation(peer, theirs.Incarnation, InfoOf(theirs, membership.Find(peer)), nowMicroseconds / 1000);
     }
 
-    /// <summary>Tells the leaders what <see cref="SaysItsName"/> needs; repeated, because frames are lost and leaders change.</summary>
+    /// <summary>
+    /// Sends the leaders the information that <see cref="SaysItsName"/> needs. This is repeated because frames can be lost and
+    /// leaders change.
+    /// </summary>
     private void SayNames(long now)
     {
         _namedAt = now;
@@ -210,7 +226,9 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
         }
     }
 
-    /// <summary>A node says itself where it is, but for a new one: of that its operator did.</summary>
+    /// <summary>
+    /// Uses the addresses that the peer advertises, except for a joining node, whose addresses were given by the operator.
+    /// </summary>
     private static MemberInfo InfoOf(Handshake theirs, MemberInfo? known) =>
         known is not null && (known.Incarnation == ClusterChangeStep.Awaited || theirs.PeerAddress.Length == 0)
             ? known
@@ -218,7 +236,7 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
 
     private void NoticeIncarnations(long now)
     {
-        // Repeated, because the node that leads now may not have led when the wiped node connected.
+        // This is repeated because the current leader may not have been the leader when the wiped node connected.
         foreach (NodeId peer in Peers.ConnectedPeers())
         {
             if (Peers.HandshakeOf(peer) is { } handshake) NoticeIncarnation(peer, handshake, now);

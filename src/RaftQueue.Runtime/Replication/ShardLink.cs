@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// What the loops of a node tell each other, and status pages, of one shard. Each value is written by one loop and read by any thread; the newest
-/// counts, and none is a protocol.
+/// The status of one shard that the node's loops share with each other and with status pages. Each value is written by one loop
+/// and may be read from any thread. Readers see only the latest value, so no protocol may depend on seeing every update.
 /// </summary>
 internal sealed class ShardLink
 {
@@ -15,7 +15,7 @@ internal sealed class ShardLink
     private long _fetchedBytes;
     private long _repairedPages;
 
-    /// <summary>By the apply loop, after each slice.</summary>
+    /// <summary>Written by the apply loop after each slice.</summary>
     public AppliedView Applied
     {
         get => _applied;
@@ -28,35 +28,40 @@ internal sealed class ShardLink
 
     public LogIndex CheckpointIndex => _applied.CheckpointIndex;
 
-    /// <summary>How long applying took since the newest checkpoint position: about what a restart would take to do it again. By the apply loop.</summary>
+    /// <summary>
+    /// The time spent applying since the newest checkpoint position, which approximates the replay time of a restart. Written by
+    /// the apply loop.
+    /// </summary>
     public long AppliedMicroseconds
     {
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>By the replica loop.</summary>
+    /// <summary>Written by the replica loop.</summary>
     public ShardView View
     {
         get => _view;
         set => _view = value;
     }
 
-    /// <summary>How far fetching a checkpoint is; null while none is fetched. By whoever has the transfer in hand.</summary>
+    /// <summary>
+    /// The progress of a checkpoint transfer, or null if there is none. Written by the thread that currently runs the transfer.
+    /// </summary>
     public TransferStatus? Transfer
     {
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>How far getting damaged pages back is; null while none is known. By the replica loop.</summary>
+    /// <summary>The progress of page repair, or null if no corrupt page is known. Written by the replica loop.</summary>
     public RepairStatus? Repair
     {
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>What checkpoints cost.</summary>
+    /// <summary>Statistics on the cost of checkpoints.</summary>
     public CheckpointStatus Checkpoint => _checkpoint with
     {
         LongestPauseMicroseconds = _applied.LongestCheckpointPauseMicroseconds,
@@ -64,28 +69,30 @@ internal sealed class ShardLink
         MendedPages = Interlocked.Read(ref _repairedPages),
     };
 
-    /// <summary>Checkpoint loop: one was written.</summary>
+    /// <summary>Records a written checkpoint. Called on the checkpoint loop.</summary>
     public void CheckpointWritten(LogIndex index, long microseconds, long bytes, long fileBytes) =>
         _checkpoint = new CheckpointStatus(index, microseconds, bytes, fileBytes, 0, 0, 0);
 
-    /// <summary>Whoever has the transfer in hand: it is over.</summary>
+    /// <summary>Adds the bytes of a finished transfer. Called by the thread that ran it.</summary>
     public void Fetched(long bytes) => Interlocked.Add(ref _fetchedBytes, bytes);
 
-    /// <summary>Replica loop: so many damaged pages are whole again.</summary>
+    /// <summary>Adds to the number of repaired pages. Called on the replica loop.</summary>
     public void Mended(long pages) => Interlocked.Add(ref _repairedPages, pages);
 }
 
-/// <summary>The state of a shard as the apply loop last published it.</summary>
-/// <param name="Index">What is applied.</param>
-/// <param name="StateHash">The state's at that index.</param>
-/// <param name="Pages">What the state's pages take and cost.</param>
-/// <param name="NextDueMs">When the earliest timer of the state falls due, Unix ms of cluster time.</param>
-/// <param name="HasDueWork">The last tick stopped at its bound: more is due already.</param>
-/// <param name="SettingsDiffer">The replicated settings are not this node's: it writes its own when it leads.</param>
-/// <param name="CheckpointIndex">The newest checkpoint position that was applied.</param>
-/// <param name="LongestCheckpointPauseMicroseconds">The longest time for which a checkpoint held up applying.</param>
-/// <param name="AwaitsScheduleTimes">The leader is to compute times of recurring schedules.</param>
-/// <param name="HasMessages">The leader is to bring messages to other shards.</param>
+/// <summary>The state of a shard as last published by the apply loop.</summary>
+/// <param name="Index">The applied index.</param>
+/// <param name="StateHash">The state hash at that index.</param>
+/// <param name="Pages">The counters of the state's pages.</param>
+/// <param name="NextDueMs">When the earliest timer is due, in Unix milliseconds of cluster time.</param>
+/// <param name="HasDueWork">Whether the last tick reached its work limit and more work is already due.</param>
+/// <param name="SettingsDiffer">
+/// Whether the replicated settings differ from this node's, which it then proposes as the leader.
+/// </param>
+/// <param name="CheckpointIndex">The newest applied checkpoint position.</param>
+/// <param name="LongestCheckpointPauseMicroseconds">The longest time for which a checkpoint blocked applying.</param>
+/// <param name="AwaitsScheduleTimes">Whether the leader must compute the next times of recurring schedules.</param>
+/// <param name="HasMessages">Whether the leader must deliver messages to other shards.</param>
 internal sealed record AppliedView(
     LogIndex Index,
     ulong StateHash,
@@ -98,14 +105,14 @@ internal sealed record AppliedView(
     bool AwaitsScheduleTimes,
     bool HasMessages)
 {
-    /// <summary>How many idempotency keys are remembered, and how many may be.</summary>
+    /// <summary>The number of stored idempotency keys and their limit.</summary>
     public (long Count, long Most) IdempotencyKeys { get; init; }
 
     /// <inheritdoc cref="Jobs.JobStore.DeliveryPausedUntilMs"/>
     public long DeliveryPausedUntilMs { get; init; }
 
     /// <summary>
-    /// Index of the newest checkpoint that this node started to write; <see cref="CheckpointIndex"/> may have been skipped.
+    /// The index of the newest checkpoint that this node started to write. <see cref="CheckpointIndex"/> may have been skipped.
     /// </summary>
     public LogIndex StartedCheckpointIndex { get; init; }
 }

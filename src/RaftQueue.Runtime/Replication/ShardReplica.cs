@@ -5,20 +5,26 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// One shard on the replica loop: feeds its <see cref="RaftNode"/>, carries out what that asks for, stamps and proposes.
+/// One shard on the replica loop. It feeds inputs to its <see cref="RaftNode"/>, carries out the resulting effects, and
+/// timestamps and proposes entries.
 /// </summary>
 internal sealed class ShardReplica
 {
     private const long ExpireMicroseconds = 200_000;
 
-    /// <summary>A node that lacks no more than this has it within a moment.</summary>
+    /// <summary>A node that lags by fewer entries than this will catch up almost immediately.</summary>
     private const long NearbyEntries = 1_000;
     private const long LeaveMicroseconds = 500_000;
 
-    /// <summary>A disk that stores nothing for so many election timeouts hangs: others are told. Slow ones are not meant.</summary>
+    /// <summary>
+    /// A disk that persists nothing for this many election timeouts is reported to the peers as stalled. A disk that is merely
+    /// slow is not.
+    /// </summary>
     private const long HangTimeouts = 4;
 
-    /// <summary>How long a new leader lets connected voters say what their clocks show; with all of them voting it does not wait.</summary>
+    /// <summary>
+    /// How long a new leader waits for clock samples from connected voters. It does not wait if all of them voted.
+    /// </summary>
     private const long ClockWaitMicroseconds = 20_000;
 
     private readonly NodeShared _node;
@@ -77,64 +83,73 @@ internal sealed class ShardReplica
     public Proposals Proposals { get; }
 
     /// <summary>
-    /// The state here is another than a voter's, and no majority is known to agree with it (<see cref="StateHashWatch"/>). A leader in
-    /// doubt brings the log to the others, so that they can say what they have. A node in doubt serves no request.
+    /// Whether the local state differs from a voter's and no majority is known to agree with it (see
+    /// <see cref="StateHashWatch"/>). A node in doubt serves no requests. A leader in doubt still replicates the log, so that the
+    /// other nodes can report their state.
     /// </summary>
     public bool IsStateUnconfirmed { get; private set; }
 
     /// <summary>
-    /// This node has the log and not the state in front of it. It stores and votes like any other; should it have to lead, because no other node has
-    /// all that was acknowledged, it brings that to a node that has the state, and serves no request.
+    /// Whether this node has the log but not the state that precedes it. It stores entries and votes normally. If it must become
+    /// the leader because no other node has all acknowledged entries, it replicates them to a node that has the state and serves
+    /// no requests.
     /// </summary>
     public bool LacksState => _stateNeeded is not null;
 
-    /// <summary>This node leads, and cannot answer requests.</summary>
+    /// <summary>
+    /// Whether this node cannot serve requests because its state is in doubt, or because it is the leader and lacks the state.
+    /// </summary>
     public bool CannotServe => IsStateUnconfirmed || (LacksState && Raft.Role == Role.Leader);
 
     /// <summary>
-    /// This node does not lead, and its log or its apply loop hangs. It may not learn in time what the leader grants to its
-    /// clients.
+    /// Whether this node is not the leader and its log or apply loop is stalled. It may then not learn in time of the leases
+    /// granted to its clients.
     /// </summary>
     public bool IsStalled => Raft.Role != Role.Leader && (Raft.LogHangs || _applyHangs);
 
-    /// <summary>This node leads, and not enough others have room for new work.</summary>
+    /// <summary>Whether this node is the leader and too few voters have disk space for new work.</summary>
     public bool VotersAreFull { get; private set; }
 
-    /// <summary>The newest checkpoint of this node that a majority is known to have had.</summary>
+    /// <summary>This node's newest checkpoint that a majority is known to have had.</summary>
     public LogIndex AgreedCheckpoint { get; set; }
 
-    /// <summary>As leader: every voter that answers, but for <see cref="SkipsCheckpoint"/>, has told of a checkpoint here or behind.</summary>
+    /// <summary>
+    /// On the leader, the index at or after which every responsive voter, except those in <see cref="SkipsCheckpoint"/>, has
+    /// reported a checkpoint.
+    /// </summary>
     public LogIndex CheckpointOfAll { get; set; }
 
     /// <summary>
-    /// The nodes that connected since the last checkpoint position was proposed. Mostly such a node has just started, and writes no checkpoint at what was
-    /// committed before.
+    /// The nodes that connected since the last checkpoint position was proposed. Such a node has usually just started and skips
+    /// positions that were committed earlier.
     /// </summary>
     public HashSet<NodeId> SkipsCheckpoint { get; } = [];
 
-    /// <summary>Others are in doubt about each other at a checkpoint position that this node skipped.</summary>
+    /// <summary>Whether other voters disagree about a checkpoint position that this node skipped.</summary>
     public bool OthersDiffer { get; set; }
 
     /// <summary>See <see cref="CheckpointRoots.IsOpenElsewhere"/>.</summary>
     public bool IsOpenElsewhere { get; set; }
 
-    /// <summary>Bytes of entries since the last checkpoint position that this node applied.</summary>
+    /// <summary>The size of the entries written since the last checkpoint position that this node applied.</summary>
     public long LogBytesSinceCheckpoint { get; set; }
 
-    /// <summary>The stamp of the next entry: cluster time, never behind the last (section 6 of the design: time in the log).</summary>
+    /// <summary>
+    /// Returns the timestamp of the next entry: the cluster time, but never earlier than the last entry's (see section 6 of the
+    /// design, on time in the log).
+    /// </summary>
     public long NextStampMs() => Math.Max(LastStampMs, Clock.NowMs);
 
-    /// <summary>Of the last entry of the log.</summary>
+    /// <summary>The timestamp of the last log entry.</summary>
     private long LastStampMs => Raft.Effects.EntriesToWrite is [.., { } last] ? last.Header.TimestampMs : _writtenStampMs;
 
     /// <summary>
-    /// One round: timers, what the leader has to say, what waits to be proposed or sent, and everything consensus asks
-    /// for, until it asks for nothing more.
+    /// Runs one iteration: timers, leader duties, pending proposals and sends, and then Raft's effects until none are left.
     /// </summary>
     public void Advance(long nowMicroseconds)
     {
         if (Raft.NextDeadlineMs <= nowMicroseconds / 1000) Raft.Tick(nowMicroseconds / 1000);
-        Invariant.That(Link.AppliedIndex <= Raft.CommitIndex, "only what is committed is applied");
+        Invariant.That(Link.AppliedIndex <= Raft.CommitIndex, "only committed entries are applied");
         Clock.Look();
         bool roleChanged;
         do
@@ -155,7 +170,7 @@ internal sealed class ShardReplica
         if (_getsBack) LookWhatIsBack();
     }
 
-    /// <summary>When this shard wants to run again without an input, monotonic microseconds.</summary>
+    /// <summary>Returns when this shard must run again if there is no input, in monotonic microseconds.</summary>
     public long NextDeadline(long nowMicroseconds)
     {
         long deadline = Raft.NextDeadlineMs >= long.MaxValue / 1000 ? long.MaxValue : Raft.NextDeadlineMs * 1000;
@@ -164,14 +179,14 @@ internal sealed class ShardReplica
         return Math.Min(Math.Min(deadline, Proposals.NextDeadline(nowMicroseconds)), _duties.NextDeadline(nowMicroseconds));
     }
 
-    /// <summary>Before the loop starts: see <see cref="ShardOpening.StateNeeded"/>.</summary>
+    /// <summary>Marks the state as missing (see <see cref="ShardOpening.StateNeeded"/>). Called before the loop starts.</summary>
     public void AwaitState(LogIndex index)
     {
         _stateNeeded = index;
         Raft.LacksState = true;
     }
 
-    /// <summary>Housekeeping that need not be prompt, every few dozen milliseconds.</summary>
+    /// <summary>Performs non-urgent housekeeping every few dozen milliseconds.</summary>
     public void Sweep(long nowMicroseconds)
     {
         if (_stateNeeded is { } index)
@@ -197,29 +212,33 @@ internal sealed class ShardReplica
 
     private void SetVotersFull(bool full)
     {
-        if (full && !VotersAreFull) _node.Log.Error($"shard {Shard}: the disks of too many voters are full: new work is refused, finishing goes on with their reserve");
-        if (!full && VotersAreFull) _node.Log.Info($"shard {Shard}: the disks of enough voters have room again: new work is taken");
+        if (full && !VotersAreFull) _node.Log.Error($"shard {Shard}: too many voters have full disks; new work is rejected, and their reserved space is used to finish existing jobs");
+        if (!full && VotersAreFull) _node.Log.Info($"shard {Shard}: enough voters have disk space again; accepting new work");
         VotersAreFull = full;
     }
 
-    /// <summary>The state here is in doubt from now on, or not any more. Requests that wait for what it says are not answered.</summary>
+    /// <summary>
+    /// Sets whether the local state is in doubt. Requests that are waiting for a state in doubt are not served from it.
+    /// </summary>
     public void SetInDoubt(bool inDoubt, long nowMicroseconds)
     {
         IsStateUnconfirmed = inDoubt;
         if (!inDoubt) return;
-        if (Raft.Role == Role.Leader) Raft.StepDown("its state differs from others'", nowMicroseconds / 1000);
+        if (Raft.Role == Role.Leader) Raft.StepDown("its state differs from other voters'", nowMicroseconds / 1000);
         Reads.LeaderChanged();
         Router.DoubtBegan(nowMicroseconds);
         Apply.Post(Apply.Abandon);
     }
 
-    /// <summary>As leader: this voter answers, follows the log and says nothing against leading.</summary>
+    /// <summary>
+    /// On the leader, returns whether a voter is responsive, is replicating the log and has not reported itself unfit to lead.
+    /// </summary>
     public bool CouldLead(NodeId peer, long nowMs) => Raft.DescribePeers().Any(each =>
         each.Id == peer && each is { State: ProgressState.Replicate, IsUnfit: false } && nowMs - each.LastHeardMs < _node.Options.ElectionTimeoutMs);
 
     /// <summary>
-    /// As leader: this member is connected, answered a moment ago and stores what it is sent, as far as this can be known. One that still
-    /// fetches what it missed does not count: nothing could be committed with it.
+    /// On the leader, returns whether a member is connected, responded recently and appears to persist its entries. A member that
+    /// is still catching up does not count, because it cannot help to commit entries.
     /// </summary>
     public bool IsThere(NodeId peer, long nowMs) => Raft.DescribePeers().Any(each =>
         each.Id == peer && Loop.IncarnationOf(peer) == each.Incarnation && nowMs - each.LastHeardMs < _node.Options.ElectionTimeoutMs / 2
@@ -228,14 +247,17 @@ internal sealed class ShardReplica
     /// <inheritdoc cref="LeaderDuties.StayLeader"/>
     public void StayLeader(long nowMicroseconds) => _duties.StayLeader(nowMicroseconds);
 
-    /// <summary>A fetched checkpoint is durable and loaded here: the log goes on behind it, and then apply does.</summary>
+    /// <summary>
+    /// Switches to a fetched checkpoint that is durable and loaded. The log continues after it first, and then the apply loop.
+    /// </summary>
     public void Install(CheckpointInfo info, ShardState state, long nowMicroseconds)
     {
-        // What consensus took before stands in the log first: both begin behind the checkpoint with the same entries.
+        // First write the entries that Raft has already accepted, so that Raft and the log have the same entries after the
+        // checkpoint.
         Advance(nowMicroseconds);
         Raft.InstallCheckpoint(info.Index, info.Term, state.Membership!, nowMicroseconds / 1000);
         if (info.Index <= Raft.CommitIndex) Raft.Compacted(info.Index, info.Term, state.Membership!);
-        // Where the log goes on behind the checkpoint this only releases what the checkpoint covers.
+        // If the log continues after the checkpoint, this only releases the entries that the checkpoint covers.
         _node.Wal.RestartAt(Shard, info.Index, info.Term);
         _stateNeeded = null;
         Raft.LacksState = false;
@@ -243,21 +265,23 @@ internal sealed class ShardReplica
         LogBytesSinceCheckpoint = 0;
         Loop.Hashes.Installed(Shard);
         Router.EntriesSkipped();
-        // Only now: nothing may be applied that consensus does not know to be committed.
+        // This must come last, because nothing may be applied that Raft does not know to be committed.
         Apply.Install(state);
     }
 
-    /// <summary>The connection to a peer is gone, and with it what was on its way.</summary>
+    /// <summary>Handles a lost connection to a peer, including the loss of all messages in flight.</summary>
     public void ConnectionLost(NodeId peer, long nowMicroseconds)
     {
         Raft.ConnectionClosed(peer, nowMicroseconds / 1000);
         Reads.Forget(peer);
         Apply.Post(() => Apply.Leases.ForgetFrom(peer));
-        // Should the same leader be heard again in the same term, open requests are sent to it again.
+        // Open requests must be resent even if the same leader reconnects in the same term.
         if (peer == _routedTo) _routedTo = NodeId.None;
     }
 
-    /// <summary>What status pages show; made now and then, because it may be read from any thread.</summary>
+    /// <summary>
+    /// Creates an immutable snapshot for status pages. It is published periodically so that any thread can read it.
+    /// </summary>
     public ShardView Describe()
     {
         _commitToHave.Note((Raft.Leader, Raft.Term), Raft.KnownCommit, _node.Clock.MonotonicMicroseconds);
@@ -266,7 +290,9 @@ internal sealed class ShardReplica
             Raft.LacksLog);
     }
 
-    /// <summary>The node stops: a leader hands over, waiting leases are answered now.</summary>
+    /// <summary>
+    /// Starts a graceful stop: a leader transfers its leadership, and waiting lease requests complete immediately.
+    /// </summary>
     public void BeginStop(long nowMicroseconds)
     {
         if (Raft.Role == Role.Leader) Raft.TransferLeadership(NodeId.None, nowMicroseconds / 1000);
@@ -281,7 +307,7 @@ internal sealed class ShardReplica
 
     private void ProposeOwnBeginning(long nowMicroseconds)
     {
-        // Before the first stamp of the term: what is stamped with an older time would fall due too early.
+        // Start the clock before the first entry of the term. Timers stamped with an older time would fall due too early.
         if (Raft.Role == Role.Leader && Raft.Term != _clockTerm && !TryStartClock(nowMicroseconds)) return;
         if (Raft.WantsMembership is { } membership && !LetsLeave(nowMicroseconds))
         {
@@ -292,14 +318,17 @@ internal sealed class ShardReplica
 
         if (Raft.WantsTermStart)
         {
-            // The log may have taken nothing since the clock began. Nothing of the term is stamped yet: one more step does no harm, and a late
-            // correction would be one between the first two entries.
+            // The log may have accepted no entries since the clock started. Nothing in this term has a timestamp yet, so another
+            // step is harmless now, whereas a later one would fall between the first two entries.
             Clock.Start(LastStampMs, Raft.Membership!.Voters);
             Raft.Propose(LogEntry.TermStart(Shard, Raft.Term, Raft.LastIndex.Next, NextStampMs()), nowMicroseconds / 1000);
         }
     }
 
-    /// <summary>A voter that is taken out gets the log a moment longer, so that it can answer what is under way there.</summary>
+    /// <summary>
+    /// Returns true during a short grace period in which a voter that is being removed still receives the log, so that it can
+    /// complete its requests in flight.
+    /// </summary>
     private bool LetsLeave(long nowMicroseconds)
     {
         MembershipRecord membership = Raft.Membership!;
@@ -309,8 +338,9 @@ internal sealed class ShardReplica
     }
 
     /// <summary>
-    /// False while connected voters may still say what their clocks show, for a short time: a leader that begins with a slow clock and only one
-    /// other follows the slow one. Votes and the answers to the first heartbeats bring what is missing.
+    /// Starts the leader's clock. Returns false for a short time while samples from connected voters are missing, because a
+    /// leader with only two samples would follow the slower clock. The samples arrive with votes and the first heartbeat
+    /// responses.
     /// </summary>
     private bool TryStartClock(long nowMicroseconds)
     {
@@ -328,8 +358,8 @@ internal sealed class ShardReplica
     }
 
     /// <summary>
-    /// False while a machine that may have slept asks the others what time it is: a delay that is counted from before the sleep would be over with the
-    /// step that follows.
+    /// Returns false while a machine that may have been suspended samples its peers' clocks. A delay measured from before the
+    /// suspension would expire with the clock step that follows.
     /// </summary>
     private bool KnowsTheTime(long nowMicroseconds)
     {
@@ -341,8 +371,8 @@ internal sealed class ShardReplica
         voter.Id != _node.Self && !Clock.HasHeard(voter.Id) && Loop.IncarnationOf(voter.Id) == voter.Incarnation);
 
     /// <summary>
-    /// The state begins blank though there was one. A log that had more entries than were ever committed is not going to be as long again:
-    /// that all of what it has is committed will do.
+    /// Lowers the index that a state must reach after it started empty. A log that had uncommitted entries may never regain its
+    /// former length, so it is sufficient that the entire current log is committed.
     /// </summary>
     private void LookWhatIsBack()
     {
@@ -352,7 +382,9 @@ internal sealed class ShardReplica
         Apply.Post(() => Apply.HeldUpTo = LogIndex.Min(Apply.HeldUpTo, all));
     }
 
-    /// <summary>Carries out what consensus asks for; true when role, term or leader changed, which may ask for more.</summary>
+    /// <summary>
+    /// Carries out Raft's effects. Returns true if the role, term or leader changed, which may cause further effects.
+    /// </summary>
     private bool Drain(long nowMicroseconds)
     {
         Effects effects = Raft.Effects;

@@ -4,15 +4,15 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>Bodies of the commands that a node writes on its own account.</summary>
+/// <summary>The bodies of the commands that a node generates itself.</summary>
 internal static class CommandBodies
 {
-    /// <summary>Of a tick and of a checkpoint position.</summary>
+    /// <summary>The body of tick and checkpoint commands.</summary>
     public static ReadOnlyMemory<byte> Empty { get; } = Write(static writer => EmptyCommand.Write(writer));
 
     public static ReadOnlyMemory<byte> Settings(ReplicatedSettings settings) => Write(writer => SettingsCommand.Write(writer, settings));
 
-    /// <summary>What <paramref name="write"/> writes.</summary>
+    /// <summary>Returns the bytes that <paramref name="write"/> produces.</summary>
     public static ReadOnlyMemory<byte> Write(Action<MessagePackWriter> write)
     {
         using var buffer = new PooledBuffer();

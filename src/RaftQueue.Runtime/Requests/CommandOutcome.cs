@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>What became of a command. <see cref="Result"/> is the encoded result array, owned by the receiver.</summary>
+/// <summary>The outcome of a command. <see cref="Result"/> is the encoded result array, which the receiver owns.</summary>
 public readonly record struct CommandOutcome(
     OutcomeKind Kind,
     NotAppliedReason Reason,

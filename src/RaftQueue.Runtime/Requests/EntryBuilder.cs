@@ -5,13 +5,16 @@ using RaftQueue.Transport;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>Turns waiting commands into one log entry: encoded once, the same bytes for disk, network and apply.</summary>
+/// <summary>
+/// Builds a log entry from waiting commands. The entry is encoded once, and the same bytes are used for the disk, the network and
+/// applying.
+/// </summary>
 internal static class EntryBuilder
 {
-    /// <summary>An entry takes no further command beyond this; a single longer command has an entry of its own.</summary>
+    /// <summary>No command is added to an entry beyond this size. A larger command gets an entry of its own.</summary>
     public const int TargetBytes = 1024 * 1024;
 
-    /// <summary>How many of the commands from <paramref name="start"/> on make the next entry (at least one).</summary>
+    /// <summary>Returns how many commands, starting at <paramref name="start"/>, fit in the next entry (at least one).</summary>
     public static int CountFitting(List<WaitingCommand> commands, int start)
     {
         long bytes = EntryHeader.Size;
@@ -49,8 +52,9 @@ internal static class EntryBuilder
     }
 
     /// <summary>
-    /// A long command of another node becomes an entry where it stands: it came behind its frame's header, and with room for the entry's in front of that
-    /// (<see cref="MessageJoiner.RoomInFront"/>). The leader has those of all nodes, and would have each twice.
+    /// Turns a large forwarded command into an entry in place. Its buffer already contains the frame header and has space for the
+    /// entry header before it (see <see cref="MessageJoiner.RoomInFront"/>). This avoids a second copy on the leader, which holds
+    /// the commands of all nodes.
     /// </summary>
     private static bool TryFindPlace(in WaitingCommand command, out Memory<byte> entry)
     {

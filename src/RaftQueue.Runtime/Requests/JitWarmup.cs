@@ -8,9 +8,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Applies a few commands of each common kind to a state that is thrown away, before a node has anybody to answer. The first use of code
-/// that was not compiled ahead compiles it: 20 ms of a core, and where cores are few and all nodes get their first jobs together a third of
-/// a second, in which a leader counts as stuck.
+/// Applies a few commands of each common kind to a throwaway state before the node serves requests. Code that was not compiled
+/// ahead of time is JIT-compiled on first use. That takes 20 ms of CPU time, but a third of a second if cores are scarce and all
+/// nodes receive their first jobs together, which is long enough for a leader to be considered stuck.
 /// </summary>
 internal static class JitWarmup
 {
@@ -18,7 +18,7 @@ internal static class JitWarmup
 
     private static readonly Incarnation Origin = new(1);
 
-    /// <summary>The calling thread compiles what applying needs. Returns how many entries it applied.</summary>
+    /// <summary>Runs the warm-up on the calling thread and returns the number of entries applied.</summary>
     public static long Run()
     {
         using PageStore pages = PageStore.Create(new PageStoreOptions());
@@ -28,7 +28,7 @@ internal static class JitWarmup
         Apply(store, output, CommandType.Enqueue, WriteEnqueue(single: false, Jobs));
         Apply(store, output, CommandType.Lease, WriteLease());
         List<LeaseReference> leases = GrantsOf(output);
-        Invariant.That(leases.Count == Jobs, "jobs that were enqueued are leased");
+        Invariant.That(leases.Count == Jobs, "the warm-up leases every job that it enqueued");
         Apply(store, output, CommandType.Extend, WriteToken(leases[0], static (lease, writer) =>
             new ExtendItem { Lease = lease, LeaseMs = 1000 }.Write(writer)));
         Apply(store, output, CommandType.Reschedule, WriteToken(leases[0], static (lease, writer) =>
@@ -46,7 +46,7 @@ internal static class JitWarmup
         output.Clear();
         Consensus.LogEntry entry = EntryBuilder.Build(store.Shard, new Term(1), index, index.Value * 10_000, [command], 0, 1);
         store.Apply(entry.Header, entry.Bytes.Span, output);
-        Invariant.That(output.Codes[0] == ResultCode.Ok, "what is rehearsed is in order");
+        Invariant.That(output.Codes[0] == ResultCode.Ok, "every warm-up command succeeds");
     }
 
     private static ReadOnlyMemory<byte> WriteEnqueue(bool single, int jobs) => CommandBodies.Write(writer =>

@@ -8,10 +8,10 @@ public enum NotAppliedReason
     /// <summary>No leader was found in time.</summary>
     NoLeader,
 
-    /// <summary>Too much is under way already.</summary>
+    /// <summary>Too many requests are in flight.</summary>
     Overloaded,
 
-    /// <summary>The leader's log disk has only its reserve left.</summary>
+    /// <summary>The leader's log disk has only its reserved space left.</summary>
     DiskFull,
 
     /// <summary>This node is stopping.</summary>
@@ -20,7 +20,7 @@ public enum NotAppliedReason
     /// <summary>This node was removed from the cluster.</summary>
     Removed,
 
-    /// <summary>The command is longer than any entry may be.</summary>
+    /// <summary>The command exceeds the maximum entry size.</summary>
     TooLarge,
 
     /// <summary>This node could not report the outcome: it has no state yet, or its disk is full or stalled.</summary>

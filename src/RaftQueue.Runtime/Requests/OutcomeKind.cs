@@ -1,14 +1,14 @@
 namespace RaftQueue.Runtime;
 
-/// <summary>What is known of a command: never more, never less.</summary>
+/// <summary>What is known for certain about a command's outcome.</summary>
 public enum OutcomeKind
 {
-    /// <summary>It was applied; the result says what came of it.</summary>
+    /// <summary>The command was applied, and the outcome carries its result.</summary>
     Applied,
 
-    /// <summary>It was not applied and never will be.</summary>
+    /// <summary>The command was not applied and never will be.</summary>
     NotApplied,
 
-    /// <summary>It may have been applied or may still be.</summary>
+    /// <summary>The command may have been applied or may still be applied.</summary>
     Unknown,
 }

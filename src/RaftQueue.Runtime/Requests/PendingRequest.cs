@@ -5,8 +5,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// A request of one of this node's users on its way through the log. The routing fields belong to the replica loop. The thread
-/// that takes the request out of the <see cref="ReplyTable"/> completes it, once.
+/// A request from one of this node's clients that is passing through the log. The routing fields belong to the replica loop. The
+/// thread that removes the request from the <see cref="ReplyTable"/> completes it, exactly once.
 /// </summary>
 internal sealed class PendingRequest(TaskCreationOptions completionOptions)
 {
@@ -18,56 +18,73 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
 
     public required CommandType Type { get; init; }
 
-    /// <summary>The command's body; an array of its own, because a copy may still wait to be sent after the answer came.</summary>
+    /// <summary>
+    /// The command body. It is a dedicated array because a copy may still be queued for sending after the request has completed.
+    /// </summary>
     public required ReadOnlyMemory<byte> Body { get; init; }
 
-    /// <summary>Admitted when new work is refused.</summary>
+    /// <summary>Whether the command finishes existing work and is therefore admitted when new work is rejected.</summary>
     public bool IsFinishing => Type.IsFinishing();
 
-    /// <summary>It waits in the leader's memory instead of being proposed at once.</summary>
+    /// <summary>
+    /// Whether this is a lease request, which waits in the leader's memory instead of being proposed immediately.
+    /// </summary>
     public bool IsLease => Type == CommandType.Lease;
 
-    /// <summary>Jobs that are granted under an idempotency key may be in the hands of an earlier call under it, or a repeat asks for them.</summary>
+    /// <summary>
+    /// Whether this is a lease request with an idempotency key. Its jobs may be held by an earlier call with the same key, or a
+    /// retry may ask for them.
+    /// </summary>
     public bool IsKeyedLease => IsLease && LeaseCommand.TryRead(Body.Span, out LeaseCommand command) && command.Envelope.HasKey;
 
     public required long ArrivedMicroseconds { get; init; }
 
-    /// <summary>Leases: how long an empty answer waits, monotonic.</summary>
+    /// <summary>For lease requests, the monotonic time until which an empty response is delayed.</summary>
     public long WaitUntilMicroseconds { get; set; }
 
-    /// <summary>After this an outcome that is still open is answered as unknown.</summary>
+    /// <summary>The time after which an undecided request completes as unknown.</summary>
     public required long DeadlineMicroseconds { get; init; }
 
-    /// <summary>How many copies may be on their way to, or in, some leader's log. Zero: certainly none.</summary>
+    /// <summary>
+    /// The number of copies that may be in transit to a leader or in its log. Zero means that there is definitely none.
+    /// </summary>
     public int Copies { get; private set; }
 
-    /// <summary>Where the newest copy went.</summary>
+    /// <summary>The node that the latest copy was sent to.</summary>
     public NodeId SentTo { get; private set; }
 
-    /// <summary>Leases: sent once more after the wait was over and no answer had come.</summary>
+    /// <summary>For lease requests, whether the request was resent after its wait expired without a response.</summary>
     public bool AskedAgain { get; set; }
 
-    /// <summary>Answered as not applied while it waited to be proposed or sent: it must not be any more.</summary>
+    /// <summary>
+    /// Whether the request was completed as not applied while it was queued. It must then never be proposed or sent.
+    /// </summary>
     public bool Refused { get; set; }
 
-    /// <summary>A copy left. Also a repeat to the same leader counts: should it refuse the repeat, the first copy may stand in its log.</summary>
+    /// <summary>
+    /// Records that a copy was sent. A resend to the same leader also counts, because the first copy may be in its log even if it
+    /// rejects the second.
+    /// </summary>
     public void Sent(NodeId to)
     {
         Copies++;
         SentTo = to;
     }
 
-    /// <summary>The only copy is known to be in no log.</summary>
+    /// <summary>Records that the only copy is known not to be in any log.</summary>
     public void NotTaken() => Copies = 0;
 
-    /// <summary>Completes with the outcome. To be read before the request is handed on.</summary>
+    /// <summary>Completes with the outcome. Must be read before the request is passed to another thread.</summary>
     public Task<CommandOutcome> Task => _completion!.Task;
 
-    /// <summary>Only the thread that removed the request from the table may call this. The outcome can be long and is not kept: lists have requests for a while.</summary>
+    /// <summary>
+    /// Completes the request. Only the thread that removed it from the table may call this. The outcome can be large and is not
+    /// retained, because requests stay in lists for a while.
+    /// </summary>
     public void Complete(in CommandOutcome outcome)
     {
         TaskCompletionSource<CommandOutcome>? completion = _completion;
-        Invariant.That(completion is not null, "a request is answered once");
+        Invariant.That(completion is not null, "a request is completed only once");
         _completion = null;
         completion.SetResult(outcome);
     }

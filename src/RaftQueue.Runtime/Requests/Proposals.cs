@@ -4,25 +4,26 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>
-/// What waits on the leader of one shard to become an entry: all of it goes into the next. Belongs to the replica loop.
-/// </summary>
+/// <summary>The commands that wait on a shard's leader to be batched into the next entry. Owned by the replica loop.</summary>
 internal sealed class Proposals(ShardReplica replica, NodeShared node)
 {
     private const long MaxWaitingBytes = 32L * 1024 * 1024;
 
-    /// <summary>Segments of the log, 64 MiB each, that are not covered by checkpoints yet; with more, new work waits for those to come.</summary>
+    /// <summary>
+    /// The limit on 64 MiB log segments that are not yet covered by a checkpoint. Above it, new work is held back until
+    /// checkpoints catch up.
+    /// </summary>
     private const int MostPinnedSegments = 12;
 
     /// <summary>
-    /// For so long what is short waits while an entry is on its way to the majority, and then goes together: an entry costs every node about the same,
-    /// whatever is in it.
+    /// How long small commands are batched while an earlier entry is being replicated. An entry costs every node about the same
+    /// regardless of its contents.
     /// </summary>
     private const long GatherMicroseconds = 5_000;
 
     private const long MostGatheredBytes = 64 * 1024;
 
-    /// <summary>Of other nodes' users, above which new work is refused.</summary>
+    /// <summary>The number of waiting commands above which new work from other nodes is rejected.</summary>
     public const int MaxWaitingCommands = 65_536;
 
     private readonly List<WaitingCommand> _waiting = [];
@@ -30,26 +31,31 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     private long _proposedAt; // monotonic microseconds
     private long _gathersUntil;
 
-    /// <summary>Any thread: as of the loop's last turn, a short command would wait for a commit, or until then; 0 when it would not wait.</summary>
+    /// <summary>
+    /// The latest time until which a small command would be batched while waiting for a commit, or 0 if it would not wait, as of
+    /// the loop's last iteration. Thread-safe.
+    /// </summary>
     public long GathersUntilMicroseconds => Volatile.Read(ref _gathersUntil);
 
     public bool IsEmpty => _waiting.Count == 0;
 
     public int Count => _waiting.Count;
 
-    /// <summary>One of this node's own requests.</summary>
+    /// <summary>Adds a request from one of this node's clients.</summary>
     public void Add(PendingRequest request) =>
         Add(new WaitingCommand(request.Type, node.Incarnation, node.Self, request.Number, request.Body, request));
 
-    /// <summary>A command that the leader itself has to say: a tick, a checkpoint position, settings.</summary>
+    /// <summary>Adds a command that the leader generates itself, such as a tick, a checkpoint position or settings.</summary>
     public void AddOwn(CommandType type, ReadOnlyMemory<byte> body) =>
         Add(new WaitingCommand(type, node.Incarnation, node.Self, node.NextRequestNumber(), body, null));
 
-    /// <summary>A waiting lease request that can be granted now.</summary>
+    /// <summary>Adds a waiting lease request that can now be granted.</summary>
     public void Add(LeaseWaiter lease) =>
         Add(new WaitingCommand(CommandType.Lease, lease.Origin, lease.OriginNode, lease.Number, lease.Body, null));
 
-    /// <summary>Command frames that another node's users asked for. <paramref name="payload"/> is kept and may be written to: nothing else reads it.</summary>
+    /// <summary>
+    /// Adds the command frames that another node forwarded. Takes ownership of <paramref name="payload"/> and may modify it.
+    /// </summary>
     public void AddForwarded(NodeId from, ReadOnlyMemory<byte> payload)
     {
         ReadOnlySpan<byte> rest = payload.Span;
@@ -69,10 +75,12 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
         }
     }
 
-    /// <summary>When what is gathered is proposed, should the entry before it take long; monotonic microseconds.</summary>
+    /// <summary>
+    /// Returns when the batch is proposed even if the previous entry is not committed yet, in monotonic microseconds.
+    /// </summary>
     public long NextDeadline(long nowMicroseconds) => _waiting.Count > 0 && Gathers(nowMicroseconds) ? _proposedAt + GatherMicroseconds : long.MaxValue;
 
-    /// <summary>At the end of a turn. True when commands were gathered before it and are not any more.</summary>
+    /// <summary>Publishes the batch deadline at the end of an iteration. Returns true if batching has just ended.</summary>
     public bool PublishGathering(long nowMicroseconds)
     {
         long until = replica.Raft.Role == Role.Leader && Gathers(nowMicroseconds) ? _proposedAt + GatherMicroseconds : 0;
@@ -82,7 +90,7 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     private bool Gathers(long nowMicroseconds) =>
         nowMicroseconds < _proposedAt + GatherMicroseconds && _waitingBytes < MostGatheredBytes && replica.Raft.LastIndex > replica.Raft.CommitIndex;
 
-    /// <summary>Builds and proposes entries as far as consensus takes them.</summary>
+    /// <summary>Builds and proposes entries for as long as Raft accepts them.</summary>
     public void Flush(long nowMicroseconds)
     {
         if (_waiting.Count == 0 || Gathers(nowMicroseconds)) return;
@@ -107,7 +115,10 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
         _waiting.RemoveRange(0, next);
     }
 
-    /// <summary>This node does not lead any more: own requests go back to the router, others to where they came from.</summary>
+    /// <summary>
+    /// Drops all commands after this node lost the leadership. Local requests return to the router, and forwarded ones are
+    /// rejected to their origin.
+    /// </summary>
     public void Drop()
     {
         foreach (WaitingCommand command in _waiting)
@@ -123,18 +134,24 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
         _waitingBytes = 0;
     }
 
-    /// <summary>Tells a node that a request of its users was not proposed.</summary>
+    /// <summary>Notifies a node that its request was not proposed.</summary>
     public void Reject(NodeId to, NotAppliedReason reason, ulong number) =>
         NodeMessageCodec.Send(node, to, replica.Shard, NodeMessageKind.Rejected, (ulong)reason, number);
 
-    /// <summary>Why the log takes no new work, here or at a majority; what finishes work is taken as long as there is a reserve.</summary>
+    /// <summary>
+    /// Returns why the log accepts no new work, locally or on a majority. Commands that finish work are accepted as long as
+    /// reserved space remains.
+    /// </summary>
     public NotAppliedReason LogRefuses()
     {
         if (node.IsDiskFull || replica.VotersAreFull) return NotAppliedReason.DiskFull;
         return node.Wal.SegmentsPinnedBy(replica.Shard) > MostPinnedSegments ? NotAppliedReason.Overloaded : NotAppliedReason.None;
     }
 
-    /// <summary>What finishes work is taken when new work is refused: it has as much room again, and that of a full disk's reserve.</summary>
+    /// <summary>
+    /// Returns why a command is rejected, if it is. Commands that finish work have higher limits than new work and may use a full
+    /// disk's reserved space.
+    /// </summary>
     private NotAppliedReason WhyRefused(CommandType type)
     {
         if (node.StateOutOfSpace) return NotAppliedReason.DiskFull;
@@ -162,7 +179,9 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     }
 }
 
-/// <summary>A command that waits on the leader for the next entry. <see cref="Local"/> when this node's user asked for it.</summary>
+/// <summary>
+/// A command that waits on the leader for the next entry. <see cref="Local"/> is set if it came from one of this node's clients.
+/// </summary>
 internal readonly record struct WaitingCommand(
     CommandType Type,
     Incarnation Origin,
@@ -171,7 +190,7 @@ internal readonly record struct WaitingCommand(
     ReadOnlyMemory<byte> Body,
     PendingRequest? Local)
 {
-    /// <summary>It came in a message of its own, whose bytes nothing else reads.</summary>
+    /// <summary>Whether the command arrived in its own message, whose buffer nothing else reads.</summary>
     public bool IsAlone { get; init; }
 
     public int Size => CommandFrame.HeaderSize + Body.Length;

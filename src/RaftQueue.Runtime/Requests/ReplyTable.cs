@@ -3,15 +3,16 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>
-/// This node's requests that are not answered yet, by shard and request number; bounded in number and bytes. Safe from any thread.
-/// </summary>
+/// <summary>This node's open requests by shard and request number, bounded in count and size. Thread-safe.</summary>
 internal sealed class ReplyTable(int maxRequests, long maxBytes)
 {
-    /// <summary>Finishing work is admitted when new work is refused: as many requests again.</summary>
+    /// <summary>Requests that finish work are admitted up to this multiple of the limit for new work.</summary>
     public const int FinishingFactor = 2;
 
-    /// <summary>And so many bytes more, or as many again where that is less: room for two of the largest requests.</summary>
+    /// <summary>
+    /// The extra bytes allowed for requests that finish work, capped at the limit for new work. Enough for two of the largest
+    /// requests.
+    /// </summary>
     private const long FinishingBytes = 16L * 1024 * 1024;
 
     private readonly Lock _gate = new();
@@ -27,7 +28,7 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
         }
     }
 
-    /// <summary>The node stops: no further request is taken.</summary>
+    /// <summary>Whether the node is stopping and accepts no more requests.</summary>
     public bool IsClosed { get; private set; }
 
     public void Close()
@@ -35,10 +36,12 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
         lock (_gate) IsClosed = true;
     }
 
-    /// <summary>What may be held where new work gets <paramref name="maxBytes"/>.</summary>
+    /// <summary>
+    /// Returns the byte limit for a kind of request, given that new work is limited to <paramref name="maxBytes"/>.
+    /// </summary>
     public static long BytesFor(bool finishing, long maxBytes) => finishing ? maxBytes + Math.Min(maxBytes, FinishingBytes) : maxBytes;
 
-    /// <summary>False when too much is under way, or the node stops.</summary>
+    /// <summary>Returns false if too many requests are in flight or the node is stopping.</summary>
     public bool TryAdd(PendingRequest request)
     {
         int factor = request.IsFinishing ? FinishingFactor : 1;
@@ -54,7 +57,7 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
         }
     }
 
-    /// <summary>Takes a request out; the caller answers it.</summary>
+    /// <summary>Removes a request, which the caller must then complete.</summary>
     public bool TryTake(ShardId shard, ulong number, [NotNullWhen(true)] out PendingRequest? request)
     {
         request = null;
@@ -67,7 +70,7 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
         }
     }
 
-    /// <summary>Takes this request out, unless it was answered already.</summary>
+    /// <summary>Removes this request unless it has already been completed.</summary>
     public bool TryTake(PendingRequest request) => TryTake(request.Shard, request.Number, out _);
 
     public bool TryGet(ShardId shard, ulong number, [NotNullWhen(true)] out PendingRequest? request)

@@ -4,10 +4,12 @@ using RaftQueue.Transport;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>This node's requests of one shard on their way to a leader elsewhere: those of one round of the replica loop share frames.</summary>
+/// <summary>
+/// Forwards this node's requests for one shard to a remote leader. Requests from the same replica loop iteration share frames.
+/// </summary>
 internal sealed class RequestForwarder(ShardReplica replica, NodeShared node)
 {
-    /// <summary>What a frame with many requests needed is not kept, as each shard has such a buffer.</summary>
+    /// <summary>The buffer is trimmed to this size after use, because every shard has one.</summary>
     private const int KeptBytes = 256 * 1024;
 
     private readonly List<PendingRequest> _requests = [];
@@ -17,10 +19,10 @@ internal sealed class RequestForwarder(ShardReplica replica, NodeShared node)
 
     public void Clear() => _requests.Clear();
 
-    /// <summary>Sends them. What finds no connection goes back to the router.</summary>
+    /// <summary>Sends the queued requests. Those that cannot be sent return to the router.</summary>
     public void Flush(long nowMicroseconds)
     {
-        // Answered since it was routed: it must not leave any more.
+        // A request that was rejected after it was routed must not be sent.
         _requests.RemoveAll(static request => request.Refused);
         int next = 0;
         while (next < _requests.Count)
@@ -41,8 +43,8 @@ internal sealed class RequestForwarder(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Encodes requests from <paramref name="start"/> on into one payload and returns where the next one starts. A long one's body is not
-    /// copied but goes behind the payload, as <paramref name="rest"/>.
+    /// Encodes requests, starting at <paramref name="start"/>, into one payload and returns the index of the first request left
+    /// over. A large body is not copied but returned in <paramref name="rest"/>, to be sent after the payload.
     /// </summary>
     private int FillFrame(int start, long nowMicroseconds, out ReadOnlyMemory<byte> rest)
     {

@@ -5,8 +5,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Takes the requests of this node's users for one shard and brings them to its leader, again after every change of leader: the request
-/// number in the replicated state makes a second copy harmless. Belongs to the replica loop, but for what may be called from any thread.
+/// Routes this node's client requests for one shard to its leader and resends them after every leader change. Duplicates are
+/// harmless because request numbers are part of the replicated state. Runs on the replica loop, except for the members marked
+/// thread-safe.
 /// </summary>
 internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
 {
@@ -14,15 +15,15 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     private const int ShortBodyBytes = 4096;
 
     private readonly HashSet<PendingRequest> _unsent = [];
-    private readonly List<PendingRequest> _open = []; // of the last look at them
+    private readonly List<PendingRequest> _open = []; // scratch list, filled by the last scan
     private bool _endsWaits;
 
-    /// <summary>What goes to a leader elsewhere, at the end of the round.</summary>
+    /// <summary>Sends requests to a remote leader at the end of the iteration.</summary>
     public RequestForwarder Forwarder { get; } = new(replica, node);
 
     /// <summary>
-    /// Any thread: gives a request its number and sends it on its way. What is refused at once is answered at once. The body is kept until
-    /// the command is answered.
+    /// Assigns a request number and routes the request, or completes it immediately if it is rejected. The body is retained until
+    /// the command completes. Thread-safe.
     /// </summary>
     public Task<CommandOutcome> Submit(
         CommandType type, ReadOnlyMemory<byte> body, out PendingRequest request, long waitUntilMicroseconds = 0)
@@ -43,12 +44,16 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             : node.Replies.TryAdd(request) ? NotAppliedReason.None
             : node.Replies.IsClosed ? NotAppliedReason.Stopping : NotAppliedReason.Overloaded;
         if (reason is not NotAppliedReason.None) request.Complete(CommandOutcome.NotApplied(replica.Shard, reason));
-        else if (request.IsLease || body.Length > ShortBodyBytes) replica.Loop.Post(at => Route(sent, at)); // a lease request goes to apply first
+        // a lease request goes to the apply loop first
+        else if (request.IsLease || body.Length > ShortBodyBytes) replica.Loop.Post(at => Route(sent, at));
         else replica.Loop.PostCommand(replica, at => Route(sent, at));
         return answer;
     }
 
-    /// <summary>Any thread: one lease request, which waits for jobs until then. Jobs that come after the caller left go back.</summary>
+    /// <summary>
+    /// Submits a lease request that waits for jobs until the given time. Jobs granted after the caller has left are revoked.
+    /// Thread-safe.
+    /// </summary>
     public async Task<CommandOutcome> LeaseAsync(ReadOnlyMemory<byte> body, long waitUntilMicroseconds, CancellationToken callerGone)
     {
         Task<CommandOutcome> answer = Submit(CommandType.Lease, body, out PendingRequest request, waitUntilMicroseconds);
@@ -59,14 +64,14 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         return outcome;
     }
 
-    /// <summary>Any thread: gives granted leases back to the front of their queues.</summary>
+    /// <summary>Revokes granted leases, which returns the jobs to the front of their queues. Thread-safe.</summary>
     public void Revoke(ReadOnlySpan<byte> leaseResult)
     {
-        // The outcome does not matter: should it be refused or lost, the leases run out by themselves.
+        // The outcome does not matter, because the leases expire if the command is rejected or lost.
         if (RevokeBody.FromLeaseResult(leaseResult) is { } body) _ = Submit(CommandType.Revoke, body, out _);
     }
 
-    /// <summary>Sends a request on its way, or keeps it until there is one.</summary>
+    /// <summary>Sends a request to the leader, or holds it until that is possible.</summary>
     public void Route(PendingRequest request, long nowMicroseconds)
     {
         if (_endsWaits) request.WaitUntilMicroseconds = Math.Min(request.WaitUntilMicroseconds, nowMicroseconds);
@@ -79,7 +84,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         else replica.Proposals.Add(request);
     }
 
-    /// <summary>Another node leads, or this one in another term: every open request goes there.</summary>
+    /// <summary>Reroutes every open request after a change of leader or term.</summary>
     public void LeaderChanged(long nowMicroseconds)
     {
         _unsent.Clear();
@@ -87,13 +92,15 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         foreach (PendingRequest request in Open()) Route(request, nowMicroseconds);
     }
 
-    /// <summary>A new connection to the leader: what was on the old one may be lost.</summary>
+    /// <summary>
+    /// Resends open requests after a reconnection to the leader, because messages on the old connection may have been lost.
+    /// </summary>
     public void Reconnected(NodeId peer, long nowMicroseconds)
     {
         if (peer == replica.Raft.Leader) LeaderChanged(nowMicroseconds);
     }
 
-    /// <summary>Tries again what found no way.</summary>
+    /// <summary>Retries the requests that could not be sent.</summary>
     public void Retry(long nowMicroseconds)
     {
         if (_unsent.Count == 0 || replica.Raft.Leader.IsNone) return;
@@ -107,21 +114,23 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         }
     }
 
-    /// <summary>A request of ours that waited here was not proposed after all.</summary>
+    /// <summary>Takes back a local request that was queued but not proposed or sent.</summary>
     public void Return(PendingRequest request) => _unsent.Add(request);
 
-    /// <summary>A node that was asked did not propose these.</summary>
+    /// <summary>Handles a node's notice that it did not propose a request.</summary>
     public void Rejected(NodeId from, NotAppliedReason reason, ulong number)
     {
         if (!node.Replies.TryGet(replica.Shard, number, out PendingRequest? request) || request.SentTo != from) return;
         bool onlyCopy = request.Copies == 1;
         if (onlyCopy) request.NotTaken();
-        // While another copy may be on its way nothing definite can be said: it is sent again.
+        // While another copy may be in flight the outcome is not definite, so the request is resent.
         if (onlyCopy && reason is not NotAppliedReason.NoLeader) Refuse(request, reason);
         else _unsent.Add(request);
     }
 
-    /// <summary>Answers what waited too long: not applied where no copy ever left, unknown otherwise.</summary>
+    /// <summary>
+    /// Completes requests that have timed out: as not applied if no copy was ever sent, and otherwise as unknown.
+    /// </summary>
     public void Expire(long nowMicroseconds)
     {
         long leaderWait = node.Options.LeaderWaitMs * 1000L;
@@ -145,11 +154,12 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             else if (request.IsLease && request.Copies > 0
                 && nowMicroseconds > Math.Max(request.WaitUntilMicroseconds, request.ArrivedMicroseconds) + 1_000_000)
             {
-                // No leader may be left when all nodes stop at once.
+                // There may be no leader left if all nodes stop at the same time.
                 if (_endsWaits) LeaveOpen(request);
                 else if (!request.AskedAgain)
                 {
-                    // The empty answer, or the request itself, may have been lost on the way: the leader takes a repeat for the same.
+                    // The request or its empty response may have been lost. The leader recognizes a resent request as the same
+                    // one.
                     request.AskedAgain = true;
                     Route(request, nowMicroseconds);
                 }
@@ -158,7 +168,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// A stalled node ends its lease requests, so that their workers turn to another node. Otherwise the leader would grant jobs
+    /// Ends a lease request on a stalled node, so that its worker switches to another node. Otherwise the leader would grant jobs
     /// whose leases expire before this node can respond.
     /// </summary>
     private void Withdraw(PendingRequest request)
@@ -168,8 +178,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// The user of a lease request is gone. What it is granted all the same goes back when it is applied here, or stays for a
-    /// repeat under its idempotency key.
+    /// Cancels a lease request whose caller has left. Jobs that are still granted to it are revoked when the grant is applied
+    /// here, or are kept for a retry with its idempotency key.
     /// </summary>
     private void CancelLease(PendingRequest request)
     {
@@ -178,8 +188,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// The leader says that a lease request of ours found nothing until its wait was over. It may not know that an earlier copy
-    /// was granted through a leader before it: what is applied here up to <paramref name="index"/> has the first word.
+    /// Handles the leader's notice that a lease request expired without jobs. The leader may not know that a previous leader
+    /// granted an earlier copy, so the entries up to <paramref name="index"/> are applied here first and take precedence.
     /// </summary>
     public void FoundNothing(ulong number, LogIndex index)
     {
@@ -188,9 +198,9 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// A checkpoint takes the place of entries that were not applied here one by one. Should one of them have granted something to a lease
-    /// request of ours, this node does not hear of it: a later "nothing to be had" would be untrue. The numbers of other commands stand in the state,
-    /// and what was granted under an idempotency key does.
+    /// Completes sent lease requests as unknown after a checkpoint replaced entries that were not applied here. This node would
+    /// not learn of a grant in those entries, so a later empty response could be wrong. Other commands and lease requests with an
+    /// idempotency key are unaffected, because the state records them.
     /// </summary>
     public void EntriesSkipped()
     {
@@ -201,8 +211,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// The state here is in doubt, and what it says of a command may be untrue. What has left is answered as unknown; the rest stays here
-    /// until the doubt is over, as without a leader.
+    /// Called when the local state is in doubt and may report wrong outcomes. Requests that were already sent complete as
+    /// unknown. The others are held until the doubt is resolved, as if there were no leader.
     /// </summary>
     public void DoubtBegan(long nowMicroseconds)
     {
@@ -215,8 +225,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// This node stops: enqueues that wait for room are answered, and lease requests as soon as their leader can, or left open
-    /// where none can soon.
+    /// Ends all waits because this node is stopping. Enqueues stop waiting for capacity. Lease requests complete as soon as their
+    /// leader responds, or as unknown if no leader responds soon.
     /// </summary>
     public void EndWaits(long nowMicroseconds)
     {
@@ -228,7 +238,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         }
     }
 
-    /// <summary>The node stops.</summary>
+    /// <summary>Completes all open requests because the node has stopped.</summary>
     public void Abandon()
     {
         foreach (PendingRequest request in Open())
@@ -238,7 +248,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         }
     }
 
-    /// <summary>All open requests, oldest first; valid until the next call.</summary>
+    /// <summary>Returns all open requests, oldest first. The list is valid until the next call.</summary>
     private List<PendingRequest> Open()
     {
         _open.Clear();
@@ -246,7 +256,9 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         return _open;
     }
 
-    /// <summary>A copy may be in some log, and this node cannot tell what became of it.</summary>
+    /// <summary>
+    /// Completes a request as unknown, because a copy may be in a log and this node cannot determine its outcome.
+    /// </summary>
     private void LeaveOpen(PendingRequest request)
     {
         if (!node.Replies.TryTake(request)) return;
@@ -256,10 +268,16 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         request.Complete(CommandOutcome.Unknown(replica.Shard));
     }
 
-    /// <summary>What becomes of a request is read from the state here: without one, or while nothing is applied, no request could be answered.</summary>
+    /// <summary>
+    /// Whether this node cannot report outcomes. They are read from the local state, which requires that the state exists and
+    /// that entries are being applied.
+    /// </summary>
     private bool CannotAnswer => replica.LacksState || replica.Link.AppliedIndex == LogIndex.Zero || node.StateOutOfSpace;
 
-    /// <summary>A leader that has not proposed a request in all that time is held up by the disks, its own or those of the others.</summary>
+    /// <summary>
+    /// The reason why a request was never sent. A leader that has not proposed it within the timeout is blocked by its own disk
+    /// or those of its followers.
+    /// </summary>
     private NotAppliedReason WhyNotSent => CannotAnswer ? NotAppliedReason.CannotAnswer
         : replica.Raft.Role == Role.Leader && !replica.CannotServe ? NotAppliedReason.Overloaded
         : NotAppliedReason.NoLeader;
@@ -271,7 +289,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         replica.Apply.Post(() => replica.Apply.Leases.Arrive(node.Self, node.Incarnation, request.Number, request.Body, waitUntil));
     }
 
-    /// <summary>The leader that was asked need not keep this lease request's place.</summary>
+    /// <summary>Asks the leader that received a lease request to remove it from its wait list.</summary>
     public void GiveUpPlace(PendingRequest request)
     {
         if (request.SentTo == node.Self)

@@ -4,12 +4,15 @@ using Cronos;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The times of a cron expression in a time zone: five fields by Vixie's rules, or six with seconds first, or <c>@daily</c> and the like. Immutable.
+/// Computes the occurrences of a cron expression in a time zone. The expression has five fields following Vixie cron's rules, or
+/// six with seconds first, or is a macro such as <c>@daily</c>. Immutable.
 /// </summary>
 /// <remarks>
-/// When clocks change it depends on the hours. <c>*</c>, <c>*/n</c>, <c>0-23</c> and <c>0-23/n</c> mean whenever the local clock shows such a time:
-/// nothing extra after a skipped hour, both runs in a doubled one. All others are appointments: what falls into the gap comes right after it, once, and
-/// what is doubled comes the first time only. Cronos decides this by the spelling of each field, so it is given one spelling for each meaning.
+/// Daylight saving time is handled according to the hour field. <c>*</c>, <c>*/n</c>, <c>0-23</c> and <c>0-23/n</c> are
+/// intervals, which fire whenever the local clock shows a matching time: a skipped hour adds no run, and a repeated hour runs
+/// twice. All other values are fixed times: a time in a skipped hour fires once right after the gap, and a time in a repeated
+/// hour fires only the first time. Cronos decides this from the syntax of each field, so expressions are normalized to one syntax
+/// per meaning.
 /// </remarks>
 public sealed class Cron
 {
@@ -38,7 +41,7 @@ public sealed class Cron
         _zone = zone;
         string hours = texts[2].Replace("0-23", "*", StringComparison.Ordinal);
         _isWhenever = hours == "*" || (hours.StartsWith("*/", StringComparison.Ordinal) && !hours.Contains(','));
-        // Cronos refuses a step of a day or more, and zeros in front of one.
+        // Cronos rejects a step of a day or more, and leading zeros in a step.
         if (_isWhenever) hours = values[2].Count == 1 ? "0-0" : $"*/{values[2].ElementAt(1)}";
         string time = $"{List(0)} {List(1)} {(_isWhenever ? hours : List(2))}";
         bool eitherDay = texts[3][0] != '*' && texts[5][0] != '*';
@@ -46,18 +49,17 @@ public sealed class Cron
         _expressions = [.. days.Select(day => CronExpression.Parse($"{time} {day}", CronFormat.IncludeSeconds))];
     }
 
-    /// <summary>Reads an expression. False with what is wrong, for people: which field, what stands there and what may.</summary>
-    /// <param name="text">The expression.</param>
-    /// <param name="zone">By whose clock it runs.</param>
-    /// <param name="cron">The result.</param>
-    /// <param name="wrong">Empty when nothing is wrong.</param>
+    /// <summary>Parses a cron expression.</summary>
+    /// <param name="wrong">
+    /// On failure, a user-facing message with the field, its value and the allowed values. Empty on success.
+    /// </param>
     public static bool TryParse(string text, TimeZoneInfo zone, [NotNullWhen(true)] out Cron? cron, out string wrong)
     {
         ArgumentNullException.ThrowIfNull(text);
         cron = null;
         if (text.StartsWith('@') && !Macros.TryGetValue(text, out text!))
         {
-            wrong = $"There are {string.Join(", ", Macros.Keys)}.";
+            wrong = $"Unknown macro. The supported macros are {string.Join(", ", Macros.Keys)}.";
             return false;
         }
 
@@ -65,7 +67,7 @@ public sealed class Cron
         if (texts.Length == 5) texts = ["0", .. texts];
         if (texts.Length != 6)
         {
-            wrong = $"Has {texts.Length} fields; there are five: minute, hour, day of the month, month, day of the week; or six with the second first.";
+            wrong = $"Has {texts.Length} fields, but must have five (minute, hour, day of the month, month, day of the week) or six with seconds first.";
             return false;
         }
 
@@ -80,7 +82,9 @@ public sealed class Cron
         return true;
     }
 
-    /// <summary>The first time after this one, both Unix ms; null when there is none, such as on a 31 February.</summary>
+    /// <summary>
+    /// Returns the first occurrence after the given time, in Unix milliseconds, or null if there is none, as for February 31.
+    /// </summary>
     public long? Next(long afterMs)
     {
         long? next = null;
@@ -97,7 +101,7 @@ public sealed class Cron
         DateTimeOffset after = DateTimeOffset.FromUnixTimeMilliseconds(afterMs);
         while (expression.GetNextOccurrence(after, _zone) is { } next)
         {
-            // Cronos moves what falls into the gap behind it, also where the hour only says whenever.
+            // Cronos moves a time in a skipped hour to after the gap, even for intervals, so such results are filtered out.
             if (!_isWhenever || IsShown(next)) return next.ToUnixTimeMilliseconds();
             after = next;
         }

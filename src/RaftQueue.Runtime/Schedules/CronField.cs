@@ -2,11 +2,11 @@ using System.Globalization;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>One field of a cron expression: what it may hold, and how it is read.</summary>
-/// <param name="Name">As errors name it.</param>
+/// <summary>Describes and parses one field of a cron expression.</summary>
+/// <param name="Name">The field's name in error messages.</param>
 /// <param name="Least">The smallest value.</param>
 /// <param name="Most">The largest value.</param>
-/// <param name="Names">Of the values from <paramref name="Least"/> on, lower case; none for plain numbers.</param>
+/// <param name="Names">The lowercase names of the values, starting at <paramref name="Least"/>. Empty for numeric fields.</param>
 internal sealed record CronField(string Name, int Least, int Most, params string[] Names)
 {
     public static readonly CronField Second = new("second", 0, 59);
@@ -16,13 +16,14 @@ internal sealed record CronField(string Name, int Least, int Most, params string
     public static readonly CronField Month =
         new("month", 1, 12, "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec");
 
-    /// <summary>0 and 7 are Sunday.</summary>
+    /// <summary>Both 0 and 7 mean Sunday.</summary>
     public static readonly CronField DayOfWeek = new("day of the week", 0, 7, "sun", "mon", "tue", "wed", "thu", "fri", "sat");
 
     private string May => Names.Length == 0 ? $"{Least} to {Most}" : $"{Least} to {Most}, or {Names[0]} to {Names[^1]}";
 
     /// <summary>
-    /// Reads a list of values, ranges (<c>1-5</c>) and steps (<c>*/15</c>, <c>8-18/2</c>). False with what is wrong with it.
+    /// Parses a list of values, ranges (<c>1-5</c>) and steps (<c>*/15</c>, <c>8-18/2</c>). On failure, returns false and an
+    /// error message.
     /// </summary>
     public bool TryRead(string text, out SortedSet<int> values, out string wrong)
     {
@@ -37,21 +38,21 @@ internal sealed record CronField(string Name, int Least, int Most, params string
         return true;
     }
 
-    /// <summary>Returns what is wrong, or nothing.</summary>
+    /// <summary>Adds the values of one list item. Returns an error message, or an empty string on success.</summary>
     private string Add(string part, SortedSet<int> values)
     {
         string[] steps = part.Split('/');
         string[] ends = steps[0] == "*" ? [] : steps[0].Split('-');
-        if (steps.Length > 2 || ends.Length > 2) return $"\"{part}\" is no {Name}: {May}, a range such as {Least}-{Most}, or a step such as */2.";
+        if (steps.Length > 2 || ends.Length > 2) return $"\"{part}\" is not a valid {Name}: use {May}, a range such as {Least}-{Most}, or a step such as */2.";
         int step = 1;
         if (steps.Length == 2 && !(int.TryParse(steps[1], NumberStyles.None, CultureInfo.InvariantCulture, out step) && step > 0))
-            return $"\"{steps[1]}\" in \"{part}\" is no step: a number from 1 on.";
-        if (steps.Length == 2 && ends.Length == 1) return $"\"{part}\" is no {Name}: a step needs a range, such as {ends[0]}-{Most}/{steps[1]}.";
+            return $"\"{steps[1]}\" in \"{part}\" is not a valid step: use a positive integer.";
+        if (steps.Length == 2 && ends.Length == 1) return $"\"{part}\" is not a valid {Name}: a step needs a range, such as {ends[0]}-{Most}/{steps[1]}.";
         int first = Least;
         int last = Most;
-        if (ends.Length > 0 && !TryValue(ends[0], out first)) return $"{ends[0]} is no {Name}: {May}.";
-        if (ends.Length > 0 && !TryValue(ends[^1], out last)) return $"{ends[^1]} is no {Name}: {May}.";
-        if (first > last) return $"\"{part}\" is no {Name}: the range ends before it begins.";
+        if (ends.Length > 0 && !TryValue(ends[0], out first)) return $"{ends[0]} is not a valid {Name}: use {May}.";
+        if (ends.Length > 0 && !TryValue(ends[^1], out last)) return $"{ends[^1]} is not a valid {Name}: use {May}.";
+        if (first > last) return $"\"{part}\" is not a valid {Name}: the range ends before it begins.";
         for (long value = first; value <= last; value += step) values.Add((int)value);
         return "";
     }

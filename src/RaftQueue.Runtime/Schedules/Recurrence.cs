@@ -2,7 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>The times of a recurring schedule: by a cron expression in a time zone, or by a period. Immutable.</summary>
+/// <summary>
+/// The occurrences of a recurring schedule, defined by a cron expression in a time zone or by a fixed period. Immutable.
+/// </summary>
 public sealed class Recurrence
 {
     private const int LongestZoneName = 64;
@@ -16,7 +18,7 @@ public sealed class Recurrence
         _everyMs = everyMs;
     }
 
-    /// <summary>False with what is wrong with the expression, for people.</summary>
+    /// <summary>Creates a recurrence from a cron expression. On failure, returns false and a user-facing error message.</summary>
     public static bool TryOfCron(string expression, TimeZoneInfo zone, [NotNullWhen(true)] out Recurrence? recurrence, out string wrong)
     {
         bool isCron = Cron.TryParse(expression, zone, out Cron? cron, out wrong);
@@ -24,17 +26,22 @@ public sealed class Recurrence
         return isCron;
     }
 
-    /// <summary>A period in ms, at least 1.</summary>
+    /// <summary>Creates a recurrence with a fixed period of at least 1 ms.</summary>
     public static Recurrence Every(long milliseconds) => new(null, milliseconds);
 
-    /// <summary>By its IANA name; null for UTC. False when this machine knows no such zone.</summary>
+    /// <summary>
+    /// Finds a time zone by its IANA name; null means UTC. Returns false if this machine does not know the zone.
+    /// </summary>
     public static bool TryFindZone(string? name, [NotNullWhen(true)] out TimeZoneInfo? zone)
     {
         zone = TimeZoneInfo.Utc;
         return name is null || (name.Length <= LongestZoneName && TimeZoneInfo.TryFindSystemTimeZoneById(name, out zone));
     }
 
-    /// <summary>The next times behind <paramref name="afterMs"/>, one of its times or the beginning; Unix ms.</summary>
+    /// <summary>
+    /// Returns the next occurrences after <paramref name="afterMs"/>, which is an earlier occurrence or the schedule's start. All
+    /// times are Unix milliseconds.
+    /// </summary>
     public List<long> Next(long afterMs, int count)
     {
         var times = new List<long>(count);
@@ -43,7 +50,8 @@ public sealed class Recurrence
     }
 
     /// <summary>
-    /// A place behind which the last time up to <paramref name="untilMs"/> comes next; <paramref name="afterMs"/> when there is none between the two.
+    /// Returns a time whose next occurrence is the last one at or before <paramref name="untilMs"/>, or
+    /// <paramref name="afterMs"/> if there is no occurrence between the two.
     /// </summary>
     public long BeforeLast(long afterMs, long untilMs)
     {

@@ -7,21 +7,22 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The leader computes the next times of recurring schedules and writes them to the log, because the time zones of other nodes may differ. It does so on
-/// the apply loop, which has the schedules and may wait for files of time zones. Belongs to the replica loop, but for what says so.
+/// On the leader, computes the next times of recurring schedules and writes them to the log, because other nodes may have
+/// different time zone data. The computation runs on the apply loop, which owns the schedules and may block on time zone files.
+/// Everything else runs on the replica loop.
 /// </summary>
 internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
 {
     private const int MostSchedules = 64;
     private const long RetryMicroseconds = 1_000_000;
 
-    private readonly HashSet<ulong> _told = []; // schedules without a time, of the apply loop
+    private readonly HashSet<ulong> _told = []; // schedules whose error was logged; apply loop only
     private byte[]? _times;
     private bool _isComputing;
     private long _notBefore;
     private LogIndex _index;
 
-    /// <summary>Nothing proposed before is waited for.</summary>
+    /// <summary>Stops waiting for the proposals of earlier terms.</summary>
     public void TermStarted()
     {
         _times = null;
@@ -29,7 +30,7 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
         _index = LogIndex.Zero;
     }
 
-    /// <summary>Every round while this node leads.</summary>
+    /// <summary>Called in every loop iteration while this node is the leader.</summary>
     public void Run(long nowMicroseconds)
     {
         AppliedView applied = replica.Link.Applied;
@@ -58,7 +59,7 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
         if (times is null) _notBefore = nowMicroseconds + RetryMicroseconds;
     }
 
-    /// <summary>Apply loop: the body of the command, null when no time can be told.</summary>
+    /// <summary>Returns the command body, or null if no times could be computed. Runs on the apply loop.</summary>
     private byte[]? Compute(JobStore store, long nowMs)
     {
         using var items = new PooledBuffer();
@@ -80,18 +81,18 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
 
     private List<long> TimesOf(ScheduleTiming schedule, long nowMs)
     {
-        string wrong = $"this node knows no time zone {schedule.TimeZone}";
+        string wrong = $"the time zone {schedule.TimeZone} is unknown on this node";
         Recurrence? recurrence = null;
         if (schedule.EveryMs is { } everyMs) recurrence = Recurrence.Every(everyMs);
         else if (Recurrence.TryFindZone(schedule.TimeZone, out TimeZoneInfo? zone)) Recurrence.TryOfCron(schedule.Cron!, zone, out recurrence, out wrong);
         if (recurrence is null)
         {
             if (_told.Add(schedule.Number))
-                node.Log.Error($"schedule {System.Text.Encoding.UTF8.GetString(schedule.Name)} stands still while this node leads: {wrong}");
+                node.Log.Error($"schedule {System.Text.Encoding.UTF8.GetString(schedule.Name)} cannot advance while this node is the leader: {wrong}");
             return [];
         }
 
-        // After a long outage nobody asks for each time that was missed, unless all are to be fired.
+        // After a long outage, skip the missed times unless the schedule fires all of them.
         long after = schedule.Missed == MissedChoice.All ? schedule.AfterMs : recurrence.BeforeLast(schedule.AfterMs, nowMs - JobLimits.MissedScheduleMs);
         return recurrence.Next(after, schedule.Room);
     }

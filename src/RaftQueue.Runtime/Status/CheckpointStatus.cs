@@ -2,15 +2,15 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>What checkpoints of a shard cost on this node since it was started.</summary>
-/// <param name="Index">The log index of the newest one that it wrote itself; zero before the first.</param>
-/// <param name="Microseconds">How long writing that one took, from the first page to the superblock.</param>
-/// <param name="Bytes">What was written for it: pages and table.</param>
-/// <param name="FileBytes">Bytes of the file after it.</param>
+/// <summary>Statistics on a shard's checkpoints since this node started.</summary>
+/// <param name="Index">The log index of the newest checkpoint that this node wrote, or zero if there is none.</param>
+/// <param name="Microseconds">The time taken to write that checkpoint, from the first page to the superblock.</param>
+/// <param name="Bytes">The bytes of pages and page table written for it.</param>
+/// <param name="FileBytes">The file size after it was written.</param>
 /// <param name="LongestPauseMicroseconds">
-/// The longest time for which any checkpoint held up applying: for the freeze, or for a step of what is left to do when it is over.
+/// The longest time for which any checkpoint blocked applying, either for the freeze or for one cleanup step afterward.
 /// </param>
-/// <param name="FetchedBytes">Bytes of pages and table that were fetched from peers and are not under way any more.</param>
-/// <param name="MendedPages">Pages that were found damaged, came from peers again, and are whole.</param>
+/// <param name="FetchedBytes">The bytes of pages and page table fetched from peers by finished transfers.</param>
+/// <param name="MendedPages">The number of corrupt pages that were repaired from peers.</param>
 public sealed record CheckpointStatus(
     LogIndex Index, long Microseconds, long Bytes, long FileBytes, long LongestPauseMicroseconds, long FetchedBytes, long MendedPages);

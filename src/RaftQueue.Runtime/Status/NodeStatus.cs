@@ -2,10 +2,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>What a node knows of itself and its peers at this moment.</summary>
+/// <summary>A snapshot of what a node knows about itself and its peers.</summary>
 public sealed record NodeStatus(
     string ClusterId, NodeId NodeId, Incarnation Incarnation, IReadOnlyList<ShardStatus> Shards, IReadOnlyList<LoopStatus> Loops)
 {
-    /// <summary>The disk has no room for the log or for pages of the state.</summary>
+    /// <summary>Whether the disk has no space for the log or for state pages.</summary>
     public bool IsDiskFull { get; init; }
 }

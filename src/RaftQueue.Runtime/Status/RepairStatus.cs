@@ -2,10 +2,12 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>How far getting damaged pages of the own checkpoint back from peers is.</summary>
-/// <param name="Phase">fetching, or waiting (for the first attempt, or because no peer has them now).</param>
-/// <param name="From">The peer that is asked; none while waiting.</param>
-/// <param name="PagesDone">Pages that are whole again, since the first of these was found.</param>
-/// <param name="PagesNeeded">Pages that were found damaged, these included.</param>
-/// <param name="Bytes">Bytes of pages fetched for it.</param>
+/// <summary>The progress of repairing corrupt checkpoint pages from peers.</summary>
+/// <param name="Phase">
+/// <c>fetching</c>, or <c>waiting</c> (for the first attempt, or because no peer currently has the pages).
+/// </param>
+/// <param name="From">The peer being fetched from; none while waiting.</param>
+/// <param name="PagesDone">The number of pages repaired since the first corrupt one was found.</param>
+/// <param name="PagesNeeded">The number of corrupt pages found, including the repaired ones.</param>
+/// <param name="Bytes">The page bytes fetched for this repair.</param>
 public sealed record RepairStatus(string Phase, NodeId From, long PagesDone, long PagesNeeded, long Bytes);

@@ -4,10 +4,10 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// One shard as this node sees it; <see cref="Leader"/> is <see cref="NodeId.None"/> when unknown, <see cref="Transfer"/> null while
-/// nothing is fetched, <see cref="Repair"/> while no page of the own checkpoint is known to be damaged.
-/// <see cref="IsStateUnconfirmed"/>: the state here is another than a voter's, and no majority is known to agree on any.
-/// <see cref="LacksLog"/>: some of what the log held was lost by damage and is not back yet.
+/// One shard as this node sees it. <see cref="Leader"/> is <see cref="NodeId.None"/> if unknown. <see cref="Transfer"/> is null
+/// unless a checkpoint is being fetched, and <see cref="Repair"/> is null unless a local checkpoint page is known to be corrupt.
+/// <see cref="IsStateUnconfirmed"/> means that the local state differs from a voter's and no majority is known to agree on any
+/// state. <see cref="LacksLog"/> means that log entries were lost to corruption and have not been recovered yet.
 /// </summary>
 public sealed record ShardStatus(
     ShardId Id,
@@ -27,6 +27,6 @@ public sealed record ShardStatus(
     bool IsStateUnconfirmed,
     bool LacksLog)
 {
-    /// <summary>How many idempotency keys are remembered, and how many may be.</summary>
+    /// <summary>The number of stored idempotency keys and their limit.</summary>
     public (long Count, long Most) IdempotencyKeys { get; init; }
 }

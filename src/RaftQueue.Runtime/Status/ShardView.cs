@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>Consensus of one shard as the replica loop last published it. Immutable.</summary>
+/// <summary>The consensus state of one shard as last published by the replica loop. Immutable.</summary>
 internal sealed record ShardView(
     Role Role,
     Term Term,

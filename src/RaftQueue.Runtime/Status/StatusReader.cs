@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>Puts together what the loops of a node published last.</summary>
+/// <summary>Assembles a node's status from the values that its loops last published.</summary>
 internal static class StatusReader
 {
     public static NodeStatus Read(NodeParts parts)
@@ -21,7 +21,8 @@ internal static class StatusReader
         ShardLink link = shard.Link;
         AppliedView applied = link.Applied;
         ShardView view = link.View;
-        // The view is made now and then only; what is applied is committed, and what is committed is in the log.
+        // The view is only refreshed periodically. Correct for that: applied entries are committed, and committed entries are in
+        // the log.
         LogIndex committed = LogIndex.Max(view.CommitIndex, applied.Index);
         LogIndex last = LogIndex.Max(view.LastIndex, committed);
         var members = new List<MemberStatus>();

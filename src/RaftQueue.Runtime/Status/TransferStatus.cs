@@ -2,14 +2,17 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>How far fetching a checkpoint from a peer is.</summary>
+/// <summary>The progress of fetching a checkpoint from a peer.</summary>
 /// <param name="Phase">
-/// verifying (own pages, after damage), resuming (reading what an interrupted transfer had fetched), comparing, fetching, waiting (for a peer that
-/// can go on), installing, noSpace (given up, to be begun again soon).
+/// One of <c>verifying</c> (local pages, after corruption), <c>resuming</c> (reading the pages of an interrupted transfer),
+/// <c>comparing</c>, <c>fetching</c>, <c>waiting</c> (for a peer that can continue), <c>installing</c> or <c>noSpace</c>
+/// (abandoned, to be retried soon).
 /// </param>
-/// <param name="From">The peer that was asked last; none before the first.</param>
-/// <param name="Index">The log index of the checkpoint; zero before one is known.</param>
-/// <param name="PagesDone">Pages fetched; while verifying or resuming, pages read.</param>
-/// <param name="PagesNeeded">Pages that differ, as far as the comparison has come; while verifying or resuming, pages to read.</param>
-/// <param name="Bytes">Bytes of pages and table fetched, also those that a newer checkpoint made useless.</param>
+/// <param name="From">The most recently used peer; none before the first.</param>
+/// <param name="Index">The checkpoint's log index, or zero until it is known.</param>
+/// <param name="PagesDone">The number of pages fetched or, while verifying or resuming, read.</param>
+/// <param name="PagesNeeded">
+/// The number of differing pages found so far or, while verifying or resuming, the number to read.
+/// </param>
+/// <param name="Bytes">The bytes of pages and page table fetched, including those that a newer checkpoint made obsolete.</param>
 public sealed record TransferStatus(string Phase, NodeId From, LogIndex Index, long PagesDone, long PagesNeeded, long Bytes);

@@ -1,14 +1,17 @@
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Goes over the items of an array in a request. Errors of an item stand at its index.</summary>
+/// <summary>Iterates over the items of an array in a request. An item's errors are reported at its index.</summary>
 public struct ArrayItems(RequestErrors errors, string name, int least, int most, int left)
 {
     private int _left = left;
 
-    /// <summary>Items so far, those beyond the limit included.</summary>
+    /// <summary>The number of items seen so far, including those beyond the limit.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Opens the array that is the value of the member <paramref name="name"/>. False when it is none, which is then an error.</summary>
+    /// <summary>
+    /// Opens the array that is the value of the member <paramref name="name"/>. If the value is not an array, records an error
+    /// and returns false.
+    /// </summary>
     public static bool TryOpen(scoped ref ValueReader reader, RequestErrors errors, string name, int least, int most, out ArrayItems items)
     {
         bool isArray = reader.TryOpenArray(out int left);
@@ -18,7 +21,10 @@ public struct ArrayItems(RequestErrors errors, string name, int least, int most,
         return isArray;
     }
 
-    /// <summary>Goes to the next item, which must be taken or skipped. False behind the last; too few or too many are an error then.</summary>
+    /// <summary>
+    /// Advances to the next item, which the caller must take or skip. After the last item, returns false and records an error if
+    /// there were too few or too many.
+    /// </summary>
     public bool Next(scoped ref ValueReader reader)
     {
         if (Count > 0) errors.Leave();
@@ -34,7 +40,7 @@ public struct ArrayItems(RequestErrors errors, string name, int least, int most,
         }
 
         errors.Leave();
-        if (Count < least || Count > most) errors.Add(name, $"Must have {least} to {most} items, and has {Count}.");
+        if (Count < least || Count > most) errors.Add(name, $"Must have {least} to {most} items, but has {Count}.");
         return false;
     }
 }

@@ -1,6 +1,6 @@
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>The formats that bodies of requests and replies come in.</summary>
+/// <summary>The formats of request and response bodies.</summary>
 public enum BodyFormat
 {
     Json,

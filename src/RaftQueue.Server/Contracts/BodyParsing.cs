@@ -3,12 +3,12 @@ using System.Text.Json;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>What goes before and around every parser of a body.</summary>
+/// <summary>The validation and error handling that all body parsers share.</summary>
 public static class BodyParsing
 {
     /// <summary>
-    /// Reads the one value that is the body of <paramref name="request"/>. Null when nothing is wrong; otherwise what the reply
-    /// says, with every error found (a body that is broken as a whole has only that one).
+    /// Parses the body of <paramref name="request"/>, which must be a single value. Returns null on success, or a problem that
+    /// lists every error found. A malformed body yields only one error.
     /// </summary>
     public static Problem? Run(BodyRequest request, RequestScratch scratch, BodyFormat format)
     {
@@ -37,7 +37,7 @@ public static class BodyParsing
         }
     }
 
-    /// <summary>Why text is not one JSON value, or null when it is.</summary>
+    /// <summary>Returns why the text is not a single JSON value, or null if it is one.</summary>
     public static string? SyntaxError(ReadOnlySpan<byte> json)
     {
         var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = RequestLimits.MaxDepth });
@@ -45,7 +45,7 @@ public static class BodyParsing
         {
             reader.Read();
             reader.Skip();
-            return reader.Read() ? "must be one JSON value" : null;
+            return reader.Read() ? "must be a single JSON value" : null;
         }
         catch (JsonException exception)
         {
@@ -53,7 +53,10 @@ public static class BodyParsing
         }
     }
 
-    /// <summary>The pointer of the value or name that covers a byte; as deep as the body can be read. For messages only.</summary>
+    /// <summary>
+    /// Returns the JSON pointer of the value or name that contains a byte, as far as the body can be parsed. Used only in error
+    /// messages.
+    /// </summary>
     public static string PointerAt(ReadOnlySpan<byte> json, int position)
     {
         var path = new List<(string? Name, int Index, bool IsArray)>();
@@ -64,7 +67,7 @@ public static class BodyParsing
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
-            // The trouble itself: the path up to it is what was asked for.
+            // The parser reached the error, so the path so far is the result.
         }
 
         return Join(path);
@@ -95,7 +98,7 @@ public static class BodyParsing
         .Where(part => part.IsArray || part.Name is not null)
         .Select(part => "/" + (part.IsArray ? Text(part.Index) : RequestErrors.Escape(part.Name!))));
 
-    /// <summary>The reader's message without its own notion of path and position behind the first sentence.</summary>
+    /// <summary>Returns the reader's message with its position suffix replaced by a one-based line and byte.</summary>
     private static string Plain(JsonException exception)
     {
         string message = exception.Message;

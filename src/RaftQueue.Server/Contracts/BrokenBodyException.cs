@@ -1,7 +1,7 @@
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
-/// A body that is no JSON or MessagePack at all, thrown from wherever the parser stands and turned into
-/// <c>invalid_request</c> where the parsing began; nothing was applied.
+/// Thrown by the parser if a body is not valid JSON or MessagePack. The code that started parsing converts it to
+/// <c>invalid_request</c>. Nothing has been applied.
 /// </summary>
 internal sealed class BrokenBodyException(string message) : Exception(message);

@@ -1,8 +1,9 @@
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
-/// Takes one member's value, or says what it may be and passes over it. A null counts as not given. Errors stand at the
-/// member <c>name</c> of where <see cref="RequestErrors"/> stands, or right there where it is null.
+/// Helpers that read one member's value, or record an error that states the allowed values and skip it. A null value counts as
+/// absent. Errors are reported at the member <c>name</c> under the current path of <see cref="RequestErrors"/>, or at that path
+/// itself if <c>name</c> is null.
 /// </summary>
 public static class FieldReading
 {
@@ -22,11 +23,11 @@ public static class FieldReading
             return null;
         }
 
-        Refuse(ref reader, errors, name, $"Must be an integer from {min} to {max}, without fraction or exponent.");
+        Refuse(ref reader, errors, name, $"Must be an integer from {min} to {max}, without a fraction or exponent.");
         return null;
     }
 
-    /// <summary>A duration in milliseconds, 0 or more.</summary>
+    /// <summary>Reads a non-negative duration in milliseconds.</summary>
     public static long? Duration(scoped ref ValueReader reader, RequestErrors errors, string? name, long min = 0) =>
         Integer(ref reader, errors, name, min, RequestLimits.MaxDurationMs);
 
@@ -38,7 +39,9 @@ public static class FieldReading
         return null;
     }
 
-    /// <summary>Empty when it is null or refused; otherwise 1 to <paramref name="maxBytes"/> bytes of UTF-8.</summary>
+    /// <summary>
+    /// Reads a string of 1 to <paramref name="maxBytes"/> bytes of UTF-8. Returns an empty span if the value is null or invalid.
+    /// </summary>
     public static ReadOnlySpan<byte> String(scoped ref ValueReader reader, RequestErrors errors, string? name, int maxBytes)
     {
         if (!TryTakeText(ref reader, errors, name, out ReadOnlySpan<byte> text)) return default;
@@ -47,15 +50,15 @@ public static class FieldReading
         return default;
     }
 
-    /// <summary>Null for 1 to <paramref name="maxBytes"/> bytes.</summary>
+    /// <summary>Returns an error message unless the text has 1 to <paramref name="maxBytes"/> bytes.</summary>
     public static string? WrongLength(ReadOnlySpan<byte> text, int maxBytes) => text.Length switch
     {
         0 => "Must not be empty.",
-        int length when length > maxBytes => $"Must be at most {maxBytes} bytes of UTF-8, and is {length}.",
+        int length when length > maxBytes => $"Must be at most {maxBytes} bytes of UTF-8, but is {length}.",
         _ => null,
     };
 
-    /// <summary>A string of any length; false when it is null or refused.</summary>
+    /// <summary>Reads a string of any length. Returns false if the value is null or invalid.</summary>
     public static bool TryTakeText(scoped ref ValueReader reader, RequestErrors errors, string? name, out ReadOnlySpan<byte> text)
     {
         text = default;
@@ -65,7 +68,7 @@ public static class FieldReading
         return false;
     }
 
-    /// <summary>A time as RFC 3339 with any offset; Unix milliseconds.</summary>
+    /// <summary>Reads an RFC 3339 time with any offset and returns it in Unix milliseconds.</summary>
     public static long? Time(scoped ref ValueReader reader, RequestErrors errors, string? name)
     {
         if (!TryTakeText(ref reader, errors, name, out ReadOnlySpan<byte> text)) return null;
@@ -73,15 +76,15 @@ public static class FieldReading
         return unixMs;
     }
 
-    /// <summary>Null for a time, which is then in <paramref name="unixMs"/>.</summary>
+    /// <summary>Parses a time into <paramref name="unixMs"/>. Returns an error message, or null on success.</summary>
     public static string? WrongTime(ReadOnlySpan<byte> text, out long? unixMs)
     {
         bool isTime = Rfc3339.TryParse(text, out long time);
         unixMs = isTime ? time : null;
-        return isTime ? null : "Must be a time as in RFC 3339, such as 2026-01-31T12:00:00Z or 2026-01-31T13:00:00.500+01:00.";
+        return isTime ? null : "Must be an RFC 3339 time, such as 2026-01-31T12:00:00Z or 2026-01-31T13:00:00.500+01:00.";
     }
 
-    /// <summary>One of several words; null when it is null or refused.</summary>
+    /// <summary>Reads one of the given words and returns its index, or null if the value is null or invalid.</summary>
     public static int? Choice(scoped ref ValueReader reader, RequestErrors errors, string? name, Fields words)
     {
         if (!TryTakeText(ref reader, errors, name, out ReadOnlySpan<byte> text)) return null;
@@ -91,14 +94,14 @@ public static class FieldReading
         return null;
     }
 
-    /// <summary>Names the error and passes over the value.</summary>
+    /// <summary>Records an error and skips the value.</summary>
     public static void Refuse(scoped ref ValueReader reader, RequestErrors errors, string? name, string detail)
     {
         errors.Add(name, detail);
         reader.Skip();
     }
 
-    /// <summary>Part of the interface that comes later.</summary>
+    /// <summary>Rejects a field that the API defines but this version does not implement.</summary>
     public static void NotYet(scoped ref ValueReader reader, RequestErrors errors, string? name)
     {
         if (reader.TryTakeNull()) return;

@@ -2,10 +2,12 @@ using System.Text;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>The members an object may have, or the words a text may be. Finds one by its UTF-8 name without allocating. Immutable.</summary>
+/// <summary>
+/// The allowed member names of an object, or the allowed values of a string. Looks up UTF-8 names without allocating. Immutable.
+/// </summary>
 public sealed class Fields
 {
-    /// <summary>Of a name in an error.</summary>
+    /// <summary>The maximum length of a name in an error message.</summary>
     public const int ShownBytes = 128;
 
     private const int MaxLength = 32;
@@ -13,7 +15,7 @@ public sealed class Fields
     private readonly byte[][] _utf8;
     private readonly int[][] _byLength = new int[MaxLength + 1][];
 
-    /// <param name="names">Numbered 0 … 62 in this order.</param>
+    /// <param name="names">The names, which are numbered 0 to 62 in this order.</param>
     public Fields(params string[] names)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(names.Length, 63);
@@ -25,16 +27,16 @@ public sealed class Fields
         }
     }
 
-    /// <summary>What errors say before they list the names.</summary>
+    /// <summary>Text that error messages include before the list of names.</summary>
     public string? Remark { get; init; }
 
-    /// <summary>What errors say of a member that is none of these.</summary>
-    public string NoSuchField { get; init; } = "There is no such field";
+    /// <summary>The error message for an unknown member.</summary>
+    public string NoSuchField { get; init; } = "Unknown field";
 
-    /// <summary>What an error says of what there is.</summary>
-    public string Hint => _names.Length == 0 ? "this request has no fields" : $"{Remark}there are {this}";
+    /// <summary>The part of an error message that lists the allowed names.</summary>
+    public string Hint => _names.Length == 0 ? "this request has no fields" : $"{Remark}the allowed fields are {this}";
 
-    /// <summary>The number of a member, or -1 for none of them.</summary>
+    /// <summary>Returns the index of a name, or -1 if it is unknown.</summary>
     public int Find(ReadOnlySpan<byte> name)
     {
         if (name.Length > MaxLength) return -1;
@@ -50,11 +52,11 @@ public sealed class Fields
 
     public override string ToString() => string.Join(", ", _names);
 
-    /// <summary>Opens the object that stands next. False when it is none, which is then an error.</summary>
-    /// <param name="reader">Where it stands.</param>
-    /// <param name="errors">For what is wrong.</param>
-    /// <param name="name">The member whose value it is; null for the body itself and for items of an array.</param>
-    /// <param name="members">Goes over its members.</param>
+    /// <summary>
+    /// Opens the object at the reader's position. If the value is not an object, records an error and returns false.
+    /// </summary>
+    /// <param name="name">The member whose value is the object, or null for the body itself and for array items.</param>
+    /// <param name="members">An iterator over the object's members.</param>
     public bool TryOpen(scoped ref ValueReader reader, RequestErrors errors, string? name, out ObjectMembers members)
     {
         bool isObject = reader.TryOpenObject(out int left);
@@ -64,6 +66,6 @@ public sealed class Fields
         return isObject;
     }
 
-    /// <summary>A name as an error tells it: a long one is cut.</summary>
+    /// <summary>Returns a name for an error message, truncated if it is long.</summary>
     public static string Shown(ReadOnlySpan<byte> name) => Encoding.UTF8.GetString(TextRules.Cut(name, ShownBytes));
 }

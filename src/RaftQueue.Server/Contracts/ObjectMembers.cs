@@ -1,23 +1,23 @@
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
-/// Goes over the members of an object that a request may have: <see cref="Fields.TryOpen"/> opens it. Errors of a member's value stand at
-/// that member.
+/// Iterates over the allowed members of an object in a request. Created by <see cref="Fields.TryOpen"/>. Errors in a member's
+/// value are reported at that member.
 /// </summary>
 public struct ObjectMembers(Fields fields, RequestErrors errors, bool isNested, int left)
 {
     private int _left = left;
     private ulong _seen;
 
-    /// <summary>Known members so far.</summary>
+    /// <summary>The number of known members seen so far.</summary>
     public readonly int Count => (int)ulong.PopCount(_seen);
 
-    /// <summary>Whether this member was there.</summary>
+    /// <summary>Returns whether this member has been seen.</summary>
     public readonly bool Has(ReadOnlySpan<byte> name) => (_seen & (1UL << fields.Find(name))) != 0;
 
     /// <summary>
-    /// Goes to the next member that is known and comes for the first time, whose value must be taken or skipped. Names all others as errors and
-    /// passes over them. False behind the last.
+    /// Advances to the next known member, whose value the caller must take or skip. Unknown and duplicate members are recorded as
+    /// errors and skipped. Returns false after the last member.
     /// </summary>
     public bool Next(scoped ref ValueReader reader, out string name)
     {
@@ -32,7 +32,7 @@ public struct ObjectMembers(Fields fields, RequestErrors errors, bool isNested, 
             }
 
             if (errors.IsFull) errors.Add("");
-            else errors.Add(Fields.Shown(utf8), field >= 0 ? "This field is there twice." : $"{fields.NoSuchField}; {fields.Hint}.");
+            else errors.Add(Fields.Shown(utf8), field >= 0 ? "Duplicate field." : $"{fields.NoSuchField}; {fields.Hint}.");
             reader.Skip();
         }
 

@@ -3,15 +3,17 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Times as RFC 3339: any offset in, UTC with milliseconds out. Unix milliseconds inside.</summary>
+/// <summary>
+/// Converts between RFC 3339 times and Unix milliseconds. Input may have any offset; output is UTC with milliseconds.
+/// </summary>
 public static class Rfc3339
 {
-    /// <summary>Characters of what <see cref="Format"/> writes.</summary>
+    /// <summary>The number of characters that <see cref="Format"/> writes.</summary>
     public const int Length = 24;
 
     /// <summary>
-    /// Reads <c>2026-01-31T12:00:00[.fraction](Z|±hh:mm)</c>; digits behind the millisecond are cut. Times before 1970
-    /// give 0, a leap second counts as the first moment of the next minute.
+    /// Parses <c>2026-01-31T12:00:00[.fraction](Z|±hh:mm)</c>. Fractions are truncated to milliseconds. Times before 1970 yield
+    /// 0, and a leap second counts as the start of the next minute.
     /// </summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out long unixMs)
     {
@@ -30,7 +32,7 @@ public static class Rfc3339
         return true;
     }
 
-    /// <summary>Writes <see cref="Length"/> bytes, <c>2026-01-31T12:00:00.000Z</c>.</summary>
+    /// <summary>Writes <see cref="Length"/> bytes in the form <c>2026-01-31T12:00:00.000Z</c>.</summary>
     public static void Format(long unixMs, Span<byte> destination)
     {
         DateTime time = DateTime.UnixEpoch.AddMilliseconds(Math.Clamp(unixMs, 0, JobLimits.MaxTimeMs));

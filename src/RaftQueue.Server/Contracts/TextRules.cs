@@ -3,12 +3,12 @@ using System.Text.Unicode;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>What every text in a request keeps to, wherever it stands: valid UTF-8 and, in JSON, no lone surrogates.</summary>
+/// <summary>The rules for all text in a request: it must be valid UTF-8 and, in JSON, contain no lone surrogates.</summary>
 public static class TextRules
 {
     /// <summary>
-    /// What is wrong with JSON text, or null. Looks only at bytes and escapes; whether it is JSON is the reader's to say.
-    /// <paramref name="at"/> is the byte where the trouble starts.
+    /// Returns the encoding error in JSON text, or null if there is none, and sets <paramref name="at"/> to its byte offset. Only
+    /// bytes and escapes are checked; the reader checks the syntax.
     /// </summary>
     public static string? Check(ReadOnlySpan<byte> json, out int at)
     {
@@ -22,7 +22,7 @@ public static class TextRules
         return at < 0 ? null : "has a lone surrogate (an escape \\ud800 … \\udfff that is not half of a pair)";
     }
 
-    /// <summary>The first byte of the first escape that is half a surrogate pair without its other half; -1 for none.</summary>
+    /// <summary>Returns the offset of the first escape that is an unpaired surrogate, or -1 if there is none.</summary>
     public static int FirstLoneSurrogate(ReadOnlySpan<byte> json)
     {
         int position = 0;
@@ -44,7 +44,7 @@ public static class TextRules
         }
     }
 
-    /// <summary>UTF-8 text cut to at most <paramref name="maxBytes"/>, never in the middle of a character.</summary>
+    /// <summary>Truncates UTF-8 text to at most <paramref name="maxBytes"/> at a character boundary.</summary>
     public static ReadOnlySpan<byte> Cut(ReadOnlySpan<byte> utf8, int maxBytes)
     {
         if (utf8.Length <= maxBytes) return utf8;
@@ -53,7 +53,7 @@ public static class TextRules
         return utf8[..length];
     }
 
-    /// <summary>Characters (code points) of valid UTF-8 text.</summary>
+    /// <summary>Counts the code points in valid UTF-8 text.</summary>
     public static int CountCharacters(ReadOnlySpan<byte> utf8)
     {
         int count = 0;
@@ -65,7 +65,7 @@ public static class TextRules
         return count;
     }
 
-    /// <summary>The value of an escape <c>\uXXXX</c> at <paramref name="position"/>, or -1 when none stands there.</summary>
+    /// <summary>Returns the value of the <c>\uXXXX</c> escape at <paramref name="position"/>, or -1 if there is none.</summary>
     private static int CodeUnitAt(ReadOnlySpan<byte> json, int position)
     {
         if (position + 6 > json.Length || json[position] != '\\' || json[position + 1] != 'u') return -1;

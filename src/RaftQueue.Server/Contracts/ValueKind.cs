@@ -1,12 +1,12 @@
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>What a value in a request body is, in either format.</summary>
+/// <summary>The type of a value in a request body of either format.</summary>
 public enum ValueKind
 {
     Null,
     Bool,
 
-    /// <summary>Any number; only some are integers.</summary>
+    /// <summary>Any number, not necessarily an integer.</summary>
     Number,
     String,
 

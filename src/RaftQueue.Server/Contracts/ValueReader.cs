@@ -6,10 +6,10 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
-/// Walks over a request body in either format, straight over its bytes. It stands at a value; the caller takes that value with
-/// exactly one of the Take methods, <see cref="Skip"/>, or by walking through its members or items. A Take that returns
-/// false has taken nothing: skip the value. Throws <see cref="BrokenBodyException"/> or <see cref="JsonException"/> when the body is
-/// neither format; <see cref="BodyParsing"/> turns both into a problem.
+/// Reads a request body in either format directly from its bytes. The reader is positioned at a value, which the caller must
+/// consume in exactly one way: with a Take method, with <see cref="Skip"/>, or by iterating over its members or items. A Take
+/// method that returns false consumes nothing, so the caller must then skip the value. A malformed body throws
+/// <see cref="BrokenBodyException"/> or <see cref="JsonException"/>, which <see cref="BodyParsing"/> converts to a problem.
 /// </summary>
 public ref struct ValueReader
 {
@@ -40,18 +40,21 @@ public ref struct ValueReader
 
     public readonly BodyFormat Format => _isPack ? BodyFormat.MessagePack : BodyFormat.Json;
 
-    /// <summary>What stands here.</summary>
+    /// <summary>The type of the current value.</summary>
     public readonly ValueKind Kind => !_isPack ? JsonKind(_json.TokenType) : IsUndefined ? ValueKind.Null : PackKind(_pack.NextType);
 
-    /// <summary>The extension value by which msgpackr sends JavaScript's <c>undefined</c>, for instance of a handler that returns nothing.</summary>
+    /// <summary>
+    /// Whether the current value is the extension that msgpackr uses for JavaScript's <c>undefined</c>, for example as the result
+    /// of a handler that returns nothing.
+    /// </summary>
     private readonly bool IsUndefined => _body[_pack.Position..].StartsWith((ReadOnlySpan<byte>)[0xd4, 0, 0]);
 
-    /// <summary>After the last value: refuses anything behind it.</summary>
+    /// <summary>Verifies that nothing follows the last value.</summary>
     public void End()
     {
         if (_isPack)
         {
-            if (!_pack.IsAtEnd) throw new BrokenBodyException($"has {_pack.Remaining} bytes behind its end");
+            if (!_pack.IsAtEnd) throw new BrokenBodyException($"has {_pack.Remaining} trailing bytes");
         }
         else if (_json.Read())
         {
@@ -59,7 +62,7 @@ public ref struct ValueReader
         }
     }
 
-    /// <summary>Opens the object that stands here; its members come from <see cref="NextMember"/>.</summary>
+    /// <summary>Opens the current value as an object. Read its members with <see cref="NextMember"/>.</summary>
     public bool TryOpenObject(out int membersLeft)
     {
         membersLeft = -1;
@@ -67,14 +70,14 @@ public ref struct ValueReader
         return _json.TokenType == JsonTokenType.StartObject;
     }
 
-    /// <summary>Goes to the next member's value and gives its name; false behind the last.</summary>
+    /// <summary>Advances to the next member's value and returns its name. Returns false after the last member.</summary>
     public bool NextMember(ref int membersLeft, out ReadOnlySpan<byte> name)
     {
         name = default;
         if (_isPack)
         {
             if (membersLeft-- == 0) return false;
-            if (!_pack.TryReadString(out name)) throw Broken("has a map key that is no string");
+            if (!_pack.TryReadString(out name)) throw Broken("has a map key that is not a string");
             if (!Utf8.IsValid(name)) throw Broken("has a map key that is not valid UTF-8");
             return true;
         }
@@ -86,7 +89,7 @@ public ref struct ValueReader
         return true;
     }
 
-    /// <summary>Opens the array that stands here; its items come from <see cref="NextItem"/>.</summary>
+    /// <summary>Opens the current value as an array. Read its items with <see cref="NextItem"/>.</summary>
     public bool TryOpenArray(out int itemsLeft)
     {
         itemsLeft = -1;
@@ -94,7 +97,7 @@ public ref struct ValueReader
         return _json.TokenType == JsonTokenType.StartArray;
     }
 
-    /// <summary>Goes to the next item; false behind the last.</summary>
+    /// <summary>Advances to the next item. Returns false after the last one.</summary>
     public bool NextItem(ref int itemsLeft)
     {
         if (_isPack) return itemsLeft-- != 0;
@@ -102,7 +105,7 @@ public ref struct ValueReader
         return _json.TokenType != JsonTokenType.EndArray;
     }
 
-    /// <summary>Takes a null, if one stands here.</summary>
+    /// <summary>Consumes the current value if it is null.</summary>
     public bool TryTakeNull()
     {
         if (!_isPack) return _json.TokenType == JsonTokenType.Null;
@@ -116,7 +119,9 @@ public ref struct ValueReader
         return value || _json.TokenType == JsonTokenType.False;
     }
 
-    /// <summary>An integer written as one: 1.0 and 1e3 are none. False also outside 64 bits.</summary>
+    /// <summary>
+    /// Reads an integer literal. Returns false for values such as 1.0 and 1e3, and for values that do not fit in 64 bits.
+    /// </summary>
     public bool TryTakeInteger(out long value)
     {
         if (_isPack) return _pack.TryReadInt64(out value) || TryTakeLongFloat(out value);
@@ -148,7 +153,7 @@ public ref struct ValueReader
         return _json.TokenType == JsonTokenType.Number && _json.TryGetDouble(out value);
     }
 
-    /// <summary>The text of a string, of the body where it holds no escape; valid UTF-8.</summary>
+    /// <summary>Reads a string as valid UTF-8. The span points into the body unless the string contains escapes.</summary>
     public bool TryTakeString(out ReadOnlySpan<byte> utf8)
     {
         utf8 = default;
@@ -166,7 +171,7 @@ public ref struct ValueReader
         return true;
     }
 
-    /// <summary>Bytes; MessagePack only.</summary>
+    /// <summary>Reads a binary value. MessagePack only.</summary>
     public bool TryTakeBinary(out ReadOnlySpan<byte> bytes)
     {
         bytes = default;
@@ -174,8 +179,8 @@ public ref struct ValueReader
     }
 
     /// <summary>
-    /// A value that is kept as JSON text, byte for byte: in JSON whatever stands here, in MessagePack a str of JSON text, of which
-    /// <paramref name="wrong"/> says why it is none.
+    /// Reads a value that is stored verbatim as JSON text: any value in a JSON body, or a str that contains JSON in a MessagePack
+    /// body. On failure, <paramref name="wrong"/> gives the reason.
     /// </summary>
     public bool TryTakeJsonText(out ReadOnlySpan<byte> text, out string? wrong)
     {
@@ -187,7 +192,7 @@ public ref struct ValueReader
         {
             _json = before;
             text = default;
-            wrong = $"may be nested {RequestLimits.MaxDepth} levels deep, and is deeper";
+            wrong = $"must not be nested more than {RequestLimits.MaxDepth} levels deep";
             return false;
         }
 
@@ -195,7 +200,7 @@ public ref struct ValueReader
         return true;
     }
 
-    /// <summary>The bytes of the value, which is still to be taken.</summary>
+    /// <summary>Returns the bytes of the current value without consuming it.</summary>
     public readonly ReadOnlySpan<byte> Peek()
     {
         int start = _isPack ? _pack.Position : (int)_json.TokenStartIndex;
@@ -204,14 +209,14 @@ public ref struct ValueReader
         return _body[start..(_isPack ? behind._pack.Position : (int)behind._json.BytesConsumed)];
     }
 
-    /// <summary>Passes over the value, whatever it is.</summary>
+    /// <summary>Skips the current value.</summary>
     public void Skip()
     {
         if (!_isPack) _json.Skip();
-        else if (!_pack.TrySkip()) throw Broken("is cut short, or nested too deep");
+        else if (!_pack.TrySkip()) throw Broken("is truncated or nested too deeply");
     }
 
-    /// <summary>0 for what is no array and no object.</summary>
+    /// <summary>Skips the current value and returns its nesting depth, which is 0 for a scalar.</summary>
     private int SkipAndCountLevels()
     {
         if (_json.TokenType is not (JsonTokenType.StartArray or JsonTokenType.StartObject)) return 0;
@@ -227,7 +232,7 @@ public ref struct ValueReader
 
     private bool TryTakePackedJson(out ReadOnlySpan<byte> text, out string? wrong)
     {
-        wrong = "must be a str of JSON text";
+        wrong = "must be a str that contains JSON text";
         MessagePackReader before = _pack;
         if (!_pack.TryReadString(out text)) return false;
         wrong = TextRules.Check(text, out _) ?? BodyParsing.SyntaxError(text);

@@ -8,7 +8,7 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>POST /v1/cluster/checkpoint</c>, and <c>GET /v1/cluster/backup</c>, which begins with one.</summary>
+/// <summary><c>POST /v1/cluster/checkpoint</c>, and <c>GET /v1/cluster/backup</c>, which starts by taking a checkpoint.</summary>
 internal static class BackupEndpoints
 {
     private const long PatienceMs = 10 * 60_000;
@@ -16,11 +16,11 @@ internal static class BackupEndpoints
     private const long AgainMs = 5_000;
 
     private static readonly Problem NoCheckpoint = new(
-        ProblemCode.OutcomeUnknown, "Some node has not written a checkpoint in time: its disk may be full, or its state in doubt. GET /v1/cluster of each node says more.");
+        ProblemCode.OutcomeUnknown, "A node did not write a checkpoint in time. Its disk may be full or its state in doubt. See GET /v1/cluster on each node for details.");
 
     private static readonly Problem NoBackup = new(
         ProblemCode.Overloaded,
-        "This node has no checkpoint to give: it is stopping, its disk is full or slow, or its state is in doubt. Ask another one.");
+        "This node cannot provide a checkpoint: it is stopping, its disk is full or slow, or its state is in doubt. Try another node.");
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
@@ -53,7 +53,7 @@ internal static class BackupEndpoints
             return null;
         }
 
-        // A node that stops, or cannot go on, breaks the connection: what was sent lacks its end.
+        // If the node stops or cannot continue, it aborts the connection, and the partial backup lacks its end marker.
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);
         try
         {
@@ -81,9 +81,10 @@ internal static class BackupEndpoints
     }
 
     /// <summary>
-    /// Names a checkpoint in each shard and waits for it. A node that was still writing the one before has skipped that position: then another is named.
+    /// Requests a checkpoint in each shard and waits for it. A node that was still writing the previous checkpoint skips the
+    /// position, so the request is repeated.
     /// </summary>
-    /// <returns>Null when all are there; their positions are in the reply's header.</returns>
+    /// <returns>Null once all checkpoints are written. Their positions are then in the response header.</returns>
     private static async Task<Problem?> MakeAsync(RequestContext context)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);

@@ -10,8 +10,8 @@ using RaftQueue.Server.Http;
 namespace RaftQueue.Server.Endpoints;
 
 /// <summary>
-/// <c>POST /v1/cluster/leader</c>, <c>POST /v1/cluster/members</c> and <c>DELETE /v1/cluster/members/{id}</c>. All shards are asked at once. What is
-/// left half done is finished by a repeat, which does no harm.
+/// <c>POST /v1/cluster/leader</c>, <c>POST /v1/cluster/members</c> and <c>DELETE /v1/cluster/members/{id}</c>. All shards are
+/// changed concurrently. Repeating a request is safe and completes a partial change.
 /// </summary>
 internal static class ClusterChangeEndpoints
 {
@@ -56,49 +56,49 @@ internal static class ClusterChangeEndpoints
         return await context.WriteAsync(StatusCodes.Status202Accepted, new { id }).ConfigureAwait(false);
     }
 
-    /// <summary>Null when it is done in all these shards.</summary>
+    /// <summary>Applies a change to the given shards. Returns null if it succeeded in all of them.</summary>
     private static async Task<Problem?> ChangeAsync(RequestContext context, IReadOnlyList<ShardId> shards, ClusterChange change)
     {
         ClusterChangeResult[] results = await Task.WhenAll(shards.Select(shard => context.Node.ChangeAsync(shard, change))).ConfigureAwait(false);
-        // An earlier removal may have come only so far.
+        // An earlier removal may have succeeded in only some shards.
         bool isRest = change.Kind == ClusterChangeKind.Remove && results.Contains(ClusterChangeResult.Done);
         ClusterChangeResult worst = results.Where(result => !isRest || result != ClusterChangeResult.NotAMember).Max();
         Problem? refused = Refusal(context, change, worst);
         bool hasBegun = Array.Exists(results, result => result is ClusterChangeResult.Done or ClusterChangeResult.UnderWay);
         if (refused is null || !hasBegun || worst == ClusterChangeResult.UnderWay) return refused;
         string open = string.Join(", ", shards.Where((_, i) => results[i] == worst).Select(shard => shard.Value));
-        return new Problem(ProblemCode.OutcomeUnknown, $"Some shards have changed, and shard {open} has not: {refused.Detail} Ask again then; that does no harm.");
+        return new Problem(ProblemCode.OutcomeUnknown, $"Some shards have changed, but shard {open} has not: {refused.Detail} Then repeat the request, which is safe.");
     }
 
     private static Problem? Refusal(RequestContext context, ClusterChange change, ClusterChangeResult result) => result switch
     {
         ClusterChangeResult.Done => null,
         ClusterChangeResult.UnderWay => new Problem(
-            ProblemCode.OutcomeUnknown, "The cluster has begun with it and was not done in time. Look at /v1/cluster, or ask again: that does no harm."),
+            ProblemCode.OutcomeUnknown, "The cluster started the change but did not finish it in time. Check /v1/cluster or repeat the request, which is safe."),
         ClusterChangeResult.NotAMember when change.Kind == ClusterChangeKind.Lead => Problem.Invalid("/to", NoMember(context, $"{change.Node}").Detail),
         ClusterChangeResult.NotAMember => NoMember(context, $"{change.Node}"),
-        ClusterChangeResult.IsLearner => Wrong($"Node {change.Node} is a learner, which cannot lead. It becomes a voter when it has caught up."),
+        ClusterChangeResult.IsLearner => Wrong($"Node {change.Node} is a learner and cannot be the leader. It becomes a voter when it has caught up."),
         ClusterChangeResult.CannotLead => Wrong(
-            $"Node {change.Node} cannot lead now: it does not answer, is behind, or its disk is full. Another one leads as before."),
+            $"Node {change.Node} cannot become the leader now: it is unresponsive, is lagging or has a full disk. The leader is unchanged."),
         ClusterChangeResult.IsTaken => Wrong(
-            $"There is a member with the id {change.Node} or the peer address {change.Peer} already. Take an id that no node has had; remove the other one if it is gone."),
-        ClusterChangeResult.TooMany => Wrong($"The cluster has {NodeOptions.MostMembers} members, which is the most it may have."),
-        ClusterChangeResult.LastVoter => Wrong($"Node {change.Node} is the only one that votes. Add another one first; to end the cluster stop the node."),
+            $"A member with the id {change.Node} or the peer address {change.Peer} already exists. Use an id that no node has had, and remove the existing member if it is permanently gone."),
+        ClusterChangeResult.TooMany => Wrong($"The cluster already has the maximum of {NodeOptions.MostMembers} members."),
+        ClusterChangeResult.LastVoter => Wrong($"Node {change.Node} is the only voter. Add another node first, or stop this one to shut down the cluster."),
         ClusterChangeResult.NoMajority => Wrong(
-            $"Without node {change.Node} no majority would be left that answers{Silent(context, change.Node)}. Bring back or remove those that are down first, or add a node."),
+            $"Removing node {change.Node} would leave no reachable majority{Silent(context, change.Node)}. First restart or remove the nodes that are down, or add a node."),
         _ => Outcomes.NotApplied(NotAppliedReason.NoLeader),
     };
 
     private static Problem Wrong(string detail) => new(ProblemCode.WrongState, detail);
 
     private static Problem NoMember(RequestContext context, string id) => new(
-        ProblemCode.NotFound, $"There is no node {id} in the cluster; there are {string.Join(", ", Members(context).Select(member => member.Id))}.");
+        ProblemCode.NotFound, $"Node {id} is not in the cluster. The members are {string.Join(", ", Members(context).Select(member => member.Id))}.");
 
-    /// <summary>Who else does not answer, as this node sees it.</summary>
+    /// <summary>Describes the other voters that this node cannot reach, for an error message.</summary>
     private static string Silent(RequestContext context, NodeId but)
     {
         NodeId[] silent = [.. Members(context).Where(member => member is { IsVoter: true, Reachable: false } && member.Id != but).Select(member => member.Id)];
-        return silent.Length == 0 ? "" : $": node {string.Join(", node ", silent)} {(silent.Length == 1 ? "does" : "do")} not";
+        return silent.Length == 0 ? "" : $": node {string.Join(", node ", silent)} {(silent.Length == 1 ? "is" : "are")} unreachable";
     }
 
     private static IReadOnlyList<MemberStatus> Members(RequestContext context) => context.Node.Status().Shards[0].Members;

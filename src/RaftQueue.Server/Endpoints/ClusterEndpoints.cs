@@ -10,7 +10,9 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>GET /v1/cluster</c>: what the node that is asked knows, without waiting for a leader.</summary>
+/// <summary>
+/// <c>GET /v1/cluster</c>: the local view of the node that receives the request. It does not wait for a leader.
+/// </summary>
 internal static class ClusterEndpoints
 {
     private static readonly string Version = typeof(ClusterEndpoints).Assembly.GetName().Version?.ToString(3) ?? "0.0.0";

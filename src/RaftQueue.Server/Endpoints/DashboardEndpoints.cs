@@ -9,12 +9,12 @@ using RaftQueue.Server.Http;
 namespace RaftQueue.Server.Endpoints;
 
 /// <summary>
-/// <c>GET /</c> and <c>/assets/…</c>: the dashboard's files, as they stand beside the code. <c>POST /v1/session</c>: with the token, the browser gets a cookie
-/// that does for it from then on.
+/// <c>GET /</c> and <c>/assets/…</c> serve the dashboard's embedded files unchanged. <c>POST /v1/session</c> exchanges the token
+/// for a cookie that authenticates the browser from then on.
 /// </summary>
 internal static class DashboardEndpoints
 {
-    private const string Prefix = "Dashboard/"; // of the resources' names, see the project file
+    private const string Prefix = "Dashboard/"; // prefix of the resource names; see the project file
 
     private const string Policy =
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; form-action 'none'; base-uri 'none'; frame-ancestors 'none'";
@@ -23,7 +23,7 @@ internal static class DashboardEndpoints
     {
         routes.MapPost("/v1/session", server.Handle(WorkLane.Status, static context =>
         {
-            // A session does not prolong itself.
+            // A session cookie cannot be used to renew the session.
             if (context.Server.Sessions is not null && context.Http.Request.Headers.Authorization.Count == 0) return Task.FromResult<Problem?>(RequestHandler.NoToken);
             context.Server.Sessions?.Begin(context.Http);
             context.Http.Response.StatusCode = StatusCodes.Status204NoContent;
@@ -38,7 +38,9 @@ internal static class DashboardEndpoints
         }
     }
 
-    /// <summary>A browser asks each time whether it has the newest, so that the files of one version are never mixed with another's.</summary>
+    /// <summary>
+    /// Sends a file that the browser must revalidate on every use, so that files of different versions are never mixed.
+    /// </summary>
     private static async Task<Problem?> SendAsync(HttpContext http, string type, (byte[] Bytes, EntityTagHeaderValue Tag) content)
     {
         http.Response.Headers.CacheControl = "no-cache";

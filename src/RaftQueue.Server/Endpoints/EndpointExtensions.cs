@@ -7,19 +7,19 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary>What endpoints share that are no <see cref="CommandEndpoint{TRequest}"/>.</summary>
+/// <summary>Helpers for the endpoints that are not a <see cref="CommandEndpoint{TRequest}"/>.</summary>
 internal static class EndpointExtensions
 {
     private static readonly string[] Methods = [HttpMethods.Get, HttpMethods.Head];
 
     /// <summary>
-    /// An address that is looked at: GET, and HEAD, which is GET without the body (RFC 9110, 9.3.2). The HTTP server leaves out the body of an
-    /// answer to HEAD and keeps its length.
+    /// Maps a read-only route for GET and HEAD (RFC 9110, 9.3.2). The HTTP server omits the body of a HEAD response but keeps its
+    /// length.
     /// </summary>
     public static IEndpointConventionBuilder MapGetAndHead(this IEndpointRouteBuilder routes, string address, RequestDelegate handler) =>
         routes.MapMethods(address, Methods, handler);
 
-    /// <summary>A file that is built into this assembly.</summary>
+    /// <summary>Reads a resource that is embedded in this assembly.</summary>
     public static byte[] ReadResource(string name)
     {
         using Stream stream = typeof(EndpointExtensions).Assembly.GetManifestResourceStream(name)!;
@@ -29,8 +29,8 @@ internal static class EndpointExtensions
     }
 
     /// <summary>
-    /// Null when all reads were decided; their log positions are then in the reply's header. Otherwise what to answer. What a read did not find
-    /// is for the caller to say.
+    /// Returns the problem for the first undecided read. If all were decided, puts their log positions in the response header and
+    /// returns null. The caller must handle reads that found nothing.
     /// </summary>
     public static Problem? MarkRead(this RequestContext context, params ReadOutcome[] reads)
     {

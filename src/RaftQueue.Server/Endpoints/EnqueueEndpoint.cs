@@ -31,11 +31,13 @@ internal static class EnqueueEndpoint
         if (request.Dependencies.Count > 0 && await EnqueueRefusals.FindMissingAsync(context, request, shard, missing).ConfigureAwait(false) is { } undecided) return undecided;
         if (missing.Count > 0)
         {
-            // The command is to be refused for them, and not the request: it may be the repeat of one that counted, or its unique key may be held.
+            // Let the command be rejected for the missing jobs instead of rejecting the request here. It may be a retry of a
+            // successful request, or its unique key may be held.
             context.Parse(new EnqueueRequest(context.Server.Limits, context.Scratch, queue, key, trace, missing.Select(one => one.Id).ToHashSet()));
         }
 
-        // In a full queue a request may have to wait, and keeps its body: where there is no room for that, it is refused at once.
+        // A request that waits on a full queue keeps its body in memory. If there is no capacity for the body, the request does
+        // not wait.
         if (context.Node.LetsWait(shard, queue) && !context.TryKeepBody()) waitMs = 0;
         ValueTask<CommandOutcome> sent = context.Node.EnqueueAsync(shard, queue, context.Scratch.Command.Detach(), waitMs, context.Http.RequestAborted);
         context.ReleaseScratch();
@@ -45,7 +47,7 @@ internal static class EnqueueEndpoint
         return EnqueueRefusals.Of(request.IsSingle, outcome, missing) ?? await WriteAsync(context, request.IsSingle, outcome).ConfigureAwait(false);
     }
 
-    /// <summary>What an enqueue made; of one job the job itself.</summary>
+    /// <summary>Writes the result of an enqueue, which for a single job is the job itself.</summary>
     public static async Task<Problem?> WriteAsync(RequestContext context, bool isSingle, CommandOutcome outcome)
     {
         ReplyWriter reply = context.Server.Replies.Get();
@@ -79,7 +81,7 @@ internal static class EnqueueEndpoint
         return query.End();
     }
 
-    /// <summary>The request's trace context (W3C), or empty when it has none that is well formed.</summary>
+    /// <summary>Returns the request's W3C trace context, or an empty value if it is missing or malformed.</summary>
     private static ReadOnlyMemory<byte> TraceParent(HttpRequest request)
     {
         string? text = request.Headers.TraceParent;

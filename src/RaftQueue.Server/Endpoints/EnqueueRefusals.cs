@@ -8,12 +8,13 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary>Enqueues that are refused because of other jobs, with an error for each job that refuses its request.</summary>
+/// <summary>Builds the problems for enqueues that are rejected because of other jobs, with one error per offending job.</summary>
 internal static class EnqueueRefusals
 {
     /// <summary>
-    /// The enqueue command only knows the jobs of its own shard. Holds the dependencies in other shards, and adds those that do not
-    /// exist to <paramref name="missing"/>, with the position of their dependent. Returns null unless a shard did not respond.
+    /// Holds the dependencies that are in other shards, because the enqueue command knows only its own shard's jobs. Adds those
+    /// that do not exist to <paramref name="missing"/>, with the index of their dependent. Returns null unless a shard did not
+    /// respond.
     /// </summary>
     public static async Task<Problem?> FindMissingAsync(RequestContext context, EnqueueRequest request, ShardId shard, List<(int Job, JobId Id)> missing)
     {
@@ -24,14 +25,14 @@ internal static class EnqueueRefusals
                select (one.Job, new JobId(one.On.Sequence, new ShardId((ushort)one.On.Shard), one.On.Slot)),
         ];
         var ids = new HashSet<JobId>();
-        // Whatever became of the hold, the enqueue itself has not been submitted.
+        // Regardless of the hold's outcome, the enqueue itself has not been submitted.
         if (await context.Server.Dependencies.HoldAsync(others.Select(one => one.Id), ids).ConfigureAwait(false) is { } failed)
             return Outcomes.NotApplied(failed.Kind == OutcomeKind.NotApplied ? failed.Reason : NotAppliedReason.NoLeader);
         missing.AddRange(others.Where(one => ids.Contains(one.Id)));
         return null;
     }
 
-    /// <summary>What to answer to a command that was decided; null when it was not refused.</summary>
+    /// <summary>Returns the problem for an applied command, or null if it was not rejected.</summary>
     public static Problem? Of(bool isSingle, CommandOutcome outcome, List<(int Job, JobId Id)> missing)
     {
         if (outcome.Code is not (ResultCode.UniqueConflict or ResultCode.JobNotFound)) return Outcomes.Refused(outcome.Code);
@@ -58,8 +59,8 @@ internal static class EnqueueRefusals
         [
             .. from one in jobs.Take(RequestLimits.MaxErrors)
                let pointer = isSingle ? $"/{field}" : string.Create(CultureInfo.InvariantCulture, $"/jobs/{one.Job}/{field}")
-               let detail = isMissing ? $"There is no job {one.Other}, or it is forgotten."
-                   : one.Other is null ? "An earlier job of this batch holds the key."
+               let detail = isMissing ? $"Job {one.Other} does not exist or is no longer retained."
+                   : one.Other is null ? "An earlier job in this batch holds the key."
                    : $"Job {one.Other} holds the key."
                select new RequestError(pointer, detail, one.Other?.ToString()),
         ];

@@ -11,8 +11,8 @@ using RaftQueue.Server.Http;
 namespace RaftQueue.Server.Endpoints;
 
 /// <summary>
-/// <c>GET /v1/events</c>: what happens to jobs, as server-sent events (HTML standard, 9.2), from what this node applies. The id of an event says how far
-/// the stream has come in each shard that it follows, and any node goes on from there.
+/// <c>GET /v1/events</c>: job events that this node applies, as server-sent events (HTML standard, 9.2). An event's id holds the
+/// stream's position in each shard that it follows, so any node can resume from it.
 /// </summary>
 internal static class EventEndpoint
 {
@@ -35,14 +35,14 @@ internal static class EventEndpoint
         HttpResponse response = context.Http.Response;
         response.ContentType = "text/event-stream";
         response.Headers.CacheControl = "no-store";
-        response.Headers["X-Accel-Buffering"] = "no"; // for proxies that collect replies
+        response.Headers["X-Accel-Buffering"] = "no"; // disables response buffering in proxies
         await feed.StartAsync().ConfigureAwait(false);
         await response.BodyWriter.WriteAsync(Encoding.ASCII.GetBytes($": events follow\nretry: 1000\n{Mark(feed)}")).ConfigureAwait(false);
         if (!HttpMethods.IsHead(context.Http.Request.Method)) await SendAsync(context, feed).ConfigureAwait(false);
         return null;
     }
 
-    /// <summary>Until the client leaves or the node stops.</summary>
+    /// <summary>Streams events until the client disconnects or the node stops.</summary>
     private static async Task SendAsync(RequestContext context, EventFeed feed)
     {
         using var over = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);
@@ -102,6 +102,9 @@ internal static class EventEndpoint
         text.Write("\n\n"u8);
     }
 
-    /// <summary>An event without data, which nobody is shown: who comes again goes on from there, and not from the last event, which may be long ago.</summary>
+    /// <summary>
+    /// Returns an event with an id but no data, which clients do not dispatch. A reconnecting client resumes from it instead of
+    /// from the last real event, which may be old.
+    /// </summary>
     private static string Mark(EventFeed feed) => feed.Position is { } position ? $"id: {position}\n\n" : "\n";
 }

@@ -7,7 +7,7 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>/healthz/live</c> and <c>/healthz/ready</c>; neither waits for anything.</summary>
+/// <summary><c>/healthz/live</c> and <c>/healthz/ready</c>. Both respond without waiting.</summary>
 internal static class HealthEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
@@ -18,6 +18,6 @@ internal static class HealthEndpoints
             ? context.WriteAsync(StatusCodes.Status200OK, new { status = "ready" })
             : Task.FromResult<Problem?>(context.Server.IsRemoved
                 ? Outcomes.NotApplied(NotAppliedReason.Removed)
-                : new Problem(ProblemCode.NoLeader, "This node cannot serve every request now.")))).AllowAnonymous();
+                : new Problem(ProblemCode.NoLeader, "This node is not ready to serve all requests.")))).AllowAnonymous();
     }
 }

@@ -60,7 +60,7 @@ internal static class JobEndpoints
         using var over = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);
         ReadOutcome read = await context.Node.ReadJobAsync(id, true, waitMs, consistency, waitMs > 0 ? over.Token : default).ConfigureAwait(false);
         context.Http.RequestAborted.ThrowIfCancellationRequested();
-        // A node that stops answers with what the job is now.
+        // If the node is stopping, respond with the job's current state.
         if (over.IsCancellationRequested && !read.Decided)
             read = await context.Node.ReadJobAsync(id, true, 0, consistency).ConfigureAwait(false);
         if (context.MarkRead(read) is { } undecided) return undecided;
@@ -92,7 +92,8 @@ internal static class JobEndpoints
     {
         shard = default;
         id = default;
-        if (context.RefuseQuery() is { } unknown) return unknown; // a DELETE has no body, with which it would have been checked
+        // a DELETE has no body, so the query was not checked when reading one
+        if (context.RefuseQuery() is { } unknown) return unknown;
         if (TryReadVersion(context.Http.Request, out long? version) is { } problem) return problem;
         if (!TryReadId(context, out id)) return Outcomes.Refused(ResultCode.JobNotFound);
         shard = id.Shard;
@@ -111,13 +112,15 @@ internal static class JobEndpoints
         return null;
     }
 
-    /// <summary>A refused change: a job that is leased is not changed, and one that is finished gets no time.</summary>
+    /// <summary>
+    /// Returns the problem for a rejected change. A leased job cannot be changed, and a finished job cannot be rescheduled.
+    /// </summary>
     private static Problem? Refusal(ChangedFields changed, CommandOutcome outcome)
     {
         if (outcome.Code != ResultCode.WrongState) return Outcomes.Refused(outcome.Code);
         return new Problem(ProblemCode.WrongState, changed.HasFlag(ChangedFields.Schedule)
-            ? "Only a job that waits gets another time. A leased one can be changed when its lease has ended; a finished one runs again by POST /v1/jobs/{id}/retry."
-            : "The job is leased. Change it when its lease has ended, or cancel it and enqueue another one.");
+            ? "Only a waiting job can be rescheduled. A leased job can be changed when its lease has ended. To run a finished job again, use POST /v1/jobs/{id}/retry."
+            : "The job is leased. Change it when its lease has ended, or cancel it and enqueue a new one.");
     }
 
     private static Task<Problem?> WriteJobAsync<TRequest>(RequestContext context, TRequest request, CommandOutcome outcome) =>
@@ -131,7 +134,7 @@ internal static class JobEndpoints
         return JobId.TryParse(text, out id) && id.Shard.Value < context.Server.Shards;
     }
 
-    /// <summary><c>If-Match</c>: a job's version, with or without quotes.</summary>
+    /// <summary>Reads the job version from <c>If-Match</c>, with or without quotes.</summary>
     private static Problem? TryReadVersion(HttpRequest request, out long? version)
     {
         version = null;
@@ -139,7 +142,7 @@ internal static class JobEndpoints
         string text = request.Headers.IfMatch.ToString();
         if (text is "*") return null;
         if (!long.TryParse(text.Trim('"'), NumberStyles.None, CultureInfo.InvariantCulture, out long number))
-            return Problem.Invalid("If-Match must be one version of the job, as the job shows it.");
+            return Problem.Invalid("If-Match must be a single job version, as shown in the job's version field.");
         version = number;
         return null;
     }

@@ -10,7 +10,7 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>GET /v1/jobs</c>: the jobs that fit, the oldest first, or with <c>?order=newest</c> the newest.</summary>
+/// <summary><c>GET /v1/jobs</c>: the matching jobs, oldest first, or newest first with <c>?order=newest</c>.</summary>
 internal static class JobListing
 {
     public static async Task<Problem?> ListAsync(RequestContext context)
@@ -33,7 +33,7 @@ internal static class JobListing
         return await context.WriteAsync(StatusCodes.Status200OK, (page, fields), TryWrite).ConfigureAwait(false);
     }
 
-    /// <summary>Takes the criteria that a query has.</summary>
+    /// <summary>Reads the filter criteria from the query string.</summary>
     public static void ReadCriteria(QueryParameters query, JobFilterReader criteria, IEnumerable<string> names)
     {
         foreach (string name in names)
@@ -78,7 +78,7 @@ internal static class JobListing
     {
         if (query.Text("cursor") is not { } text) return null;
         if (JobPlace.TryParse(text, out JobPlace place)) return place;
-        query.Errors.AddAt("?cursor", "Is not a cursor that this list gave out.");
+        query.Errors.AddAt("?cursor", "Is not a valid cursor for this listing.");
         return null;
     }
 }

@@ -21,7 +21,8 @@ internal static class LeaseEndpoints
         if (context.TryReadKey(out IdempotencyKey? key) is { } wrongKey) return wrongKey;
         using var request = new LeaseRequest(context.Server.Limits, context.Scratch, context.Server.Shards, key);
         if (context.Parse(request) is { } invalid) return invalid;
-        // A new request is better off at another node; under a key it may be told what it was granted.
+        // A new request should go to another node. One with an idempotency key is still served, because it may be a retry of a
+        // granted request.
         if (key is null && context.Server.Stopping.IsCancellationRequested) return Outcomes.NotApplied(NotAppliedReason.Stopping);
 
         long waitMs = request.Finish is null || context.TryKeepBody() ? request.WaitMs : 0;
@@ -38,10 +39,13 @@ internal static class LeaseEndpoints
         return await context.WriteAsync(StatusCodes.Status200OK, new Answer(outcome, request.Finish, refused?.RetryAfterMs), TryWrite).ConfigureAwait(false);
     }
 
-    /// <summary>What holds for the request as a whole, which was granted nothing. Null where it has finished something: that is to be told.</summary>
+    /// <summary>
+    /// Returns the problem for an entire request that was granted no jobs. Returns null if the request finished any tokens,
+    /// because their results must be reported.
+    /// </summary>
     private static Problem? ProblemOfAll(IReadOnlyList<TokenResults> finished, Problem? refused)
     {
-        // A repeat under the same key is told what became of it.
+        // A retry with the same key returns the results.
         if (refused?.Code == ProblemCode.OutcomeUnknown) return refused;
         if (refused?.Code == ProblemCode.IdempotencyConflict && finished.All(verb => verb.AreReplayed)) return refused;
         return finished.All(verb => verb.ForAll is not null) ? finished.Select(Outcomes.Refused).FirstOrDefault() ?? refused : null;
@@ -68,8 +72,8 @@ internal static class LeaseEndpoints
         return true;
     }
 
-    /// <param name="Outcome">Of leasing and finishing.</param>
-    /// <param name="Finish">Null where the request had nothing to finish.</param>
-    /// <param name="RetryAfterMs">Where leasing was refused for now.</param>
+    /// <param name="Outcome">The outcome of leasing and finishing.</param>
+    /// <param name="Finish">Null if the request had nothing to finish.</param>
+    /// <param name="RetryAfterMs">Set if leasing was temporarily rejected.</param>
     private readonly record struct Answer(LeaseOutcome Outcome, IReadOnlyList<TokensRequest>? Finish, long? RetryAfterMs);
 }

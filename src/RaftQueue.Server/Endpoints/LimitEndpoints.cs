@@ -15,9 +15,9 @@ namespace RaftQueue.Server.Endpoints;
 /// <summary><c>/v1/limits</c>.</summary>
 internal static class LimitEndpoints
 {
-    private const string NameRule = "A limit's name has 1 to 128 of A-Z a-z 0-9 . _ : -, and may end in *";
+    private const string NameRule = "A limit's name must be 1 to 128 characters from A-Z a-z 0-9 . _ : -, and may end in *";
 
-    /// <summary>All shards have the same settings, and each counts its own leased jobs.</summary>
+    /// <summary>All shards have the same settings, but each counts only its own leased jobs.</summary>
     private static readonly NameListing Listing = new(
         "limits",
         new NamedRows(static (store, after, limit, maxBytes, into) => store.WriteLimits(after, limit, maxBytes, into)),

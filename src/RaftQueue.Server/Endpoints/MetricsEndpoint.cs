@@ -7,7 +7,7 @@ using RaftQueue.Server.Observability;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>GET /metrics</c>: what this node, its HTTP server and .NET measure, as text for Prometheus.</summary>
+/// <summary><c>GET /metrics</c>: the metrics of this node, its HTTP server and .NET in the Prometheus text format.</summary>
 internal static class MetricsEndpoint
 {
     public static void Map(WebApplication app, ServerContext server)

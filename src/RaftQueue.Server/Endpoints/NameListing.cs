@@ -13,11 +13,13 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary>Writes a row as a reply; false when it cannot be read.</summary>
+/// <summary>Writes a row to a response. Returns false if the row cannot be decoded.</summary>
 internal delegate bool TryWriteRow(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader row, long nowMs);
 
-/// <summary>A list by name, and each of it by itself. A cursor is the last name, encoded, and so good on any node.</summary>
-/// <remarks><c>combine</c> is for lists in which several shards have a row of the same name.</remarks>
+/// <summary>
+/// Writes a listing ordered by name, and its individual rows. A cursor is the encoded last name, so it is valid on any node.
+/// </summary>
+/// <remarks><c>combine</c> merges rows that have the same name in several shards.</remarks>
 internal sealed class NameListing(
     string member, NamedRows rows, TryWriteRow tryWriteRow, Func<ReadOutcome[], ReadOutcome[]>? combine = null)
 {
@@ -50,7 +52,7 @@ internal sealed class NameListing(
         }).ConfigureAwait(false);
     }
 
-    /// <summary>Writes the one that was read.</summary>
+    /// <summary>Writes the row that a read returned.</summary>
     public Task<Problem?> WriteAsync(RequestContext context, ReadOutcome read) =>
         context.WriteAsync(StatusCodes.Status200OK, context.Server.Clock.WallUnixMs, (reply, nowMs) =>
         {
@@ -58,15 +60,18 @@ internal sealed class NameListing(
             return tryWriteRow(reply, read.Shard, ref row, nowMs);
         });
 
-    /// <summary>Writes the one that a command has made or changed.</summary>
+    /// <summary>Writes the row that a command created or changed.</summary>
     public Task<Problem?> WriteAsync(RequestContext context, int status, CommandOutcome outcome) =>
         context.WriteAsync(status, context.Server.Clock.WallUnixMs, (reply, nowMs) =>
             TryOpen(outcome, out MessagePackReader row, out _) && tryWriteRow(reply, outcome.Shard, ref row, nowMs));
 
-    /// <summary>Whether a command has made it.</summary>
+    /// <summary>Returns whether the command created the row.</summary>
     public static bool IsCreated(CommandOutcome outcome) => TryOpen(outcome, out _, out bool created) && created;
 
-    /// <summary>Goes to the row in a command's result, which is <c>[ created, row ]</c> or the row, whose first field is a name.</summary>
+    /// <summary>
+    /// Locates the row in a command's result. The result is either <c>[ created, row ]</c> or the row itself, whose first field
+    /// is a name.
+    /// </summary>
     private static bool TryOpen(CommandOutcome outcome, out MessagePackReader row, out bool created)
     {
         created = false;
@@ -80,10 +85,10 @@ internal sealed class NameListing(
     {
         if (query.Text("cursor") is not { } text) return [];
         byte[] room = new byte[Base64Url.GetMaxDecodedLength(text.Length)];
-        // The form with a status: TryDecodeFromChars throws on text that is not base64url.
+        // Use the overload that returns a status, because TryDecodeFromChars throws on invalid base64url.
         OperationStatus status = Base64Url.DecodeFromChars(text, room, out _, out int length);
         if (status == OperationStatus.Done && LimitName.CanBeSet(room.AsSpan(0, length))) return room[..length];
-        query.Errors.AddAt("?cursor", "Is not a cursor that this list gave out.");
+        query.Errors.AddAt("?cursor", "Is not a valid cursor for this listing.");
         return [];
     }
 }

@@ -6,7 +6,10 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary>Addresses of the interface that this version does not serve: they say so instead of pretending to be unknown.</summary>
+/// <summary>
+/// Routes that the API defines but this version does not implement. They respond with <c>not_implemented</c> instead of
+/// <c>not_found</c>.
+/// </summary>
 internal static class NotImplementedEndpoints
 {
     private static readonly string[] Addresses =

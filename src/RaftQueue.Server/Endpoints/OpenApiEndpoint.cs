@@ -5,7 +5,7 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>GET /openapi/v1.json</c>: the description of this interface, as it stands beside the code.</summary>
+/// <summary><c>GET /openapi/v1.json</c>: the embedded OpenAPI description of this API.</summary>
 internal static class OpenApiEndpoint
 {
     private const string ResourceName = "RaftQueue.Server.OpenApi.v1.json";

@@ -12,8 +12,8 @@ using RaftQueue.Server.Http;
 namespace RaftQueue.Server.Endpoints;
 
 /// <summary>
-/// <c>POST /v1/queues/{queue}/purge</c> and <c>/redrive</c>, <c>POST /v1/jobs/bulk</c>, and <c>GET /v1/operations/{id}</c>, which tells how
-/// far they are.
+/// <c>POST /v1/queues/{queue}/purge</c> and <c>/redrive</c>, <c>POST /v1/jobs/bulk</c>, and <c>GET /v1/operations/{id}</c>, which
+/// reports their progress.
 /// </summary>
 internal static class OperationEndpoints
 {
@@ -65,5 +65,5 @@ internal static class OperationEndpoints
             .ConfigureAwait(false);
     }
 
-    private static Problem NotFound => new(ProblemCode.OperationNotFound, "There is no operation of this id, or it was done long ago and is forgotten.");
+    private static Problem NotFound => new(ProblemCode.OperationNotFound, "No operation with this id exists, or it finished long ago and is no longer retained.");
 }

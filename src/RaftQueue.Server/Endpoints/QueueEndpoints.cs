@@ -12,7 +12,10 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>GET /v1/queues</c>, <c>GET|PUT|PATCH|DELETE /v1/queues/{queue}</c>, and <c>POST</c> of its <c>/pause</c> and <c>/resume</c>.</summary>
+/// <summary>
+/// <c>GET /v1/queues</c>, <c>GET|PUT|PATCH|DELETE /v1/queues/{queue}</c>, and <c>POST</c> to its <c>/pause</c> and
+/// <c>/resume</c>.
+/// </summary>
 internal static class QueueEndpoints
 {
     private static readonly NameListing Listing = new(
@@ -34,7 +37,7 @@ internal static class QueueEndpoints
             return null;
         },
         Refusal = static (_, outcome) => outcome.Code == ResultCode.WrongState
-            ? new Problem(ProblemCode.WrongState, "The queue has jobs that are not finished; ?force=true deletes them as well.")
+            ? new Problem(ProblemCode.WrongState, "The queue has unfinished jobs. Use ?force=true to delete them too.")
             : Outcomes.Refused(outcome.Code),
         Write = static (context, _, _) =>
         {
@@ -77,7 +80,7 @@ internal static class QueueEndpoints
             return context.Parse(new QueueSettingsRequest(context.Server.Limits, context.Scratch, queue, replaceAll));
         },
         Refusal = static (_, outcome) => outcome.Code == ResultCode.InvalidCommand
-            ? Problem.Invalid("These settings do not go together with those that the queue has: rate needs both permits and perMs, and all settings together have at most 256 KiB.")
+            ? Problem.Invalid("The queue's resulting settings would be invalid: rate needs both permits and perMs, and all settings together must not exceed 256 KiB.")
             : Outcomes.Refused(outcome.Code),
         Write = WriteQueueAsync,
     };

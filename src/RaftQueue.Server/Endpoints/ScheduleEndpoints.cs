@@ -50,7 +50,7 @@ internal static class ScheduleEndpoints
     {
         if (await context.ReceiveAsync().ConfigureAwait(false) is { } unreceived) return unreceived;
         byte[] name = NameOf(context);
-        if (!QueueName.IsValid(name)) return Problem.Invalid($"{LeaseRequest.NameRule}; so is a schedule's.");
+        if (!QueueName.IsValid(name)) return Problem.Invalid($"{LeaseRequest.NameRule}; the same applies to a schedule's name.");
         var request = new ScheduleRequest(context.Server.Limits, context.Scratch, name);
         if (context.Parse(request) is { } invalid) return invalid;
         byte[] command = context.Scratch.Command.WrittenSpan.ToArray();

@@ -6,11 +6,12 @@ using RaftQueue.Sqs;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>POST /</c> and <c>POST /{account}/{queue}</c>: for clients of Amazon's SQS.</summary>
+/// <summary><c>POST /</c> and <c>POST /{account}/{queue}</c>: the endpoints for Amazon SQS clients.</summary>
 internal static class SqsEndpoint
 {
     /// <summary>
-    /// Of a form that is read before it is decided whether there is room for it: the older protocol names the action in it. A longer one counts as new work.
+    /// The maximum size of a form that is read before admission control, because the older query protocol carries the action in
+    /// the body. A larger form counts as new work.
     /// </summary>
     private const int ShortFormBytes = 16 * 1024;
 
@@ -37,11 +38,12 @@ internal static class SqsEndpoint
         var door = new SqsDoor(server.Node, server.Leases, server.Clock, most, server.Stopping);
         RequestDelegate answer = server.Handle(Protocol, LaneOfAsync, context => AnswerAsync(context, door));
         app.MapPost("/", answer);
-        // A route of this form would fit addresses of the HTTP API as well, and these could not say any more which methods they take.
+        // Use middleware instead of a route. A route with this pattern would also match HTTP API paths, which could then no
+        // longer report their allowed methods.
         app.Use(next => http => HttpMethods.IsPost(http.Request.Method) && QueueOf(http.Request.Path) is not null ? answer(http) : next(http));
     }
 
-    /// <summary>The queue that an address names, behind an account of twelve digits; null for another address.</summary>
+    /// <summary>Returns the queue name that follows a twelve-digit account in the path, or null for any other path.</summary>
     internal static string? QueueOf(PathString path)
     {
         string text = path.Value ?? "";
@@ -49,7 +51,10 @@ internal static class SqsEndpoint
         return hasAccount ? text[(AccountDigits + 2)..] : null;
     }
 
-    /// <summary>The part of an <c>Authorization</c> header that names who signed: <c>Credential=ID/date/region/service/aws4_request</c>. The id may have a slash.</summary>
+    /// <summary>
+    /// Returns the access key id from an <c>Authorization</c> header: <c>Credential=ID/date/region/service/aws4_request</c>. The
+    /// id may contain slashes.
+    /// </summary>
     internal static ReadOnlySpan<char> AccessKeyId(ReadOnlySpan<char> authorization)
     {
         int start = authorization.IndexOf(CredentialStart, StringComparison.Ordinal);
@@ -57,7 +62,7 @@ internal static class SqsEndpoint
         ReadOnlySpan<char> id = authorization[(start + CredentialStart.Length)..];
         int end = id.IndexOfAny(',', ' ');
         if (end >= 0) id = id[..end];
-        // A signature for all regions names none.
+        // A multi-region signature has no region component.
         for (int parts = authorization.StartsWith("AWS4-ECDSA", StringComparison.Ordinal) ? 3 : 4; parts > 0; parts--) id = id[..Math.Max(0, id.LastIndexOf('/'))];
         return id;
     }
@@ -67,7 +72,7 @@ internal static class SqsEndpoint
         string? target = TargetOf(context.Http);
         if (target is null)
         {
-            // A body that is refused for its length is so when it is read again, to be answered.
+            // If the body is too long, reading it again in the handler rejects it.
             if (!(context.Http.Request.ContentLength <= Math.Min(ShortFormBytes, context.Server.Limits.BodyBytes))) return WorkLane.NewWork;
             await context.ReadBodyAsync().ConfigureAwait(false);
         }
@@ -102,10 +107,13 @@ internal static class SqsEndpoint
         return ReplySender.SendAsync(http.Response, reply.Status, reply.ContentType, reply.Body);
     }
 
-    /// <summary>What the server refuses before a request comes to the door, or when it fails there.</summary>
+    /// <summary>
+    /// Converts a problem to an SQS error, for requests that the server rejects before they reach the SQS front end or that fail
+    /// in it.
+    /// </summary>
     private static SqsError ErrorOf(Problem problem) => problem.Code.Status switch
     {
-        StatusCodes.Status401Unauthorized => new SqsError(403, "InvalidClientTokenId", "The access key id is not the token of this cluster, which is the setting AdminToken of its nodes."),
+        StatusCodes.Status401Unauthorized => new SqsError(403, "InvalidClientTokenId", "The access key id must be this cluster's token, which is the AdminToken setting of its nodes."),
         StatusCodes.Status403Forbidden => new SqsError(403, "AccessDenied", problem.Detail),
         StatusCodes.Status429TooManyRequests or StatusCodes.Status503ServiceUnavailable => SqsError.Unavailable(problem.Detail),
         StatusCodes.Status500InternalServerError => new SqsError(500, "InternalFailure", problem.Detail),

@@ -9,7 +9,8 @@ using RaftQueue.Server.Http;
 namespace RaftQueue.Server.Endpoints;
 
 /// <summary>
-/// <c>GET /v1/throughput</c>: how many jobs of all queues came and ended in each 5 s of the last hour, as far back as this node has applied them since its start.
+/// <c>GET /v1/throughput</c>: the number of jobs enqueued and finished across all queues in each 5 s interval of the last hour.
+/// It covers only what this node has applied since it started.
 /// </summary>
 internal static class ThroughputEndpoint
 {

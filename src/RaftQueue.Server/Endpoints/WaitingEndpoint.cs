@@ -6,10 +6,10 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>GET /v1/leases/waiting</c>: the workers whose lease requests wait for a job, whichever node they ask.</summary>
+/// <summary><c>GET /v1/leases/waiting</c>: the workers whose lease requests are waiting for a job, on any node.</summary>
 internal static class WaitingEndpoint
 {
-    /// <summary>The clients of a node that is connected and silent for longer are left out.</summary>
+    /// <summary>The clients of a connected node that does not respond within this time are omitted.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>

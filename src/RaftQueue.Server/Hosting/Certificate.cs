@@ -7,14 +7,16 @@ using Microsoft.Extensions.Configuration;
 namespace RaftQueue.Server.Hosting;
 
 /// <summary>
-/// The certificate for https stands where ASP.NET Core has it, in <c>Kestrel:Certificates:Default</c>, and Kestrel loads it. Its other settings are refused:
-/// <c>Kestrel:Endpoints</c>, for one, would open addresses that nothing here has checked.
+/// The HTTPS certificate is configured in ASP.NET Core's usual place, <c>Kestrel:Certificates:Default</c>, and loaded by Kestrel.
+/// Other Kestrel settings are rejected. <c>Kestrel:Endpoints</c>, for example, would open addresses that have not been validated.
 /// </summary>
 internal static class Certificate
 {
     public const string SectionName = "Kestrel";
 
-    /// <exception cref="SettingsException">A setting means nothing, or none names the certificate that <paramref name="http"/> needs.</exception>
+    /// <exception cref="SettingsException">
+    /// A setting is unknown, or <paramref name="http"/> requires a certificate and none is configured.
+    /// </exception>
     public static void Check(IConfiguration configuration, HttpAddress http)
     {
         var kestrel = new SettingsSection(configuration.GetSection(SectionName));
@@ -23,16 +25,16 @@ internal static class Certificate
         kestrel.RefuseUnknown();
         certificates.RefuseUnknown();
         string path = certificate.Text("Path", "a PEM or PFX file", static _ => true, absent: "");
-        string subject = certificate.Text("Subject", "that of a certificate in a store", static _ => true, absent: "");
+        string subject = certificate.Text("Subject", "the subject of a certificate in a store", static _ => true, absent: "");
         certificate.Allow("KeyPath", "Password", "Store", "Location", "AllowInvalid");
         certificate.RefuseUnknown();
         if (!http.IsHttps || path.Length + subject.Length > 0) return;
         throw new SettingsException(
-            $"{certificate.PathOf("Path")} is missing, which https at \"{http.Text}\" needs; it must be a PEM file, with {certificate.PathOf("KeyPath")}, or a PFX file, with {certificate.PathOf("Password")}.");
+            $"{certificate.PathOf("Path")} is missing, but https at \"{http.Text}\" requires it; it must be a PEM file, with {certificate.PathOf("KeyPath")}, or a PFX file, with {certificate.PathOf("Password")}.");
     }
 
-    /// <summary>Serves https with it.</summary>
-    /// <exception cref="SettingsException">It cannot be loaded.</exception>
+    /// <summary>Enables HTTPS with the configured certificate.</summary>
+    /// <exception cref="SettingsException">The certificate cannot be loaded.</exception>
     public static void Use(ListenOptions listen, IConfiguration configuration)
     {
         IConfigurationSection kestrel = configuration.GetSection(SectionName);
@@ -40,9 +42,9 @@ internal static class Certificate
         string? file = certificate["Path"];
         try
         {
-            // Without it Kestrel would fail only when the node runs already.
+            // Without this check, Kestrel would not fail until the node is already running.
             if (File.Exists(file) && string.IsNullOrEmpty(certificate["KeyPath"]) && X509Certificate2.GetCertContentType(file) == X509ContentType.Cert)
-                throw new SettingsException($"{certificate.Path}:KeyPath is missing; it must be the PEM file with the key of \"{file}\".");
+                throw new SettingsException($"{certificate.Path}:KeyPath is missing; it must be the PEM file with the private key for \"{file}\".");
             listen.KestrelServerOptions.Configure(kestrel);
             listen.UseHttps();
         }

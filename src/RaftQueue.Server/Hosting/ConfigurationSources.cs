@@ -3,13 +3,13 @@ using Microsoft.Extensions.Configuration;
 namespace RaftQueue.Server.Hosting;
 
 /// <summary>
-/// The usual .NET order: the settings file, then the environment (<c>RaftQueue__NodeId=2</c>), then the command line
-/// (<c>--RaftQueue:NodeId=2</c>); a later one wins.
+/// Loads the configuration in the usual .NET order, with later sources overriding earlier ones: the settings file, environment
+/// variables (<c>RaftQueue__NodeId=2</c>), and the command line (<c>--RaftQueue:NodeId=2</c>).
 /// </summary>
 internal static class ConfigurationSources
 {
-    /// <param name="args"><c>--config FILE</c> and settings; anything else is refused.</param>
-    /// <exception cref="SettingsException">The file cannot be read, or an argument makes no sense.</exception>
+    /// <param name="args"><c>--config FILE</c> and settings. Any other argument is rejected.</param>
+    /// <exception cref="SettingsException">The file cannot be read, or an argument is invalid.</exception>
     public static IConfiguration Build(IReadOnlyList<string> args)
     {
         string? file = null;
@@ -19,7 +19,7 @@ internal static class ConfigurationSources
             string arg = args[i];
             if (arg is "--config")
             {
-                file = i + 1 < args.Count ? args[++i] : throw new SettingsException("--config needs the name of a settings file.");
+                file = i + 1 < args.Count ? args[++i] : throw new SettingsException("--config requires the path of a settings file.");
             }
             else if (arg.StartsWith("--config=", StringComparison.Ordinal))
             {
@@ -27,9 +27,9 @@ internal static class ConfigurationSources
             }
             else if (!arg.StartsWith("--", StringComparison.Ordinal))
             {
-                // It may be the rest of a secret with a space in it.
+                // Do not print the argument if it may be the rest of a secret that contains a space.
                 bool isShown = !args.Take(i).Any(SettingsSection.IsSecret);
-                throw new SettingsException($"{(isShown ? $"\"{arg}\"" : "What has no name")} is not a setting; settings look like --RaftQueue:NodeId=2.");
+                throw new SettingsException($"{(isShown ? $"\"{arg}\"" : "An unnamed argument")} is not a setting; settings look like --RaftQueue:NodeId=2.");
             }
             else
             {
@@ -54,7 +54,7 @@ internal static class ConfigurationSources
     private static IConfigurationRoot ReadFile(string file)
     {
         string path = Path.GetFullPath(file);
-        if (!File.Exists(path)) throw new SettingsException($"--config is \"{file}\"; there is no such file.");
+        if (!File.Exists(path)) throw new SettingsException($"--config is \"{file}\", but there is no such file.");
         IConfigurationRoot root;
         try
         {
@@ -63,8 +63,8 @@ internal static class ConfigurationSources
         catch (Exception exception) when (exception is InvalidDataException or FormatException or IOException or UnauthorizedAccessException)
         {
             string why = exception.GetBaseException().Message.ReplaceLineEndings(" ");
-            // It begins with what was found there, which may be a token without quotes.
-            if (why.StartsWith('\'')) why = $"What stands there{why[(why.IndexOf("' ", 1, StringComparison.Ordinal) + 1)..]}";
+            // The message starts with the offending text, which may be an unquoted secret token.
+            if (why.StartsWith('\'')) why = $"The value{why[(why.IndexOf("' ", 1, StringComparison.Ordinal) + 1)..]}";
             throw new SettingsException($"--config is \"{file}\", which cannot be read as JSON: {why}", exception);
         }
 

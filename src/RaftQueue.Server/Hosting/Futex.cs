@@ -5,8 +5,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Server.Hosting;
 
 /// <summary>
-/// Linux futex(2), private to the process: puts a thread to sleep on a word and wakes it with one system call each. The runtime's own
-/// monitors and events take about four calls for a wait and spin before it. Safe from any thread.
+/// Wraps process-private Linux futex(2), which sleeps on a word and wakes a sleeper with one system call each. The runtime's
+/// monitors and events spin first and take about four calls per wait. Thread-safe.
 /// </summary>
 internal static unsafe partial class Futex
 {
@@ -14,7 +14,7 @@ internal static unsafe partial class Futex
     private const int WakePrivate = 1 | 128;
     private const long MicrosecondsPerSecond = 1_000_000;
 
-    /// <summary>The call's number, which differs between processors; 0 where this class does not know it.</summary>
+    /// <summary>The system call number, which depends on the architecture, or 0 if it is unknown.</summary>
     private static readonly nint Call = !Platform.IsLinux || !Environment.Is64BitProcess ? 0
         : RuntimeInformation.ProcessArchitecture switch
         {
@@ -27,8 +27,8 @@ internal static unsafe partial class Futex
     public static bool IsSupported => Call != 0;
 
     /// <summary>
-    /// Sleeps while <paramref name="word"/> is <paramref name="value"/>, until a <see cref="Wake"/> or for the time given. May return
-    /// for no reason. The word must not move in memory while anybody uses it.
+    /// Sleeps while <paramref name="word"/> equals <paramref name="value"/>, until <see cref="Wake"/> is called or the timeout
+    /// expires. May return spuriously. The word must be pinned for as long as any thread uses it.
     /// </summary>
     [SupportedOSPlatform("linux")]
     public static void Wait(int* word, int value, long microseconds)
@@ -37,7 +37,7 @@ internal static unsafe partial class Futex
         SystemCall(Call, word, WaitPrivate, value, &time);
     }
 
-    /// <summary>Wakes one thread that sleeps on the word.</summary>
+    /// <summary>Wakes one thread that is sleeping on the word.</summary>
     [SupportedOSPlatform("linux")]
     public static void Wake(int* word) => SystemCall(Call, word, WakePrivate, 1, null);
 
@@ -45,6 +45,6 @@ internal static unsafe partial class Futex
     [LibraryImport("libc", EntryPoint = "syscall")]
     private static partial nint SystemCall(nint number, int* word, nint operation, nint value, TimeSpec* time);
 
-    /// <summary>struct timespec of a 64-bit Linux.</summary>
+    /// <summary>The struct timespec of 64-bit Linux.</summary>
     private readonly record struct TimeSpec(long Seconds, long Nanoseconds);
 }

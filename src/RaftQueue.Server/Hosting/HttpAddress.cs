@@ -2,16 +2,18 @@ using System.Net;
 
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>Where clients are listened for, those of the HTTP API or others.</summary>
-/// <param name="Text">As configured.</param>
-/// <param name="Address">Null: localhost, both families.</param>
-/// <param name="Port">0: any free one.</param>
-/// <param name="IsHttps">With TLS; see <see cref="Certificate"/>.</param>
+/// <summary>A listen address for the HTTP API or another client protocol.</summary>
+/// <param name="Text">The address as configured.</param>
+/// <param name="Address">The IP address, or null for localhost on both IPv4 and IPv6.</param>
+/// <param name="Port">The port, or 0 for any free port.</param>
+/// <param name="IsHttps">Whether TLS is used; see <see cref="Certificate"/>.</param>
 public sealed record HttpAddress(string Text, IPAddress? Address, int Port, bool IsHttps)
 {
     public bool IsLoopback => Address is null || IPAddress.IsLoopback(Address);
 
-    /// <summary>Reads <c>http://ADDRESS:PORT</c> or the same with https, where the address is an IP address, <c>localhost</c> or <c>*</c>.</summary>
+    /// <summary>
+    /// Parses <c>http://ADDRESS:PORT</c> or its https form, where the address is an IP address, <c>localhost</c> or <c>*</c>.
+    /// </summary>
     public static HttpAddress? TryParse(string text)
     {
         string plain = text.TrimEnd('/').Replace("://*:", "://0.0.0.0:", StringComparison.Ordinal);

@@ -4,7 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Server.Hosting;
 
 /// <summary>
-/// One loop on its thread, or for a turn on that of a caller. A wake costs nothing while the loop runs and one signal while it sleeps.
+/// Runs one loop on a dedicated thread, or for a single iteration on a caller's thread. Waking is free while the loop runs and
+/// costs one signal while it sleeps.
 /// </summary>
 internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Action<string, Exception> failed, bool givesWay) : ILoopHandle
 {
@@ -18,14 +19,18 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
 
     private readonly object _gate = new();
 
-    /// <summary>The state is in the middle: in a cache line of its own, at an address that stays.</summary>
+    /// <summary>
+    /// A pinned array with the state in the middle, so that the state has its own cache line and a stable address.
+    /// </summary>
     private readonly int[] _words = GC.AllocateArray<int>(2 * WordsPerCacheLine, pinned: true);
 
-    /// <summary>Held by the thread that runs the body.</summary>
+    /// <summary>Held by the thread that is running the body.</summary>
     private readonly Lock _turn = new();
     private Thread? _thread;
 
-    /// <summary>When the loop's own thread begins its next turn at the latest; <see cref="ILoopBody.Never"/> during one.</summary>
+    /// <summary>
+    /// The latest time at which the loop's own thread starts its next iteration, or <see cref="ILoopBody.Never"/> during one.
+    /// </summary>
     private long _nextTurnAt = ILoopBody.Never;
     private volatile bool _stopping;
 
@@ -44,7 +49,7 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
 
     public void WakeBy(long microseconds)
     {
-        Interlocked.MemoryBarrier(); // a turn that has not begun at this point sees what the caller brought
+        Interlocked.MemoryBarrier(); // an iteration that has not started yet will see the caller's input
         if (Volatile.Read(ref _nextTurnAt) > microseconds) Wake();
     }
 
@@ -58,7 +63,7 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
 
         try
         {
-            // One turn only: the caller has work of its own.
+            // Run only one iteration, because the caller has its own work.
             if (RunTurn() < _nextTurnAt) Wake();
         }
         finally
@@ -91,7 +96,7 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
             if (!_stopping) Sleep(due);
         }
 
-        _turn.Enter(); // a turn on another thread is over, too
+        _turn.Enter(); // wait for an iteration on another thread to finish
         _turn.Exit();
     }
 
@@ -116,16 +121,16 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
         if (wait <= 0) return;
         if (Futex.IsSupported)
         {
-            // Only if nobody woke the loop since it looked for work; the call itself looks once more.
+            // Sleep only if the loop has not been woken since it checked for work. The futex call checks the state again.
             if (Interlocked.CompareExchange(ref State, Sleeping, Running) == Running) Wait(wait);
             return;
         }
 
-        // Rounded up: a loop that runs a little late does its work, one that runs early only finds that it is early.
+        // Round up. A loop that wakes slightly late does its work, whereas one that wakes early wastes an iteration.
         long ms = (wait + MicrosecondsPerMs - 1) / MicrosecondsPerMs;
         lock (_gate)
         {
-            // Whoever sees Sleeping waits for the gate, which is given up only by the wait itself: no wake is lost.
+            // A thread that sees Sleeping must acquire the lock, which only Monitor.Wait releases, so no wakeup is lost.
             if (Interlocked.CompareExchange(ref State, Sleeping, Running) == Running) Monitor.Wait(_gate, TimeSpan.FromMilliseconds(ms));
         }
     }

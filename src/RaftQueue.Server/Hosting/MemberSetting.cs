@@ -1,7 +1,7 @@
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>One configured member.</summary>
-/// <param name="Id">1 and up.</param>
-/// <param name="Peer"><c>host:port</c> of its peer listener.</param>
-/// <param name="Http">Address of its HTTP interface as others reach it.</param>
+/// <summary>A configured cluster member.</summary>
+/// <param name="Id">The node id, at least 1.</param>
+/// <param name="Peer">The <c>host:port</c> of its peer listener.</param>
+/// <param name="Http">The URL at which others reach its HTTP API.</param>
 public sealed record MemberSetting(int Id, string Peer, string Http);

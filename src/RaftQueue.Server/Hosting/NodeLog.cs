@@ -4,7 +4,7 @@ using RaftQueue.Server.Observability;
 
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>Passes what the node says on to the process's log.</summary>
+/// <summary>Forwards the node's messages to the process's logger.</summary>
 internal sealed class NodeLog(ILogger logger) : INodeLog
 {
     public void Info(string message) => ServerLog.Node(logger, message);

@@ -8,12 +8,12 @@ using RaftQueue.Transport;
 
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>Starts a node in the real world: the system's disk, the machine's clocks, threads, TCP.</summary>
+/// <summary>Starts a node with production dependencies: the system's disk, clocks, threads and TCP.</summary>
 internal static class NodeStarting
 {
     private const long PagesPerMiB = 256;
 
-    /// <param name="failed">Told of a bug or a lost disk; the process must end.</param>
+    /// <param name="failed">Called on a bug or a disk failure. The process must then exit.</param>
     /// <exception cref="NodeStartException">The data directory or the peer address cannot be used.</exception>
     public static Node Start(ServerOptions options, ILogger logger, IClock clock, Action<Exception> failed)
     {
@@ -54,7 +54,7 @@ internal static class NodeStarting
         }
         catch (System.Net.Sockets.SocketException exception)
         {
-            throw new NodeStartException($"RaftQueue:Peer is \"{options.Peer}\", which cannot be listened at: {exception.Message}", exception);
+            throw new NodeStartException($"RaftQueue:Peer is \"{options.Peer}\", but the node cannot listen there: {exception.Message}", exception);
         }
     }
 
@@ -91,8 +91,9 @@ internal static class NodeStarting
     };
 
     /// <summary>
-    /// Queues fall to the shards by their names. With eight standard deviations above its part no shard refuses one before there are as many as may
-    /// be; but for one shard there may be some more then.
+    /// Returns the queue limit for one shard. Queues are assigned to shards by name, so each shard allows eight standard
+    /// deviations more than its share and in practice rejects no queue before the total limit is reached. With more than one
+    /// shard, the total may slightly exceed that limit.
     /// </summary>
     internal static long QueuesOfAShard(long all, int shards)
     {

@@ -2,24 +2,27 @@ using Microsoft.AspNetCore.Connections;
 
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>One connection of the HTTP listener and since when it is idle. Safe from any thread.</summary>
+/// <summary>A connection of the HTTP listener and the time since which it has been idle. Thread-safe.</summary>
 public sealed class OpenConnection(ConnectionContext connection, long opened)
 {
     private long _idleSince = opened;
 
-    /// <summary>Monotonic microseconds at which its last request was answered, or it was opened; <see cref="long.MaxValue"/> while one is under way.</summary>
+    /// <summary>
+    /// The monotonic time in microseconds at which the last request completed or the connection was opened, or
+    /// <see cref="long.MaxValue"/> while a request is in flight.
+    /// </summary>
     public long IdleSince => Volatile.Read(ref _idleSince);
 
-    /// <summary>It is beyond the limit: see <see cref="OpenConnections.MayBeginWork"/>.</summary>
+    /// <summary>Whether the connection exceeds the limit; see <see cref="OpenConnections.MayBeginWork"/>.</summary>
     public bool IsExtra { get; internal set; }
 
-    /// <summary>A request begins on it.</summary>
+    /// <summary>Marks the start of a request.</summary>
     public void Begin() => Volatile.Write(ref _idleSince, long.MaxValue);
 
-    /// <summary>The request was answered.</summary>
-    /// <param name="now">Monotonic microseconds.</param>
+    /// <summary>Marks the end of a request.</summary>
+    /// <param name="now">The monotonic time in microseconds.</param>
     public void End(long now) => Volatile.Write(ref _idleSince, now);
 
-    /// <summary>Whatever it holds is free soon.</summary>
+    /// <summary>Aborts the connection, which releases its resources shortly afterward.</summary>
     public void Close(string why) => connection.Abort(new ConnectionAbortedException(why));
 }

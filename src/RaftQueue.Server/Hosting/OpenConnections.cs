@@ -4,24 +4,27 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Server.Hosting;
 
 /// <summary>
-/// Keeps the number of connections of the HTTP listener within a limit. At the limit a new connection closes the one that has been idle longest.
-/// When none is idle, up to <see cref="Extra"/> more are accepted: they serve health checks and requests that finish work. Thread-safe.
+/// Limits the number of connections to the HTTP listener. At the limit, a new connection closes the one that has been idle
+/// longest. If none is idle, up to <see cref="Extra"/> more are accepted, which serve only health checks and requests that finish
+/// work. Thread-safe.
 /// </summary>
-/// <param name="most">The limit.</param>
-/// <param name="clock">The time.</param>
+/// <param name="most">The connection limit.</param>
 public sealed class OpenConnections(int most, IClock clock)
 {
-    /// <summary>Connections beyond the limit.</summary>
+    /// <summary>The number of connections allowed beyond the limit.</summary>
     public const int Extra = 200;
 
-    /// <summary>A connection counts as idle after so long: before that its client may still be reading the last reply, or about to ask again.</summary>
+    /// <summary>
+    /// A connection counts as idle only after this time. Until then, its client may still be reading the last response or be
+    /// about to send another request.
+    /// </summary>
     private const long IdleMicroseconds = 1_000_000;
 
-    private const string ClosedForAnother = "It was idle, and another connection needed its place.";
+    private const string ClosedForAnother = "The idle connection was closed to make space for another one.";
 
     private readonly Lock _gate = new();
     private readonly HashSet<OpenConnection> _all = [];
-    private int _extra; // how many of them are beyond the limit
+    private int _extra; // the number of connections beyond the limit
 
     public int Count
     {
@@ -31,7 +34,7 @@ public sealed class OpenConnections(int most, IClock clock)
         }
     }
 
-    /// <summary>Serves one connection to its end.</summary>
+    /// <summary>Serves one connection until it closes.</summary>
     public async Task ServeAsync(ConnectionContext context, ConnectionDelegate next)
     {
         var connection = new OpenConnection(context, clock.MonotonicMicroseconds);
@@ -52,14 +55,17 @@ public sealed class OpenConnections(int most, IClock clock)
         }
     }
 
-    /// <summary>Whether a request for new work may begin on this connection: it is within the limit, or takes the place of an idle one.</summary>
+    /// <summary>
+    /// Returns whether a request for new work may start on this connection, which must be within the limit or able to replace an
+    /// idle one.
+    /// </summary>
     public bool MayBeginWork(OpenConnection connection)
     {
         if (!connection.IsExtra) return true;
         OpenConnection? idle = null;
         lock (_gate)
         {
-            // It is not there any more if it was closed for another just when its request came.
+            // The connection is missing if it was evicted just as its request arrived.
             if (_all.Contains(connection) && (_all.Count - _extra < most || TryTakeIdle(extra: false, out idle)))
             {
                 connection.IsExtra = false;
@@ -71,7 +77,7 @@ public sealed class OpenConnections(int most, IClock clock)
         return !connection.IsExtra;
     }
 
-    /// <summary>False at the limit, when none is idle.</summary>
+    /// <summary>Returns false if the limit has been reached and no connection is idle.</summary>
     internal bool TryAdd(OpenConnection connection)
     {
         OpenConnection? idle = null;
@@ -87,7 +93,7 @@ public sealed class OpenConnections(int most, IClock clock)
         return true;
     }
 
-    /// <summary>Takes out the connection that has been idle longest, for the caller to close.</summary>
+    /// <summary>Removes the connection that has been idle longest, which the caller must close.</summary>
     private bool TryTakeIdle(bool extra, out OpenConnection? idle)
     {
         long before = clock.MonotonicMicroseconds - IdleMicroseconds;

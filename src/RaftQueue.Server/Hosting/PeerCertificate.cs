@@ -5,7 +5,8 @@ using RaftQueue.Transport;
 namespace RaftQueue.Server.Hosting;
 
 /// <summary>
-/// What <c>PeerTls</c> names: PEM files with the node's certificate, its key, and the authority of the cluster's nodes. They may be replaced while the node runs.
+/// The PEM files configured in <c>PeerTls</c>: the node's certificate, its key, and the cluster's certificate authority. They may
+/// be replaced while the node is running.
 /// </summary>
 public sealed class PeerCertificate
 {
@@ -14,15 +15,15 @@ public sealed class PeerCertificate
     private string[] _texts = [];
     private volatile PeerTls _tls;
 
-    /// <exception cref="SettingsException">A file cannot be used, or other nodes would not believe the certificate.</exception>
+    /// <exception cref="SettingsException">A file cannot be used, or other nodes would not trust the certificate.</exception>
     internal PeerCertificate(SettingsSection settings)
     {
         _settings = settings;
         _files =
         [
             File("Certificate", "with the node's certificate"),
-            File("Key", "with the key of that certificate"),
-            File("CertificateAuthority", "with the certificate of the authority that made those of all nodes"),
+            File("Key", "with the private key of that certificate"),
+            File("CertificateAuthority", "with the certificate of the authority that issued all nodes' certificates"),
         ];
         settings.RefuseUnknown();
         _texts = ReadTexts();
@@ -31,14 +32,14 @@ public sealed class PeerCertificate
         (string, string) File(string name, string what) => (name, settings.Text(name, $"a PEM file {what}", path => path.Length > 0));
     }
 
-    /// <summary>As the files were when they were read last and were good.</summary>
+    /// <summary>The most recent valid contents of the files.</summary>
     public PeerTls Tls => _tls;
 
-    /// <summary>Reads the files again where one has changed. False: all are as they were.</summary>
-    /// <exception cref="SettingsException">They cannot be used as they are now; the ones before still count.</exception>
+    /// <summary>Reloads the files if any of them has changed. Returns false if none has.</summary>
+    /// <exception cref="SettingsException">The new files cannot be used. The previous ones stay in effect.</exception>
     public bool TryRenew()
     {
-        // By their content: the time of a symbolic link says nothing, and secrets of Kubernetes are some.
+        // Compare the contents, because Kubernetes secrets are symbolic links, whose modification time is meaningless.
         string[] texts = ReadTexts();
         if (texts.SequenceEqual(_texts, StringComparer.Ordinal)) return false;
         _texts = texts;
@@ -54,7 +55,7 @@ public sealed class PeerCertificate
         var tls = new PeerTls(Try(1, () => WithKey(_texts[0], _texts[1])), Try(0, () => All(_texts[0])), authorities);
         if (tls.FindFault() is not { } fault) return tls;
         throw new SettingsException(
-            $"{_settings.PathOf(_files[0].Name)} (\"{_files[0].Path}\") is none that other nodes with this {_settings.PathOf(_files[2].Name)} believe: {fault}");
+            $"{_settings.PathOf(_files[0].Name)} (\"{_files[0].Path}\") would not be trusted by other nodes with this {_settings.PathOf(_files[2].Name)}: {fault}");
     }
 
     private T Try<T>(int file, Func<T> load)
@@ -74,14 +75,14 @@ public sealed class PeerCertificate
     {
         var all = new X509Certificate2Collection();
         all.ImportFromPem(pem);
-        return all.Count > 0 ? all : throw new CryptographicException("There is no certificate in it.");
+        return all.Count > 0 ? all : throw new CryptographicException("The file contains no certificate.");
     }
 
     private static X509Certificate2 WithKey(string certificatePem, string keyPem)
     {
         X509Certificate2 certificate = X509Certificate2.CreateFromPem(certificatePem, keyPem);
         if (!OperatingSystem.IsWindows()) return certificate;
-        // There TLS takes no key that is only in memory.
+        // On Windows, TLS cannot use a key that exists only in memory.
         using (certificate) return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null);
     }
 }

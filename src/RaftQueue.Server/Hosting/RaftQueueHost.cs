@@ -13,7 +13,7 @@ using RaftQueue.Server.Observability;
 
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>One node with its HTTP interface, running.</summary>
+/// <summary>A running node together with its HTTP API.</summary>
 public sealed class RaftQueueHost : IAsyncDisposable
 {
     private static readonly TimeSpan SaysRemovedFor = TimeSpan.FromSeconds(2);
@@ -38,33 +38,37 @@ public sealed class RaftQueueHost : IAsyncDisposable
         FaktoryAddress = addresses.Length > 1 ? addresses[1].Authority : null;
     }
 
-    /// <summary>Where HTTP is listened for, with the port that was found.</summary>
+    /// <summary>The HTTP listen address, with the port that was actually bound.</summary>
     public Uri Address { get; }
 
-    /// <summary>Where clients of Faktory are listened for, <c>host:port</c>; null: nowhere.</summary>
+    /// <summary>The Faktory listen address as <c>host:port</c>, or null if Faktory is disabled.</summary>
     public string? FaktoryAddress { get; }
 
     public Node Node => _server.Node;
 
-    /// <summary>Requests that are not answered yet, those that wait included.</summary>
+    /// <summary>The number of requests in flight, including waiting ones.</summary>
     public int RequestsUnderWay => _server.UnderWay;
 
-    /// <summary>What its endpoints share, for the tests that begin a stop and do not end it.</summary>
+    /// <summary>The state shared by the endpoints, exposed for tests that start a stop without completing it.</summary>
     internal ServerContext Server => _server;
 
-    /// <summary>All that were mapped, for the tests.</summary>
+    /// <summary>All mapped routes, exposed for tests.</summary>
     internal IEnumerable<RouteEndpoint> Routes => _app.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>();
 
     internal OpenConnections Connections => _server.Connections;
 
-    /// <summary>Completes when the node stopped by itself: with the bug or the lost disk, or null.</summary>
+    /// <summary>
+    /// Completes when the node has stopped on its own, with the exception from a bug or a disk failure, or with null.
+    /// </summary>
     public Task<Exception?> Ended => _ended.Task;
 
-    /// <summary>Opens the data directory, starts the node and listens.</summary>
+    /// <summary>Opens the data directory, starts the node and begins listening.</summary>
     /// <param name="options">The node's settings.</param>
-    /// <param name="configuration">What they were read from, for its sections <c>Logging</c> and <c>Kestrel</c>.</param>
+    /// <param name="configuration">
+    /// The configuration they were read from, for its <c>Logging</c> and <c>Kestrel</c> sections.
+    /// </param>
     /// <exception cref="NodeStartException">The node cannot start as configured.</exception>
-    /// <exception cref="IOException">The HTTP address cannot be listened at.</exception>
+    /// <exception cref="IOException">The HTTP address cannot be bound.</exception>
     public static async Task<RaftQueueHost> StartAsync(ServerOptions options, IConfiguration configuration)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -72,7 +76,8 @@ public sealed class RaftQueueHost : IAsyncDisposable
         var connections = new OpenConnections(options.HttpLimits.MaxConnections, clock);
         var faktory = new FaktoryListener();
         WebApplication app = WebHosting.Build(options, configuration, connections, faktory);
-        // It takes a tenth of a second, which the node's own start hides. Routes need it, and fail where it does.
+        // Creating the provider takes about 100 ms, so overlap it with the node's startup. The routes need it and surface any
+        // failure.
         _ = Task.Run(app.Services.GetRequiredService<MeterProvider>);
         var ended = new TaskCompletionSource<Exception?>(TaskCreationOptions.RunContinuationsAsynchronously);
         ILogger logger = app.Services.GetRequiredService<ILoggerFactory>().CreateLogger("RaftQueue");
@@ -109,14 +114,15 @@ public sealed class RaftQueueHost : IAsyncDisposable
         }
         catch (SocketException exception)
         {
-            // Kestrel itself has words only for an address that is in use.
+            // Kestrel produces a readable error only for an address that is in use.
             string others = options.Faktory is { } faktory ? $", or Faktory at {faktory.Text}" : "";
             throw new IOException($"Http: cannot listen at {options.Http.Text}{others}: {exception.Message}.", exception);
         }
     }
 
     /// <summary>
-    /// Takes no more connections, answers what waits, hands over leadership, lets what is under way finish, and closes. Idempotent.
+    /// Stops accepting connections, completes waiting requests, transfers leadership, lets requests in flight finish, and closes.
+    /// Idempotent.
     /// </summary>
     public Task StopAsync(string reason)
     {
@@ -144,7 +150,10 @@ public sealed class RaftQueueHost : IAsyncDisposable
         _ended.TrySetResult(why);
     }
 
-    /// <summary>A node that was removed says so for a moment, so that its clients go on to others, and ends.</summary>
+    /// <summary>
+    /// After the node is removed, keeps responding with that error for a short time, so that clients switch to other nodes, and
+    /// then stops.
+    /// </summary>
     private async Task WatchRemovalAsync()
     {
         await Node.RemovalBegan.ConfigureAwait(false);
@@ -155,7 +164,9 @@ public sealed class RaftQueueHost : IAsyncDisposable
         _ended.TrySetResult(null);
     }
 
-    /// <summary>Reads the certificate's files again when they change, and tells in time that it ends: once a day.</summary>
+    /// <summary>
+    /// Reloads the certificate files when they change, and warns once a day when the certificate is about to expire.
+    /// </summary>
     private async Task WatchCertificateAsync(PeerCertificate certificate)
     {
         CancellationToken stopping = _server.Stopping;
@@ -186,7 +197,8 @@ public sealed class RaftQueueHost : IAsyncDisposable
     {
         ServerLog.Stopping(_server.Logger, reason, _server.Options.DrainMs);
         _server.BeginStop();
-        // Both at once: requests that came before the stop are still decided while leadership moves on.
+        // Stop both concurrently, so that requests that arrived before the stop are still decided while leadership is
+        // transferred.
         Task http = _app.StopAsync();
         await Node.StopAsync(TimeSpan.FromMilliseconds(_server.Options.DrainMs)).ConfigureAwait(false);
         await http.ConfigureAwait(false);

@@ -4,13 +4,13 @@ using RaftQueue.Storage;
 
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>A backup becomes the data directory of one node: <c>raftqueue restore</c>.</summary>
+/// <summary>Implements <c>raftqueue restore</c>, which creates one node's data directory from a backup.</summary>
 public static class RaftQueueRestore
 {
-    /// <summary>Restores, and says in one line what, or why not.</summary>
-    /// <param name="file">The backup.</param>
+    /// <summary>Restores a backup and prints one line with the result or the error.</summary>
+    /// <param name="file">The path of the backup.</param>
     /// <param name="args">The node's settings, as for <see cref="RaftQueueServer"/>.</param>
-    /// <returns>The process's exit code: 0 done, 1 failed, 2 wrong settings or a directory that is not empty.</returns>
+    /// <returns>The exit code: 0 on success, 1 on failure, or 2 for invalid settings or a directory that is not empty.</returns>
     public static int Run(string file, string[] args)
     {
         ArgumentNullException.ThrowIfNull(args);
@@ -28,10 +28,10 @@ public static class RaftQueueRestore
 
     private static string Restore(string file, ServerOptions options)
     {
-        if (options.Join) throw new SettingsException("RaftQueue:Join is \"True\"; leave it out, and name all nodes of the new cluster in Members: they begin it together.");
+        if (options.Join) throw new SettingsException("RaftQueue:Join is \"True\"; remove it and list all nodes of the new cluster in Members, because they start the cluster together.");
         string directory = options.DataDirectory;
         bool isEmpty = !Directory.Exists(directory) || Directory.EnumerateFileSystemEntries(directory).All(entry => Path.GetFileName(entry) == "lost+found");
-        if (!isEmpty) throw new NodeStartException($"DataDirectory '{directory}' is not empty; nothing was changed. Move it away, or name another one.");
+        if (!isEmpty) throw new NodeStartException($"DataDirectory '{directory}' is not empty; nothing was changed. Move it aside or choose another directory.");
         using BackupFile backup = BackupFile.Open(file);
         long jobs = BackupRestore.Run(backup, NodeStarting.ToNodeOptions(options), SystemDisk.Create(), new SystemClock(), new SystemRandomSource());
         DateTimeOffset taken = DateTimeOffset.FromUnixTimeMilliseconds(backup.TakenAtMs);

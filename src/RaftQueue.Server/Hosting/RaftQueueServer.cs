@@ -3,13 +3,13 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>One node as a process: <c>raftqueue serve</c>.</summary>
+/// <summary>Implements <c>raftqueue serve</c>, which runs one node as a process.</summary>
 public static class RaftQueueServer
 {
-    /// <summary>It failed, and its next start mends that: see <see cref="NodeFailure"/>.</summary>
+    /// <summary>The exit code for a failure that a restart repairs; see <see cref="NodeFailure"/>.</summary>
     public const int WantsStart = 4;
 
-    /// <summary>Why a node stops, in its log, that is no member any more.</summary>
+    /// <summary>The stop reason that a node logs after it has been removed from the cluster.</summary>
     public const string RemovedReason = "it was removed from the cluster";
 
     private const int Done = 0;
@@ -17,15 +17,15 @@ public static class RaftQueueServer
     private const int WrongUsage = 2;
 
     /// <summary>
-    /// Runs until a signal, <paramref name="stop"/>, or the node's end. Returns the process's exit code: 0 stopped as asked, 1 failed,
-    /// 2 a wrong setting, a data directory that is not this node's, or a node that runs already, with one line on standard error;
-    /// <see cref="WantsStart"/>.
+    /// Runs until a signal arrives, <paramref name="stop"/> is canceled or the node stops. Returns the exit code: 0 after a
+    /// requested stop, 1 on failure, <see cref="WantsStart"/> if a restart is needed, or 2 for an invalid setting, another node's
+    /// data directory or a node that is already running. Errors are printed as one line on standard error.
     /// </summary>
     /// <param name="args"><c>--config FILE</c> and settings (<c>--RaftQueue:NodeId=2</c>).</param>
     public static async Task<int> RunAsync(string[] args, CancellationToken stop)
     {
         ArgumentNullException.ThrowIfNull(args);
-        // Before the node starts: a signal that comes while it does is as good as a later one.
+        // Register before the node starts, so that a signal during startup is handled like any other.
         using var asked = new StopRequest(stop);
         try
         {
@@ -50,15 +50,15 @@ public static class RaftQueueServer
         if (!asked.IsCompleted && await host.Ended.ConfigureAwait(false) is { } why)
         {
             if (why is NodeStartException) return await EndAsync(WrongUsage, why.Message).ConfigureAwait(false);
-            // Nothing of this process may answer any more, and a loop that is stuck would hold up an orderly end.
-            return await EndAsync(NodeFailure.IsMendedByStart(why) ? WantsStart : Failed, $"the node failed and stops: {why.Message}").ConfigureAwait(false);
+            // Exit without a graceful stop. This process must not serve any more requests, and a stuck loop would block the stop.
+            return await EndAsync(NodeFailure.IsMendedByStart(why) ? WantsStart : Failed, $"the node failed and is stopping: {why.Message}").ConfigureAwait(false);
         }
 
         await host.StopAsync(asked.IsCompleted ? await asked.ConfigureAwait(false) : RemovedReason).ConfigureAwait(false);
         return Done;
     }
 
-    /// <summary>Says in one line why the process ends with this exit code.</summary>
+    /// <summary>Prints the reason for exiting as one line and returns the exit code.</summary>
     private static async Task<int> EndAsync(int exitCode, string why)
     {
         await Console.Error.WriteLineAsync($"raftqueue: {why.ReplaceLineEndings(" ")}").ConfigureAwait(false);

@@ -7,7 +7,9 @@ using RaftQueue.Transport;
 
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>One node's settings, validated. Each property with a range is a setting of its name.</summary>
+/// <summary>
+/// The validated settings of one node. Each property with a range attribute is bound to the setting of the same name.
+/// </summary>
 public sealed record ServerOptions
 {
     public required string ClusterId { get; init; }
@@ -16,40 +18,45 @@ public sealed record ServerOptions
 
     public required string DataDirectory { get; init; }
 
-    /// <summary>Where HTTP is listened for; any address for <c>*</c>.</summary>
+    /// <summary>The HTTP listen address. <c>*</c> means all addresses.</summary>
     public required HttpAddress Http { get; init; }
 
-    /// <summary>Where clients of Faktory are listened for, with TLS where HTTP is; null: nowhere.</summary>
+    /// <summary>The Faktory listen address, or null if Faktory is disabled. It uses TLS if HTTP does.</summary>
     public HttpAddress? Faktory { get; init; }
 
-    /// <summary>Made of <see cref="AdminToken"/>; null: clients of Faktory need none.</summary>
+    /// <summary>Derived from <see cref="AdminToken"/>. Null if Faktory clients need no password.</summary>
     public FaktoryPassword? FaktoryPassword { get; init; }
 
-    /// <summary>Where peers are listened for, <c>host:port</c>.</summary>
+    /// <summary>The peer listen address, as <c>host:port</c>.</summary>
     public required string Peer { get; init; }
 
-    /// <summary>Null: nodes speak in clear text with each other.</summary>
+    /// <summary>Null if traffic between nodes is unencrypted.</summary>
     public PeerCertificate? PeerTls { get; init; }
 
-    /// <summary>Null: without <see cref="PeerTls"/> whoever reaches <see cref="Peer"/> may say that it is a node.</summary>
+    /// <summary>
+    /// If this and <see cref="PeerTls"/> are both null, any client that can reach <see cref="Peer"/> can claim to be a node.
+    /// </summary>
     public ClusterSecret? ClusterSecret { get; init; }
 
-    /// <summary>Null: nobody needs a token.</summary>
+    /// <summary>Null if no token is required.</summary>
     public AdminToken? AdminToken { get; init; }
 
-    /// <summary>Others than this machine may ask without a token.</summary>
+    /// <summary>Whether clients on other machines may connect without a token.</summary>
     public bool AllowAnonymous { get; init; }
 
-    /// <summary>Other names of this node, as of a load balancer: see <see cref="HostNames"/>.</summary>
+    /// <summary>Additional host names for this node, such as a load balancer's; see <see cref="HostNames"/>.</summary>
     public IReadOnlyList<string> AllowedHosts { get; init; } = [];
 
-    /// <summary>Whose <c>X-Forwarded-Host</c> and <c>X-Forwarded-Proto</c> count.</summary>
+    /// <summary>The proxies whose <c>X-Forwarded-Host</c> and <c>X-Forwarded-Proto</c> headers are trusted.</summary>
     public IReadOnlyList<IPNetwork> TrustedProxies { get; init; } = [];
 
-    /// <summary>Counts only for the first start of a new data directory.</summary>
+    /// <summary>The initial members, which apply only to the first start with a new data directory.</summary>
     public required IReadOnlyList<MemberSetting> Members { get; init; }
 
-    /// <summary>This node is new to a cluster that runs: it waits until it is added. Members are those of the cluster, with or without this one.</summary>
+    /// <summary>
+    /// Whether this node joins a running cluster and waits to be added. Members then lists that cluster's nodes, with or without
+    /// this one.
+    /// </summary>
     public bool Join { get; init; }
 
     [Range(1, 256)]
@@ -59,22 +66,22 @@ public sealed record ServerOptions
 
     public int ElectionTimeoutMs { get; init; } = 300;
 
-    /// <summary>A reply means received by a majority, not yet on its disks.</summary>
+    /// <summary>Whether a write is acknowledged once a majority has received it, before it is on their disks.</summary>
     public bool QuorumMemory { get; init; }
 
-    /// <summary>Memory for pages of the state; the others are on disk.</summary>
+    /// <summary>The memory for state pages. Pages that do not fit stay on disk.</summary>
     [Range(16, 1 << 24)]
     public int MemoryBudgetMiB { get; init; } = 1024;
 
-    /// <summary>How large the state of one shard may become, in memory and on disk, before new work is refused.</summary>
+    /// <summary>The size of one shard's state, in memory and on disk, above which new work is rejected.</summary>
     [Range(16, 61_440)]
     public int MaxStateMiB { get; init; } = 32_768;
 
-    /// <summary>How long a request waits for a leader before 503.</summary>
+    /// <summary>How long a request waits for a leader before it fails with 503.</summary>
     [Range(0, 600_000)]
     public int LeaderWaitMs { get; init; } = 3000;
 
-    /// <summary>When an undecided write is answered 504.</summary>
+    /// <summary>How long a write may stay undecided before it fails with 504.</summary>
     [Range(100, 600_000)]
     public int RequestTimeoutMs { get; init; } = 10_000;
 
@@ -84,7 +91,7 @@ public sealed record ServerOptions
     [Range(1, 65_536)]
     public int MaxPendingMiB { get; init; } = 24;
 
-    /// <summary>How long a stop waits for what is under way.</summary>
+    /// <summary>How long a stop waits for requests in flight.</summary>
     [Range(0, 600_000)]
     public int DrainMs { get; init; } = 5000;
 
@@ -92,8 +99,8 @@ public sealed record ServerOptions
 
     public RequestLimits Limits { get; init; } = new();
 
-    // The leader writes these into the log when its own differ from what stands there.
-    // The window also deduplicates messages between shards, so it must outlast an election and the pause of a backup.
+    // The leader writes the following settings to the log if they differ from the replicated ones. The idempotency window also
+    // deduplicates messages between shards, so it must outlast an election and a backup's delivery pause.
     [Range(Jobs.JobLimits.LeastIdempotencyMs, RequestLimits.MaxDurationMs)]
     public long IdempotencyWindowMs { get; init; } = 3_600_000;
 

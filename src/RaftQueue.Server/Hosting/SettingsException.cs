@@ -1,4 +1,7 @@
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>A wrong or unknown setting. The message is one line: the setting, what it was, what it may be. Exit code 2.</summary>
+/// <summary>
+/// Thrown for an invalid or unknown setting, which leads to exit code 2. The message is one line with the setting, its value and
+/// the allowed values.
+/// </summary>
 internal sealed class SettingsException(string message, Exception? innerException = null) : Exception(message, innerException);

@@ -13,18 +13,18 @@ namespace RaftQueue.Server.Hosting;
 /// <summary>Turns configuration into validated <see cref="ServerOptions"/>.</summary>
 internal static class SettingsReader
 {
-    /// <summary>The one section that is read.</summary>
+    /// <summary>The name of the configuration section that is read.</summary>
     public const string SectionName = "RaftQueue";
 
     private const string MembersRule = "a list of { Id, Peer, Http }";
     internal const string HttpRule = "http://HOST:PORT or https://HOST:PORT";
     internal const string PeerRule = "HOST:PORT, such as 127.0.0.1:9090";
-    private const string NameRule = "1 to 128 of A-Z, a-z, 0-9 and . _ : -";
+    private const string NameRule = "1 to 128 characters from A-Z, a-z, 0-9 and . _ : -";
     private static readonly string[] TopLevel = [SectionName, "Logging", Certificate.SectionName];
 
-    /// <param name="configuration">With a section of that name.</param>
-    /// <param name="listens">False where no address will be listened at: then it does not matter who could reach it.</param>
-    /// <exception cref="SettingsException">A setting is wrong, missing or unknown.</exception>
+    /// <param name="configuration">The configuration, which must contain the section.</param>
+    /// <param name="listens">False if no address will be bound, which skips the access control checks.</param>
+    /// <exception cref="SettingsException">A setting is invalid, missing or unknown.</exception>
     public static ServerOptions Read(IConfiguration configuration, bool listens = true)
     {
         var settings = new SettingsSection(configuration.GetSection(SectionName));
@@ -62,13 +62,13 @@ internal static class SettingsReader
         return options;
     }
 
-    /// <summary>Refuses top-level sections of the settings file and the command line that mean nothing.</summary>
+    /// <summary>Rejects unknown top-level sections in the settings file or on the command line.</summary>
     public static void RefuseUnknownSections(IConfiguration configuration, string where)
     {
         foreach (IConfigurationSection section in configuration.GetChildren())
         {
             if (TopLevel.Contains(section.Key, StringComparer.OrdinalIgnoreCase)) continue;
-            throw new SettingsException($"{section.Key}{SettingsSection.Shown(section)} in {where} is not a setting; there may be {string.Join(", ", TopLevel)}.");
+            throw new SettingsException($"{section.Key}{SettingsSection.Shown(section)} in {where} is not a setting; the valid sections are {string.Join(", ", TopLevel)}.");
         }
     }
 
@@ -78,7 +78,7 @@ internal static class SettingsReader
         return HttpAddress.TryParse(settings.Text("Http", Rule, text => HttpAddress.TryParse(text) is not null))!;
     }
 
-    /// <summary>Null: not set. With TLS where HTTP has it.</summary>
+    /// <summary>Returns the Faktory address, which uses TLS if HTTP does, or null if it is not set.</summary>
     private static HttpAddress? ReadFaktory(SettingsSection settings, HttpAddress http)
     {
         const string Rule = "ADDRESS:PORT with an IP address, localhost or * (any), such as 127.0.0.1:7419";
@@ -91,16 +91,16 @@ internal static class SettingsReader
 
     private static ClusterSecret? ReadClusterSecret(SettingsSection settings)
     {
-        const string Rule = "16 characters or more, such as 'openssl rand -hex 32' makes, and the same on all nodes";
+        const string Rule = "16 characters or more, such as the output of 'openssl rand -hex 32', and the same on all nodes";
         string? secret = settings.Secret("ClusterSecret", Rule, static text => text.Length >= 16);
         string? previous = settings.Secret("PreviousClusterSecret", Rule, static text => text.Length >= 16);
         if (secret is not null) return new ClusterSecret(secret, previous);
-        return previous is null ? null : throw new SettingsException($"{settings.PathOf("ClusterSecret")} is missing, which {settings.PathOf("PreviousClusterSecret")} was replaced by.");
+        return previous is null ? null : throw new SettingsException($"{settings.PathOf("ClusterSecret")} is missing; it is required if {settings.PathOf("PreviousClusterSecret")} is set.");
     }
 
     private static string[] ReadAllowedHosts(SettingsSection settings)
     {
-        const string Rule = "names with commas between them, such as queue.example.org, *.example.org; or * for all";
+        const string Rule = "comma-separated host names, such as queue.example.org, *.example.org; or * for all";
         return Hosts(settings.Text("AllowedHosts", Rule, text => Hosts(text).All(IsHost), absent: ""));
 
         static string[] Hosts(string text) => text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
@@ -110,11 +110,11 @@ internal static class SettingsReader
 
     private static List<IPNetwork> ReadProxies(SettingsSection settings)
     {
-        const string Rule = "IP addresses or networks with commas between them, such as 10.0.0.5, 10.1.0.0/16";
+        const string Rule = "comma-separated IP addresses or networks, such as 10.0.0.5, 10.1.0.0/16";
         return Networks(settings.Text("TrustedProxies", Rule, text => Networks(text) is not null, absent: ""))!;
     }
 
-    /// <summary>Null when one of them is none.</summary>
+    /// <summary>Returns null if any entry is invalid.</summary>
     private static List<IPNetwork>? Networks(string text)
     {
         var networks = new List<IPNetwork>();
@@ -149,7 +149,7 @@ internal static class SettingsReader
         return members;
     }
 
-    /// <summary>An address that others can reach needs something that tells who they are.</summary>
+    /// <summary>Requires authentication on every address that other machines can reach.</summary>
     private static void CheckWhoMayCome(SettingsSection settings, ServerOptions options)
     {
         CheckWhoMayCome(settings, options, "Http", options.Http, "http://127.0.0.1:8080");
@@ -158,8 +158,8 @@ internal static class SettingsReader
         if (!IsLoopback(options.Peer) && options.ClusterSecret is null && options.PeerTls is null)
         {
             throw new SettingsException(
-                $"{settings.PathOf("Peer")} is \"{options.Peer}\", where others can pretend to be a node; "
-                + $"set {settings.PathOf("ClusterSecret")} to a secret, the same on all nodes, or {settings.PathOf("PeerTls")} to certificates, "
+                $"{settings.PathOf("Peer")} is \"{options.Peer}\", where others can impersonate a node; "
+                + $"set {settings.PathOf("ClusterSecret")} to the same secret on all nodes, or configure certificates in {settings.PathOf("PeerTls")}, "
                 + "or use a loopback address such as 127.0.0.1:9090.");
         }
     }
@@ -169,7 +169,7 @@ internal static class SettingsReader
         if (address.IsLoopback || options.AdminToken is not null || options.AllowAnonymous) return;
         throw new SettingsException(
             $"{settings.PathOf(name)} is \"{address.Text}\", which others can reach without a token; "
-            + $"set {settings.PathOf("AdminToken")} to a secret, or {settings.PathOf("AllowAnonymous")} to true if everybody may do everything, "
+            + $"set {settings.PathOf("AdminToken")} to a secret, or {settings.PathOf("AllowAnonymous")} to true to give every client full access, "
             + $"or use a loopback address such as {example}.");
     }
 
@@ -192,7 +192,7 @@ internal static class SettingsReader
             MemberSetting? other = options.Members.Take(i).FirstOrDefault(m => m.Id == member.Id || m.Peer == member.Peer);
             if (other is null) continue;
             string which = other.Id == member.Id ? $"Id is \"{member.Id}\"" : $"Peer is \"{member.Peer}\"";
-            throw new SettingsException($"{settings.PathOf($"Members:{i}")}:{which}, as another member's; each must be different.");
+            throw new SettingsException($"{settings.PathOf($"Members:{i}")}:{which}, the same as another member's; each must be unique.");
         }
 
         if (options.Join && options.Members.All(member => member.Id == options.NodeId))

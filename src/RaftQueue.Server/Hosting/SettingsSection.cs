@@ -6,14 +6,14 @@ using Microsoft.Extensions.Configuration;
 namespace RaftQueue.Server.Hosting;
 
 /// <summary>
-/// Reads one section of the configuration, each setting by its name, and in the end refuses what nobody asked for. All
-/// methods throw <see cref="SettingsException"/>.
+/// Reads the settings of one configuration section by name, and finally rejects those that were never read. All methods throw
+/// <see cref="SettingsException"/> for invalid input.
 /// </summary>
 internal sealed class SettingsSection(IConfigurationSection section)
 {
     private readonly SortedSet<string> _known = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>The whole name of a setting, as on the command line.</summary>
+    /// <summary>Returns the full path of a setting, as used on the command line.</summary>
     public string PathOf(string name) => $"{section.Path}:{name}";
 
     public bool Has(string name) => Find(name) is { } found && (found.Value is not null || found.GetChildren().Any());
@@ -25,11 +25,11 @@ internal sealed class SettingsSection(IConfigurationSection section)
         return isValid(value) ? value : throw Wrong(name, value, mayBe);
     }
 
-    /// <summary>A text that no error shows; null when it is absent.</summary>
+    /// <summary>Reads a string that is never included in error messages. Returns null if it is absent.</summary>
     public string? Secret(string name, string mayBe, Predicate<string> isValid)
     {
         string? value = Scalar(name, mayBe);
-        return value is null || isValid(value) ? value : throw new SettingsException($"{PathOf(name)} has a wrong value, which is not shown; it must be {mayBe}.");
+        return value is null || isValid(value) ? value : throw new SettingsException($"{PathOf(name)} has an invalid value, which is not shown; it must be {mayBe}.");
     }
 
     public int Integer(string name, int min, int max, int? absent = null) => (int)Long(name, min, max, absent);
@@ -43,7 +43,10 @@ internal sealed class SettingsSection(IConfigurationSection section)
         return isNumber && number >= min && number <= max ? number : throw Wrong(name, value, mayBe);
     }
 
-    /// <summary>Sets each property that has a <see cref="RangeAttribute"/> by the setting of its name; its value before is the default.</summary>
+    /// <summary>
+    /// Sets each property that has a <see cref="RangeAttribute"/> from the setting of the same name. The property's current value
+    /// is the default.
+    /// </summary>
     public T Fill<T>(T options)
         where T : notnull
     {
@@ -59,7 +62,7 @@ internal sealed class SettingsSection(IConfigurationSection section)
         static long ToLong(object? number) => Convert.ToInt64(number, CultureInfo.InvariantCulture);
     }
 
-    /// <summary>As <see cref="Fill"/>, of a section that has nothing else.</summary>
+    /// <summary>Like <see cref="Fill"/>, but also rejects any other setting in the section.</summary>
     public T FillAll<T>(T options)
         where T : notnull
     {
@@ -75,16 +78,16 @@ internal sealed class SettingsSection(IConfigurationSection section)
         return bool.TryParse(value, out bool truth) ? truth : throw Wrong(name, value, "true or false");
     }
 
-    /// <summary>A section below; its settings are read from what is returned.</summary>
+    /// <summary>Returns a reader for a subsection.</summary>
     public SettingsSection Section(string name)
     {
         _known.Add(name);
         IConfigurationSection child = section.GetSection(name);
-        if (child.Value is { Length: > 0 } value) throw Wrong(name, value, "a section with settings of its own");
+        if (child.Value is { Length: > 0 } value) throw Wrong(name, value, "a section with nested settings");
         return new SettingsSection(child);
     }
 
-    /// <summary>The elements of an array, in order.</summary>
+    /// <summary>Returns the elements of an array, in order.</summary>
     public IReadOnlyList<SettingsSection> Items(string name, string mayBe)
     {
         _known.Add(name);
@@ -100,26 +103,29 @@ internal sealed class SettingsSection(IConfigurationSection section)
         return [.. items.OrderBy(item => int.Parse(item.Key, CultureInfo.InvariantCulture)).Select(item => new SettingsSection(item))];
     }
 
-    /// <summary>Settings that something else reads.</summary>
+    /// <summary>Marks settings as known because another component reads them.</summary>
     public void Allow(params ReadOnlySpan<string> names)
     {
         foreach (string name in names) _known.Add(name);
     }
 
-    /// <summary>After the last setting was read: names what else stands here.</summary>
+    /// <summary>Rejects any setting that was not read. Call this after the last setting.</summary>
     public void RefuseUnknown()
     {
         foreach (IConfigurationSection child in section.GetChildren())
         {
             if (_known.Contains(child.Key)) continue;
-            throw new SettingsException($"{child.Path}{Shown(child)} is not a setting; {section.Path} may have {string.Join(", ", _known)}.");
+            throw new SettingsException($"{child.Path}{Shown(child)} is not a setting; the valid settings in {section.Path} are {string.Join(", ", _known)}.");
         }
     }
 
-    /// <summary>The value of a setting that nobody reads, for an error.</summary>
+    /// <summary>Formats the value of an unknown setting for an error message, unless it may be a secret.</summary>
     public static string Shown(IConfigurationSection setting) => setting.Value is { } value && !IsSecret(setting.Path) ? $" (\"{value}\")" : "";
 
-    /// <summary>Whether it may be the name of a token or a password, which no error shows, also where it stands in a wrong place.</summary>
+    /// <summary>
+    /// Returns whether a name suggests a token, password or secret. Errors never show such a value, even if the setting is
+    /// misplaced.
+    /// </summary>
     public static bool IsSecret(string name) =>
         name.Contains("Token", StringComparison.OrdinalIgnoreCase) || name.Contains("Password", StringComparison.OrdinalIgnoreCase)
         || name.Contains("Secret", StringComparison.OrdinalIgnoreCase);

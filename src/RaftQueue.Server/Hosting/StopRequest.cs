@@ -3,9 +3,9 @@ using System.Runtime.InteropServices;
 namespace RaftQueue.Server.Hosting;
 
 /// <summary>
-/// Who asks this process to stop: SIGTERM, SIGINT or the program around it. The first signal is held back, whatever asked before it,
-/// because a terminal sends SIGINT to a whole group of processes of which one may already have asked the others. The second signal
-/// ends the process at once.
+/// A request to stop this process, from SIGTERM, SIGINT or the hosting program. The first signal is always intercepted, even if a
+/// stop was already requested, because a terminal sends SIGINT to a whole process group in which one process may already have
+/// asked the others to stop. A second signal terminates the process immediately.
 /// </summary>
 internal sealed class StopRequest : IDisposable
 {
@@ -22,7 +22,7 @@ internal sealed class StopRequest : IDisposable
         _cancelled = stop.Register(() => _reason.TrySetResult("asked to"));
     }
 
-    /// <summary>Completes with who asked first.</summary>
+    /// <summary>Completes with the source of the first request.</summary>
     public Task<string> Reason => _reason.Task;
 
     public void Dispose()

@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>The machine's clocks.</summary>
+/// <summary>The system's monotonic and wall clocks.</summary>
 public sealed class SystemClock : IClock
 {
     public long MonotonicMicroseconds =>

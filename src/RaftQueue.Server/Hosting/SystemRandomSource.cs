@@ -4,7 +4,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>The machine's randomness. Safe from any thread.</summary>
+/// <summary>The system's cryptographic random number generator. Thread-safe.</summary>
 public sealed class SystemRandomSource : IRandomSource
 {
     public ulong NextUInt64()

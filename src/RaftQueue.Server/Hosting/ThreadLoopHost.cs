@@ -2,11 +2,11 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>Runs each loop on a thread of its own. Safe from any thread.</summary>
-/// <param name="clock">What the loops' next times are measured by.</param>
+/// <summary>Runs each loop on a dedicated thread. Thread-safe.</summary>
+/// <param name="clock">The clock for the loops' deadlines.</param>
 /// <param name="failed">
-/// Called once, on the thread that ran the loop, with its name and what left its body; that loop runs no more. Must stop the process: a node
-/// that is wrong about itself or has lost its disk may not go on.
+/// Called once, on the loop's thread, with the loop's name and the exception from its body. The loop does not run again. The
+/// callback must stop the process, because a node with inconsistent state or a failed disk must not continue.
 /// </param>
 public sealed class ThreadLoopHost(IClock clock, Action<string, Exception> failed) : ILoopHost
 {

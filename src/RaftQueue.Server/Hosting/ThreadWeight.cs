@@ -5,14 +5,14 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Server.Hosting;
 
 /// <summary>
-/// How much of a processor a thread gets while others want it too. Linux keeps that for each thread; the runtime's own
-/// <see cref="Thread.Priority"/> changes nothing there.
+/// Adjusts a thread's share of the CPU under contention. Linux tracks the nice value per thread, and
+/// <see cref="Thread.Priority"/> has no effect there.
 /// </summary>
 internal static partial class ThreadWeight
 {
     private const int OneThird = 5; // each step is a factor of 1.25
 
-    /// <summary>From now on the calling thread gets a third of what it got.</summary>
+    /// <summary>Reduces the calling thread's CPU share to a third.</summary>
     public static void Lower()
     {
         if (Platform.IsLinux) _ = Nice(OneThird);

@@ -24,14 +24,14 @@ internal static class WebHosting
 
     private const int MaxHeaders = 100;
 
-    /// <summary>Builds everything but the routes, which need the node.</summary>
+    /// <summary>Builds everything except the routes, which need the node.</summary>
     public static WebApplication Build(ServerOptions options, IConfiguration configuration, OpenConnections connections, FaktoryListener faktory)
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "RaftQueue.Server" });
         IConfigurationSection logging = configuration.GetSection("Logging");
         if (logging.Exists()) builder.Logging.AddConfiguration(logging);
         else builder.Logging.AddFilter("Microsoft", LogLevel.Warning);
-        // Before the console is added, so that Logging:Console in the settings goes before it.
+        // Configure this before adding the console, so that the Logging:Console settings override it.
         builder.Services.Configure<SimpleConsoleFormatterOptions>(console =>
         {
             console.SingleLine = true;
@@ -40,18 +40,19 @@ internal static class WebHosting
             console.ColorBehavior = LoggerColorBehavior.Disabled;
         });
         builder.Logging.AddConsole();
-        // What it logs of each request is made from headers by the thousand, for nobody.
+        // This category builds unused log data from the headers of every request.
         builder.Logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None);
         builder.Services.AddRoutingCore();
         builder.Services.AddSingleton(services => Metrics.Collect(options, services.GetRequiredService<IMeterFactory>()));
         builder.Services.AddSingleton<IHostLifetime, CallersLifetime>();
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromMilliseconds(options.DrainMs + 1000));
         builder.WebHost.UseKestrelCore();
-        // From the socket to the handler and back on one thread: no code on that way blocks, each hop to another costs a wake.
+        // Handle each request on the socket's thread. No code on that path blocks, and every thread hop costs a wakeup.
         builder.WebHost.UseSockets(static sockets =>
         {
             sockets.UnsafePreferInlineScheduling = true;
-            sockets.WaitForDataBeforeAllocatingBuffer = false; // one system call less a request, for 4 KiB an idle connection
+            // saves one system call per request at 4 KiB per idle connection
+            sockets.WaitForDataBeforeAllocatingBuffer = false;
         });
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
@@ -91,7 +92,7 @@ internal static class WebHosting
     private static ForwardedHeadersOptions ForwardedBy(IReadOnlyList<System.Net.IPNetwork> proxies)
     {
         var options = new ForwardedHeadersOptions { ForwardedHeaders = ForwardedHeaders.XForwardedHost | ForwardedHeaders.XForwardedProto };
-        options.KnownProxies.Clear(); // this machine is only trusted when it is named
+        options.KnownProxies.Clear(); // trust loopback only if it is configured
         options.KnownIPNetworks.Clear();
         foreach (System.Net.IPNetwork proxy in proxies) options.KnownIPNetworks.Add(proxy);
         return options;
@@ -106,7 +107,7 @@ internal static class WebHosting
         kestrel.Limits.MaxRequestLineSize = MaxRequestLineBytes;
         kestrel.Limits.MaxRequestHeadersTotalSize = MaxHeadBytes;
         kestrel.Limits.MaxRequestHeaderCount = MaxHeaders;
-        kestrel.Limits.MaxRequestBodySize = null; // the endpoints check it, with an answer that says so
+        kestrel.Limits.MaxRequestBodySize = null; // the endpoints enforce this limit and return a descriptive error
         kestrel.Limits.MinRequestBodyDataRate =
             new MinDataRate(limits.MinBodyBytesPerSecond, TimeSpan.FromMilliseconds(limits.BodyGraceMs));
         kestrel.Limits.KeepAliveTimeout = TimeSpan.FromMilliseconds(limits.KeepAliveMs);
@@ -118,10 +119,9 @@ internal static class WebHosting
         });
     }
 
-    /// <param name="kestrel">Listens.</param>
-    /// <param name="address">Where.</param>
-    /// <param name="configuration">Names the certificate.</param>
-    /// <param name="instead">Serves connections that speak no HTTP.</param>
+    /// <summary>Adds a listen address.</summary>
+    /// <param name="configuration">Provides the certificate.</param>
+    /// <param name="instead">The handler for connections that do not use HTTP.</param>
     private static void Listen(KestrelServerOptions kestrel, HttpAddress address, IConfiguration configuration, ConnectionDelegate? instead = null)
     {
         if (address.Address is null && address.Port != 0) kestrel.ListenLocalhost(address.Port, Configure);
@@ -134,7 +134,7 @@ internal static class WebHosting
         }
     }
 
-    /// <summary>Whoever starts the host stops it; it listens for no signals of its own.</summary>
+    /// <summary>A host lifetime that does not listen for signals. The caller that starts the host also stops it.</summary>
     private sealed class CallersLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

@@ -5,11 +5,11 @@ using Microsoft.Extensions.Primitives;
 
 namespace RaftQueue.Server.Http;
 
-/// <summary>The token that may do everything. Only its hash is kept, so that no log and no dump shows it.</summary>
+/// <summary>The token that grants full access. Only its hash is kept, so that it cannot appear in logs or dumps.</summary>
 public sealed class AdminToken
 {
-    /// <summary>What may be one: any text that fits into an Authorization header (RFC 6750) and is not guessed.</summary>
-    public const string Rule = "16 to 512 of A-Z a-z 0-9 . _ ~ + / = -, such as 'openssl rand -hex 32' makes";
+    /// <summary>Describes a valid token: text that fits in an Authorization header (RFC 6750) and is too long to guess.</summary>
+    public const string Rule = "16 to 512 of the characters A-Z a-z 0-9 . _ ~ + / = -, such as the output of 'openssl rand -hex 32'";
 
     private const string Scheme = "Bearer ";
 
@@ -20,14 +20,19 @@ public sealed class AdminToken
     public static bool IsValid(string text) =>
         text.Length is >= 16 and <= 512 && text.All(static letter => char.IsAsciiLetterOrDigit(letter) || "._~+/=-".Contains(letter));
 
-    /// <summary>Whether a request with these Authorization headers brings it. Takes as long for every wrong token of one length.</summary>
+    /// <summary>
+    /// Returns whether the Authorization header carries this token. The time taken is the same for all wrong tokens of a given
+    /// length.
+    /// </summary>
     public bool IsIn(StringValues authorization)
     {
         if (authorization.Count != 1 || authorization[0] is not { } text || !text.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)) return false;
         return Is(text.AsSpan(Scheme.Length).Trim(' '));
     }
 
-    /// <summary>Whether this is it. Takes as long for every wrong token of one length.</summary>
+    /// <summary>
+    /// Returns whether the text is this token. The time taken is the same for all wrong tokens of a given length.
+    /// </summary>
     public bool Is(ReadOnlySpan<char> text)
     {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
@@ -35,7 +40,7 @@ public sealed class AdminToken
         return CryptographicOperations.FixedTimeEquals(hash, _hash);
     }
 
-    /// <summary>A key that can be made only with the token.</summary>
+    /// <summary>Derives a key from the token for the given purpose.</summary>
     internal byte[] DeriveKey(string purpose) => HMACSHA256.HashData(_hash, Encoding.UTF8.GetBytes(purpose));
 
     private static void Hash(ReadOnlySpan<char> text, Span<byte> hash) => SHA256.HashData(MemoryMarshal.AsBytes(text), hash);

@@ -7,8 +7,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Server.Http;
 
 /// <summary>
-/// What a browser keeps once the token was typed in: a cookie with the session's end and an HMAC-SHA256 over it, by a key that is made of the token. It does
-/// not tell the token, scripts cannot read it, and every node that has the same token takes it.
+/// A browser's session after the token has been entered: a cookie with the expiry time and an HMAC-SHA256 of it, keyed with a key
+/// derived from the token. The cookie does not reveal the token, is not readable by scripts, and is accepted by every node that
+/// has the same token.
 /// </summary>
 internal sealed class BrowserSession(AdminToken token, IClock clock)
 {
@@ -16,7 +17,9 @@ internal sealed class BrowserSession(AdminToken token, IClock clock)
 
     private readonly byte[] _key = token.DeriveKey("browser session");
 
-    /// <summary>Cookies belong to a host, whatever the port: clusters with different tokens on one machine have different names.</summary>
+    /// <summary>
+    /// Cookies are shared by all ports of a host, so the name depends on the token to keep clusters on one machine apart.
+    /// </summary>
     private readonly string _cookie = $"raftqueue-{Convert.ToHexStringLower(token.DeriveKey("name of the cookie").AsSpan(0, 4))}";
 
     public void Begin(HttpContext http)

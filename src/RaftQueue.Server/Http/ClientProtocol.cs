@@ -3,12 +3,12 @@ using RaftQueue.Server.Contracts;
 
 namespace RaftQueue.Server.Http;
 
-/// <summary>How one kind of client shows its token, and is told what is wrong.</summary>
-/// <param name="HasToken">Whether a request brings the cluster's token, or was sent by a page that has a session.</param>
-/// <param name="RefuseAsync">Answers with a problem.</param>
+/// <summary>Defines how one kind of client authenticates and receives errors.</summary>
+/// <param name="HasToken">Returns whether a request carries the cluster's token or a valid browser session.</param>
+/// <param name="RefuseAsync">Responds with a problem.</param>
 internal sealed record ClientProtocol(Func<HttpRequest, AdminToken, BrowserSession, bool> HasToken, Func<HttpContext, Problem, Task> RefuseAsync)
 {
-    /// <summary>That of the HTTP API.</summary>
+    /// <summary>The protocol of the HTTP API.</summary>
     public static readonly ClientProtocol Api = new(
         static (request, token, sessions) => token.IsIn(request.Headers.Authorization) || sessions.IsIn(request),
         static (http, problem) =>

@@ -7,35 +7,39 @@ using RaftQueue.Server.Contracts;
 
 namespace RaftQueue.Server.Http;
 
-/// <summary>Whether a command's request has a body.</summary>
+/// <summary>The kind of body that a command's request has.</summary>
 internal enum BodyKind
 {
-    /// <summary>None is read. Requests with a body have no query parameters; of these, parsing has to check them.</summary>
+    /// <summary>
+    /// No body is read. Query parameters are otherwise rejected when the body is read, so the parser must check them itself.
+    /// </summary>
     None,
 
-    /// <summary>None, or <c>{}</c>.</summary>
+    /// <summary>No body, or <c>{}</c>.</summary>
     NoFields,
     Json,
 }
 
 /// <summary>
-/// Reads a request, whose body is in the scratch buffers, into a command in <see cref="RequestScratch.Command"/>. Null when nothing is wrong.
+/// Parses a request, whose body is in the scratch buffers, into a command in <see cref="RequestScratch.Command"/>. Returns null
+/// on success.
 /// </summary>
-/// <param name="context">The request.</param>
-/// <param name="key">Its idempotency key.</param>
-/// <param name="shard">Where the command goes.</param>
-/// <param name="request">What the reply needs to know of the request.</param>
+/// <param name="key">The request's idempotency key.</param>
+/// <param name="shard">The shard that receives the command.</param>
+/// <param name="request">The request data that is needed to write the response.</param>
 internal delegate Problem? ParseCommand<TRequest>(RequestContext context, IdempotencyKey? key, out ShardId shard, out TRequest request);
 
-/// <summary>The one way of a command for one shard: parse the request, submit the command to the log, write what became of it.</summary>
+/// <summary>
+/// The common pipeline for a single-shard command: parse the request, submit the command to the log, and write the outcome.
+/// </summary>
 internal sealed record CommandEndpoint<TRequest>(CommandType Command, BodyKind Body)
 {
     public required ParseCommand<TRequest> Parse { get; init; }
 
-    /// <summary>Writes the reply to a command that was carried out.</summary>
+    /// <summary>Writes the response for a command that succeeded.</summary>
     public required Func<RequestContext, TRequest, CommandOutcome, Task<Problem?>> Write { get; init; }
 
-    /// <summary>What to answer to a command that was decided and refused.</summary>
+    /// <summary>Returns the problem for an applied command that was rejected, or null if it succeeded.</summary>
     public Func<TRequest, CommandOutcome, Problem?> Refusal { get; init; } = static (_, outcome) => Outcomes.Refused(outcome.Code);
 
     public RequestDelegate For(ServerContext server) => server.Handle(Command.IsFinishing() ? WorkLane.Finishing : WorkLane.NewWork, RunAsync);

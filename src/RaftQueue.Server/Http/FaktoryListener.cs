@@ -7,13 +7,13 @@ using RaftQueue.Server.Observability;
 
 namespace RaftQueue.Server.Http;
 
-/// <summary>Serves what comes to the address of the setting <c>Faktory</c>.</summary>
+/// <summary>Serves the connections to the address in the <c>Faktory</c> setting.</summary>
 internal sealed class FaktoryListener : IDisposable
 {
     private ServerContext? _server;
     private FaktoryDoor? _door;
 
-    /// <summary>Makes it ready, before anything is listened at.</summary>
+    /// <summary>Initializes the listener. Must be called before any address is bound.</summary>
     public void Open(ServerContext server)
     {
         RequestLimits limits = server.Limits;

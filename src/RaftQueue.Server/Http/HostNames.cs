@@ -8,8 +8,9 @@ using RaftQueue.Server.Hosting;
 namespace RaftQueue.Server.Http;
 
 /// <summary>
-/// The names by which this node may be asked while it asks for no token: any IP address, loopback names, the names of members, and the setting
-/// <c>AllowedHosts</c>. A page on the web can make its own name lead to this node (DNS rebinding); what it asks then comes under that name.
+/// The host names that this node accepts while it requires no token: any IP address, loopback names, member names, and the
+/// <c>AllowedHosts</c> setting. This prevents DNS rebinding, in which a web page points its own name at this node and sends
+/// requests under that name.
 /// </summary>
 internal sealed class HostNames(ServerOptions options, Func<NodeStatus> status)
 {
@@ -23,20 +24,26 @@ internal sealed class HostNames(ServerOptions options, Func<NodeStatus> status)
 
     private string _newest = "";
 
-    /// <summary>Behind a proxy that tells the name which the browser asked for, the one by which the proxy asks counts as well: a page can tell the other.</summary>
+    /// <summary>
+    /// Returns whether the request's host is allowed. If a proxy forwarded the browser's host name, the name that the proxy
+    /// itself used must be allowed too, because a web page can forge the forwarded one.
+    /// </summary>
     public bool HaveOf(HttpRequest request) =>
         Has(request.Host) && (!request.Headers.TryGetValue(ForwardedHeadersDefaults.XOriginalHostHeaderName, out StringValues before) || Has(new HostString(before.ToString())));
 
     private bool Has(HostString host)
     {
-        if (!host.HasValue || string.Equals(host.Value, _newest, StringComparison.Ordinal)) return true; // no browser leaves it out
+        // browsers always send a host
+        if (!host.HasValue || string.Equals(host.Value, _newest, StringComparison.Ordinal)) return true;
         string name = host.Host;
         bool isOwn = IPAddress.TryParse(name.Trim('[', ']'), out _) || HostString.MatchesAny(name, _allowed) || IsMember(name);
         if (isOwn) _newest = host.Value;
         return isOwn;
     }
 
-    /// <summary>One that came later than the settings were written.</summary>
+    /// <summary>
+    /// Returns whether the name belongs to a current member, which may have joined after the settings were written.
+    /// </summary>
     private bool IsMember(string name) => status().Shards[0].Members.Any(member =>
         Uri.TryCreate(member.Http, UriKind.Absolute, out Uri? address) && string.Equals(address.Host, name, StringComparison.OrdinalIgnoreCase));
 }

@@ -4,7 +4,7 @@ using RaftQueue.Server.Contracts;
 
 namespace RaftQueue.Server.Http;
 
-/// <summary>Which format a request's body has and which one its reply wants.</summary>
+/// <summary>Determines the format of a request body and negotiates that of the response.</summary>
 internal static class MediaTypes
 {
     public const string Json = "application/json";
@@ -12,8 +12,8 @@ internal static class MediaTypes
     public const string Problem = "application/problem+json";
     private const string MergePatch = "application/merge-patch+json";
 
-    /// <summary>Null: not one that this address takes.</summary>
-    /// <param name="withPack">MessagePack is spoken here.</param>
+    /// <summary>Returns the body's format, or null if the endpoint does not support it.</summary>
+    /// <param name="withPack">Whether the endpoint accepts MessagePack.</param>
     public static BodyFormat? FormatOf(HttpRequest request, bool withPack)
     {
         if (request.Headers.ContentEncoding.Count > 0 && request.Headers.ContentEncoding != "identity") return null;
@@ -27,7 +27,7 @@ internal static class MediaTypes
         return isPatch ? BodyFormat.Json : null;
     }
 
-    /// <summary>The reply's format: what <c>Accept</c> names first, else the body's.</summary>
+    /// <summary>Returns the first supported format in <c>Accept</c>, or otherwise the format of the request body.</summary>
     public static BodyFormat ReplyFormat(HttpRequest request, BodyFormat body)
     {
         foreach (string? value in request.Headers.Accept)

@@ -5,12 +5,12 @@ using RaftQueue.Server.Contracts;
 
 namespace RaftQueue.Server.Http;
 
-/// <summary>Reads query parameters, each at most once, and refuses those that are not known.</summary>
+/// <summary>Reads query parameters and rejects duplicate and unknown ones.</summary>
 internal sealed class QueryParameters(HttpRequest request)
 {
     private readonly List<string> _known = [];
 
-    /// <summary>What is wrong so far.</summary>
+    /// <summary>The errors found so far.</summary>
     public RequestErrors Errors { get; } = new();
 
     public string? Text(string name)
@@ -18,11 +18,11 @@ internal sealed class QueryParameters(HttpRequest request)
         _known.Add(name);
         if (!request.QueryString.HasValue || !request.Query.TryGetValue(name, out var values)) return null;
         if (values.Count == 1) return values[0];
-        Errors.AddAt($"?{name}", "This parameter is there twice.");
+        Errors.AddAt($"?{name}", "Duplicate parameter.");
         return null;
     }
 
-    /// <summary>All values of a parameter that may be there several times.</summary>
+    /// <summary>Returns all values of a repeatable parameter.</summary>
     public IEnumerable<string> Texts(string name)
     {
         _known.Add(name);
@@ -38,10 +38,10 @@ internal sealed class QueryParameters(HttpRequest request)
         return null;
     }
 
-    /// <summary><c>?limit=</c>: how many rows a page of a list has.</summary>
+    /// <summary>Reads <c>?limit=</c>, the page size of a listing.</summary>
     public int Limit() => (int)(Integer("limit", 1, 1000) ?? 100);
 
-    /// <summary>One of two words, the first by default.</summary>
+    /// <summary>Reads one of two values; the first is the default.</summary>
     public string OneOf(string name, string usual, string other)
     {
         string text = Text(name) ?? usual;
@@ -49,21 +49,24 @@ internal sealed class QueryParameters(HttpRequest request)
         return text;
     }
 
-    /// <summary><c>true</c> or <c>false</c>, the default.</summary>
+    /// <summary>Reads <c>true</c> or <c>false</c> (the default).</summary>
     public bool Bool(string name) => OneOf(name, "false", "true") == "true";
 
-    /// <summary><c>?consistency=stale</c> or <c>linearizable</c>, the default.</summary>
+    /// <summary>Reads <c>?consistency=</c>, which is <c>stale</c> or <c>linearizable</c> (the default).</summary>
     public ReadConsistency Consistency() => OneOf("consistency", "linearizable", "stale") == "stale" ? ReadConsistency.Stale : ReadConsistency.Linearizable;
 
-    /// <summary>After the last parameter was read: null when nothing is wrong.</summary>
+    /// <summary>
+    /// Rejects unknown parameters and returns the problem, or null if there are no errors. Call this after reading the last
+    /// parameter.
+    /// </summary>
     public Problem? End()
     {
         if (!request.QueryString.HasValue) return null;
         foreach (string name in request.Query.Keys)
         {
             if (_known.Contains(name)) continue;
-            string may = _known.Count == 0 ? "there are none here" : $"there may be {string.Join(", ", _known)}";
-            Errors.AddAt($"?{name}", $"There is no such parameter; {may}.");
+            string may = _known.Count == 0 ? "this endpoint takes none" : $"the allowed parameters are {string.Join(", ", _known)}";
+            Errors.AddAt($"?{name}", $"Unknown parameter; {may}.");
         }
 
         return Errors.Any ? Problem.Invalid(Errors) : null;

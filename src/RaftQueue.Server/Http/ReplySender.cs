@@ -4,12 +4,12 @@ using RaftQueue.Server.Contracts;
 
 namespace RaftQueue.Server.Http;
 
-/// <summary>Puts replies on the wire.</summary>
+/// <summary>Sends responses to the client.</summary>
 internal static class ReplySender
 {
     private const int SliceBytes = 64 * 1024;
 
-    /// <summary>Status, head and body in one go. The reply's buffer may be reused when this is done.</summary>
+    /// <summary>Sends the status, headers and body. The writer's buffer may be reused once the task completes.</summary>
     public static Task SendAsync(HttpResponse response, int status, ReplyWriter reply) =>
         SendAsync(response, status, reply.Format == BodyFormat.Json ? MediaTypes.Json : MediaTypes.MessagePack, reply.Written);
 
@@ -18,9 +18,9 @@ internal static class ReplySender
         response.StatusCode = status;
         response.ContentType = contentType;
         response.ContentLength = body.Length;
-        // A cache between client and node may keep a reply that does not say, and show states that are long gone.
+        // Without this header, an intermediate cache might store the response and serve outdated state.
         if (HttpMethods.IsGet(response.HttpContext.Request.Method) || HttpMethods.IsHead(response.HttpContext.Request.Method)) response.Headers.CacheControl = "no-store";
-        // In slices: the server copies what it is given at once, however much that is.
+        // Write in slices, because the server immediately copies everything that it is given.
         for (; body.Length > SliceBytes; body = body[SliceBytes..])
             await response.BodyWriter.WriteAsync(body[..SliceBytes]).ConfigureAwait(false);
         await response.BodyWriter.WriteAsync(body).ConfigureAwait(false);

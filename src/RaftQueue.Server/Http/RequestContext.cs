@@ -13,7 +13,7 @@ using RaftQueue.Server.Contracts;
 
 namespace RaftQueue.Server.Http;
 
-/// <summary>One request and its reply: the conventions that all endpoints share.</summary>
+/// <summary>Holds one request and its response, and implements the conventions that all endpoints share.</summary>
 internal sealed class RequestContext(HttpContext http, ServerContext server) : IDisposable
 {
     private const string IndexHeader = "RaftQueue-Index";
@@ -28,10 +28,10 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
 
     public Node Node => server.Node;
 
-    /// <summary>The buffers of this request, until <see cref="ReleaseScratch"/>.</summary>
+    /// <summary>Gets the pooled buffers of this request. They are valid until <see cref="ReleaseScratch"/> is called.</summary>
     public RequestScratch Scratch => _scratch ??= server.Scratch.Get();
 
-    /// <summary>The format of the reply that is wanted.</summary>
+    /// <summary>Gets the response format that the client requested.</summary>
     public BodyFormat ReplyFormat { get; private set; }
 
     private BodyFormat BodyFormat { get; set; }
@@ -39,18 +39,18 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     public static bool HasBody(HttpContext http) =>
         http.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody ?? http.Request.ContentLength is > 0;
 
-    /// <summary>As <see cref="ReceiveBodyAsync"/>, where the address has no query parameters.</summary>
+    /// <summary>Same as <see cref="ReceiveBodyAsync"/>, but also rejects any query parameters.</summary>
     public ValueTask<Problem?> ReceiveAsync(bool withPack = false) =>
         RefuseQuery() is { } unknown ? ValueTask.FromResult<Problem?>(unknown) : ReceiveBodyAsync(withPack);
 
     /// <summary>
-    /// Receives a body that must be there. Null when it is in <see cref="RequestScratch.Body"/>; otherwise what to answer.
-    /// Throws what the HTTP server throws when the client stalls or leaves.
+    /// Receives a required body into <see cref="RequestScratch.Body"/>. Returns null on success, or else the problem to respond
+    /// with. Propagates the HTTP server's exception if the client stalls or disconnects.
     /// </summary>
-    /// <param name="withPack">MessagePack is spoken here as well.</param>
+    /// <param name="withPack">Whether the endpoint also accepts MessagePack.</param>
     public ValueTask<Problem?> ReceiveBodyAsync(bool withPack)
     {
-        if (!HasBody(http)) return ValueTask.FromResult<Problem?>(Problem.Invalid("", "A body is needed here, with Content-Type: application/json."));
+        if (!HasBody(http)) return ValueTask.FromResult<Problem?>(Problem.Invalid("", "A request body with Content-Type: application/json is required."));
         if (MediaTypes.FormatOf(http.Request, withPack) is not { } format)
         {
             string types = withPack ? $"{MediaTypes.Json} or {MediaTypes.MessagePack}" : MediaTypes.Json;
@@ -62,7 +62,9 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
         return ReadBodyAsync();
     }
 
-    /// <summary>The same for a body of whatever type, which may be missing.</summary>
+    /// <summary>
+    /// Receives an optional body of any content type. Returns null on success, or else the problem to respond with.
+    /// </summary>
     public async ValueTask<Problem?> ReadBodyAsync()
     {
         int maxBytes = server.Limits.BodyBytes;
@@ -87,31 +89,33 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
         }
     }
 
-    /// <summary>Of a request that has no fields and no query parameters: it needs no body, and may have <c>{}</c>.</summary>
+    /// <summary>Receives a request that has no fields and no query parameters. The body may be absent or <c>{}</c>.</summary>
     public async ValueTask<Problem?> ReceiveNoFieldsAsync()
     {
         if (!HasBody(http)) return RefuseQuery();
         return await ReceiveAsync().ConfigureAwait(false) ?? (Scratch.Body.Length == 0 ? null : Parse(new NoFieldsRequest(Scratch)));
     }
 
-    /// <summary>Reads what was received. Null when nothing is wrong with it.</summary>
+    /// <summary>Parses the received body. Returns null if it is valid.</summary>
     public Problem? Parse(BodyRequest request) => BodyParsing.Run(request, Scratch, BodyFormat);
 
-    /// <summary>Null where the address has no query parameters.</summary>
+    /// <summary>Returns a problem if the URL has query parameters, and null otherwise.</summary>
     public Problem? RefuseQuery() => http.Request.QueryString.HasValue ? new QueryParameters(http.Request).End() : null;
 
-    /// <summary>The request's idempotency key, after the body was received. Null key: none was given.</summary>
+    /// <summary>
+    /// Reads the request's idempotency key, which is null if the client sent none. Call this after the body has been received.
+    /// </summary>
     public Problem? TryReadKey(out IdempotencyKey? key)
     {
         key = null;
         if (!http.Request.Headers.TryGetValue(IdempotencyKey.HeaderName, out var values)) return null;
         if (values.Count != 1 || values[0] is not { } text || !IdempotencyKey.IsValid(text))
-            return Problem.Invalid($"{IdempotencyKey.HeaderName} must be one value of 1 to 128 printable ASCII characters.");
+            return Problem.Invalid($"{IdempotencyKey.HeaderName} must be a single value of 1 to 128 printable ASCII characters.");
         key = IdempotencyKey.Of("", http.Request.Path.Value ?? "", text, Scratch.Body.WrittenSpan);
         return null;
     }
 
-    /// <summary>Where the address has no query parameter but <c>?consistency=</c>.</summary>
+    /// <summary>Reads <c>?consistency=</c> and rejects any other query parameter.</summary>
     public Problem? TryReadConsistency(out ReadConsistency consistency)
     {
         var query = new QueryParameters(http.Request);
@@ -119,17 +123,19 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
         return query.End();
     }
 
-    /// <summary>The name of the queue in the address, or what is wrong with it.</summary>
+    /// <summary>Reads the queue name from the URL. Returns a problem if the name is invalid.</summary>
     public Problem? TryReadQueue(out byte[] queue)
     {
         queue = System.Text.Encoding.UTF8.GetBytes(http.Request.RouteValues["queue"] as string ?? "");
         return QueueName.IsValid(queue) ? null : Problem.Invalid($"{LeaseRequest.NameRule}.");
     }
 
-    /// <summary>Whether there is room for the body during a long wait, until the request is answered.</summary>
+    /// <summary>
+    /// Tries to reserve capacity for holding the body during a long wait. The reservation lasts until the request completes.
+    /// </summary>
     public bool TryKeepBody() => server.Limiter.TryKeep(http, out _keptBytes);
 
-    /// <summary>Gives the buffers back before a long wait.</summary>
+    /// <summary>Returns the buffers to the pool, for example before a long wait.</summary>
     public void ReleaseScratch()
     {
         if (_scratch is null) return;
@@ -137,7 +143,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
         _scratch = null;
     }
 
-    /// <summary>The log positions at which the request took effect or was answered, one a shard.</summary>
+    /// <summary>Sets the header with the log indexes at which the request took effect or was served, one per shard.</summary>
     public void SetIndexes(params ReadOnlySpan<(ShardId Shard, LogIndex Index)> positions)
     {
         string text = string.Create(CultureInfo.InvariantCulture, $"{positions[0].Shard.Value}:{positions[0].Index.Value}");
@@ -146,8 +152,8 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     }
 
     /// <summary>
-    /// The headers of a reply to commands that were decided, if any were; a replay carries the first outcome's positions. Of several in a shard the
-    /// last position counts.
+    /// Sets the response headers for the given decided commands, if there are any. A replay reports the indexes of the original
+    /// outcome. If several commands belong to one shard, the highest index is reported.
     /// </summary>
     public void MarkDecided(params ReadOnlySpan<CommandOutcome> outcomes)
     {
@@ -168,15 +174,17 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
 
     public Task WriteAsync(Problem problem) => ReplySender.SendProblemAsync(http.Response, problem);
 
-    /// <summary>Writes a reply; <paramref name="write"/> returning false means a result that cannot be read.</summary>
-    /// <returns>Null, as of every handler that has answered.</returns>
+    /// <summary>
+    /// Writes a response. <paramref name="write"/> returns false if the state machine's result cannot be decoded.
+    /// </summary>
+    /// <returns>Null, which is what a handler returns after it has responded.</returns>
     public async Task<Problem?> WriteAsync<TArgument>(int status, TArgument argument, Func<ReplyWriter, TArgument, bool> write)
     {
         ReplyWriter reply = server.Replies.Get();
         try
         {
             reply.Start(ReplyFormat);
-            Invariant.That(write(reply, argument), "a result of the state machine can be read");
+            Invariant.That(write(reply, argument), "a state machine result can be decoded");
             reply.Finish();
             await ReplySender.SendAsync(http.Response, status, reply).ConfigureAwait(false);
             return null;
@@ -187,8 +195,8 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
         }
     }
 
-    /// <summary>Writes a reply that is seldom asked for (see <see cref="JsonReply"/>).</summary>
-    /// <returns>Null, as of every handler that has answered.</returns>
+    /// <summary>Writes the response of a rarely used endpoint (see <see cref="JsonReply"/>).</summary>
+    /// <returns>Null, which is what a handler returns after it has responded.</returns>
     public async Task<Problem?> WriteAsync(int status, object reply)
     {
         await ReplySender.SendAsync(http.Response, status, MediaTypes.Json, JsonReply.Write(reply)).ConfigureAwait(false);
@@ -202,5 +210,5 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     }
 
     private static Problem TooLarge(int maxBytes) =>
-        new(ProblemCode.PayloadTooLarge, $"The body may have at most {maxBytes} bytes; split the batch.");
+        new(ProblemCode.PayloadTooLarge, $"The request body exceeds the limit of {maxBytes} bytes. Split the batch into smaller requests.");
 }

@@ -10,30 +10,36 @@ using RaftQueue.Server.Observability;
 
 namespace RaftQueue.Server.Http;
 
-/// <summary>What stands before every endpoint: a request is admitted once, until it has been answered, and what goes wrong becomes an answer.</summary>
+/// <summary>
+/// The pipeline that wraps every endpoint. It admits a request once, for its whole duration, and converts failures into error
+/// responses.
+/// </summary>
 internal static class RequestHandler
 {
     public static readonly Problem NoToken = new(
-        ProblemCode.Unauthorized, "Send the header 'Authorization: Bearer TOKEN' with the cluster's token, which is the setting AdminToken of its nodes.");
+        ProblemCode.Unauthorized, "Authentication is required. Send the header 'Authorization: Bearer TOKEN', where TOKEN is the AdminToken setting of the cluster's nodes.");
 
     private static readonly Problem WrongToken = new(
-        ProblemCode.Unauthorized, "The token in 'Authorization: Bearer TOKEN' is not the one of this node, which is its setting AdminToken.");
+        ProblemCode.Unauthorized, "The token in 'Authorization: Bearer TOKEN' does not match this node's AdminToken setting.");
 
-    private static readonly Problem Foreign = new(ProblemCode.Forbidden, "The Origin header names another site; requests of web pages must come from this one.");
+    private static readonly Problem Foreign = new(ProblemCode.Forbidden, "Cross-origin requests are not allowed: the Origin header names a different site.");
 
-    private static readonly Problem ManyBodies = new(ProblemCode.Overloaded, "This node holds as many request bodies as it may; come again shortly.");
+    private static readonly Problem ManyBodies = new(ProblemCode.Overloaded, "This node has reached its memory limit for request bodies. Retry later.");
 
     private static readonly Problem ManyConnections = new(
-        ProblemCode.Overloaded, "This node has as many connections as it may; come again shortly, or ask another one. What finishes work is served.");
+        ProblemCode.Overloaded, "Connection limit reached. Retry later or use another node. Requests that finish work, such as acks, are still accepted.");
 
     /// <summary>
-    /// An endpoint whose handler answers and returns null, or returns the problem to answer with. Where there is an <see cref="AdminToken"/> a request
-    /// must bring it, unless its route was mapped with <c>AllowAnonymous()</c>.
+    /// Creates an endpoint whose handler either responds and returns null, or returns the problem to respond with. If an
+    /// <see cref="AdminToken"/> is configured, requests must present it unless the route was mapped with <c>AllowAnonymous()</c>.
     /// </summary>
     public static RequestDelegate Handle(this ServerContext server, WorkLane lane, Func<RequestContext, Task<Problem?>> handler) =>
         server.Handle(ClientProtocol.Api, _ => ValueTask.FromResult(lane), handler);
 
-    /// <summary>The same for clients of another protocol. What a request is for may stand in its body, which <paramref name="laneOf"/> reads then.</summary>
+    /// <summary>
+    /// Creates an endpoint for clients of the given protocol. <paramref name="laneOf"/> classifies each request and may read the
+    /// body to do so.
+    /// </summary>
     public static RequestDelegate Handle(
         this ServerContext server, ClientProtocol protocol, Func<RequestContext, ValueTask<WorkLane>> laneOf, Func<RequestContext, Task<Problem?>> handler) => async http =>
     {
@@ -45,7 +51,8 @@ internal static class RequestHandler
             Problem? problem = Refuse(http, server, protocol);
             if (problem is null)
             {
-                // Others may not keep a connection from making way: they could take them all.
+                // Only authenticated requests protect a connection from eviction. Otherwise unauthenticated clients could occupy
+                // every connection.
                 if (!IsOpenToAll(http)) connection = http.Features.Get<OpenConnection>();
                 connection?.Begin();
                 problem = await AdmitAsync(context, await laneOf(context).ConfigureAwait(false), connection, handler).ConfigureAwait(false);
@@ -64,7 +71,7 @@ internal static class RequestHandler
         }
     };
 
-    /// <summary>Answers what no endpoint takes: ASP.NET only sets the status.</summary>
+    /// <summary>Adds an error body for requests that match no endpoint, because ASP.NET Core only sets the status code.</summary>
     public static void UseForUnknownAddresses(IApplicationBuilder app, ServerContext server) => app.Use(next =>
     {
         RequestDelegate unknown = server.Handle(WorkLane.Status, async context =>
@@ -76,16 +83,16 @@ internal static class RequestHandler
     });
 
     private static Problem Unknown(HttpContext http) => http.Response.StatusCode == StatusCodes.Status405MethodNotAllowed
-        ? new Problem(ProblemCode.MethodNotAllowed, $"{http.Request.Path} takes {http.Response.Headers.Allow}, not {http.Request.Method}.")
-        : new Problem(ProblemCode.NotFound, $"There is nothing at {http.Request.Path}.");
+        ? new Problem(ProblemCode.MethodNotAllowed, $"{http.Request.Path} supports {http.Response.Headers.Allow}, not {http.Request.Method}.")
+        : new Problem(ProblemCode.NotFound, $"No resource exists at {http.Request.Path}.");
 
-    /// <summary>Null when the client may ask this.</summary>
+    /// <summary>Checks the host name, token and origin. Returns null if the request is allowed.</summary>
     private static Problem? Refuse(HttpContext http, ServerContext server, ClientProtocol protocol)
     {
         if (server.Options.AdminToken is not { } token)
         {
             if (!server.HostNames.HaveOf(http.Request) && !http.Request.Path.StartsWithSegments("/healthz", StringComparison.Ordinal))
-                return new Problem(ProblemCode.Forbidden, $"This node does not go by the name '{http.Request.Host.Host}'. If it does, add the name to its setting AllowedHosts.");
+                return new Problem(ProblemCode.Forbidden, $"The host name '{http.Request.Host.Host}' is not allowed. To allow it, add it to this node's AllowedHosts setting.");
         }
         else if (!IsOpenToAll(http) && !protocol.HasToken(http.Request, token, server.Sessions!))
         {
@@ -111,12 +118,12 @@ internal static class RequestHandler
 
     private static bool IsOpenToAll(HttpContext http) => http.GetEndpoint()?.Metadata.GetMetadata<IAllowAnonymous>() is not null;
 
-    /// <summary>The page that sends a request is not served by the host that it asks.</summary>
+    /// <summary>Returns whether the request comes from a web page that a different host served.</summary>
     private static bool IsForeign(HttpRequest request)
     {
         if (request.Headers.Origin.Count == 0) return false;
         if (!Uri.TryCreate(request.Headers.Origin.ToString(), UriKind.Absolute, out Uri? origin) || origin.Scheme is not ("http" or "https")) return true;
-        // Either may leave out the port that the page's scheme has by default; this server's own scheme may be another, behind a proxy.
+        // Both headers may omit the default port of the page's scheme. Behind a proxy, this server's own scheme may be different.
         int port = request.Host.Port ?? (origin.Scheme == "https" ? 443 : 80);
         return port != origin.Port || !string.Equals(origin.Host, request.Host.Host, StringComparison.OrdinalIgnoreCase);
     }
@@ -125,7 +132,8 @@ internal static class RequestHandler
     {
         if (http.RequestAborted.IsCancellationRequested || exception is ConnectionResetException or ConnectionAbortedException)
         {
-            // The client left: no answer would arrive. The server may not know yet, and would go on to receive the body.
+            // The client disconnected, so no response can be delivered. Abort the request, because the server may not have
+            // noticed yet and would keep reading the body.
             if (!http.RequestAborted.IsCancellationRequested) http.Abort();
             ServerLog.ClientLeft(server.Logger, http.Request.Path);
             return;
@@ -140,18 +148,18 @@ internal static class RequestHandler
         else
         {
             ServerLog.RequestFailed(server.Logger, exception, http.Request.Method, http.Request.Path);
-            problem = new Problem(ProblemCode.Internal, "This is a bug; the node's log says more. Look before repeating the request.");
+            problem = new Problem(ProblemCode.Internal, "Internal error. This is a bug; see the node's log for details. Check whether the request took effect before retrying it.");
         }
 
         if (http.Response.HasStarted) http.Abort();
         else await protocol.RefuseAsync(http, problem).ConfigureAwait(false);
     }
 
-    /// <summary>What the HTTP server itself found wrong while the body came in.</summary>
+    /// <summary>Converts an error that the HTTP server detected while reading the body.</summary>
     private static Problem BadRequest(BadHttpRequestException exception) => exception.StatusCode switch
     {
-        StatusCodes.Status413PayloadTooLarge => new Problem(ProblemCode.PayloadTooLarge, "The body is too large; split the batch."),
-        StatusCodes.Status408RequestTimeout => new Problem(ProblemCode.Overloaded, "The body did not come in time and was given up; send the request again."),
-        _ => Problem.Invalid($"The request is not proper HTTP: {exception.Message}"),
+        StatusCodes.Status413PayloadTooLarge => new Problem(ProblemCode.PayloadTooLarge, "The request body is too large. Split the batch into smaller requests."),
+        StatusCodes.Status408RequestTimeout => new Problem(ProblemCode.Overloaded, "Timed out while reading the request body. Retry the request."),
+        _ => Problem.Invalid($"Malformed HTTP request: {exception.Message}"),
     };
 }

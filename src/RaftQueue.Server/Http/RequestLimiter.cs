@@ -3,29 +3,32 @@ using Microsoft.AspNetCore.Http;
 
 namespace RaftQueue.Server.Http;
 
-/// <summary>What a request is for, and so which lane it takes through the <see cref="RequestLimiter"/>.</summary>
+/// <summary>The purpose of a request, which determines its lane in the <see cref="RequestLimiter"/>.</summary>
 internal enum WorkLane
 {
-    /// <summary>Tells of this node at once: always served.</summary>
+    /// <summary>Status requests that this node can serve immediately. They are always admitted.</summary>
     Status,
 
-    /// <summary>Acks, cancels and the like: admitted when new work is refused.</summary>
+    /// <summary>Acks, cancellations and similar requests. They are admitted even when new work is rejected.</summary>
     Finishing,
 
     NewWork,
 }
 
 /// <summary>
-/// Bounds the bytes of request bodies that are under way, from before the first byte is received until the reply is sent. Requests beyond it wait
-/// for a while, oldest first, and are refused then. Finishing work has a quarter for itself, and those that wait for something else meanwhile leave
-/// half of the rest to others. Thread-safe.
+/// Limits the total size of in-flight request bodies, from before the first byte is received until the response is sent. Requests
+/// over the limit wait in FIFO order and are rejected after a timeout. A quarter of the capacity is reserved for finishing work.
+/// Requests that hold their body while waiting for something else may use only half of the remainder. Thread-safe.
 /// </summary>
-/// <param name="maxBytes">For all bodies together; the longest one always fits.</param>
-/// <param name="longestBody">What a body may have, and counts for where its length is not announced.</param>
-/// <param name="waitMs">How long a request waits for its turn; a worker that finishes a job waits five times as long, because its lease runs out.</param>
+/// <param name="maxBytes">The limit for all bodies together. A body of the maximum size always fits.</param>
+/// <param name="longestBody">The maximum size of one body, which is also assumed for a body of unknown length.</param>
+/// <param name="waitMs">
+/// How long a request waits for capacity. A worker that finishes a job waits five times as long, because its lease would
+/// otherwise expire.
+/// </param>
 internal sealed class RequestLimiter(long maxBytes, int longestBody, int waitMs = 2_000) : IDisposable
 {
-    /// <summary>The number of connections bounds shorter bodies.</summary>
+    /// <summary>Bodies up to this size are not counted, because the connection limit already bounds them.</summary>
     private const int UnlimitedBytes = 16 * 1024;
     private const int BytesPerPermit = 1024;
 
@@ -34,7 +37,9 @@ internal sealed class RequestLimiter(long maxBytes, int longestBody, int waitMs 
     private readonly long _mostKeptBytes = maxBytes / 8 * 3;
     private long _keptBytes;
 
-    /// <summary>Null when no turn came in time. What is returned is to be disposed when the request has been answered.</summary>
+    /// <summary>
+    /// Acquires capacity for the request's body, or returns null on timeout. Dispose the result after the response has been sent.
+    /// </summary>
     public ValueTask<IDisposable?> AcquireAsync(HttpContext http, WorkLane lane)
     {
         int bytes = LimitedBytes(http);
@@ -42,12 +47,13 @@ internal sealed class RequestLimiter(long maxBytes, int longestBody, int waitMs 
         return AcquireAsync(bytes, lane, http.RequestAborted);
     }
 
-    /// <summary>The same for so many bytes.</summary>
+    /// <summary>Acquires capacity for the given number of bytes, or returns null on timeout.</summary>
     public ValueTask<IDisposable?> AcquireAsync(int bytes, WorkLane lane, CancellationToken clientLeft) =>
         WaitAsync(lane, PermitsFor(Math.Min(bytes, longestBody)), clientLeft);
 
     /// <summary>
-    /// Whether a request that was let in may keep its body while it waits for something else. <paramref name="bytes"/> are to be let go afterwards.
+    /// Returns whether an admitted request may hold its body while it waits for something else. The caller must release
+    /// <paramref name="bytes"/> afterwards.
     /// </summary>
     public bool TryKeep(HttpContext http, out int bytes)
     {

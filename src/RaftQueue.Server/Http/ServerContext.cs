@@ -8,7 +8,7 @@ using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Server.Http;
 
-/// <summary>What all endpoints of one node share. Thread-safe.</summary>
+/// <summary>The state and services that all endpoints of one node share. Thread-safe.</summary>
 internal sealed class ServerContext(Node node, ServerOptions options, IClock clock, ILogger logger, OpenConnections connections) : IDisposable
 {
     private readonly CancellationTokenSource _stopping = new();
@@ -29,7 +29,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
 
     public OpenConnections Connections => connections;
 
-    /// <summary>Null: no token is needed.</summary>
+    /// <summary>Gets the browser sessions, or null if no token is required.</summary>
     public BrowserSession? Sessions { get; } = options.AdminToken is { } token ? new BrowserSession(token, clock) : null;
 
     public HostNames HostNames { get; } = new(options, node.Status);
@@ -53,16 +53,20 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
 
     public LimitService LimitService { get; } = new(node);
 
-    /// <summary>Requests that are not answered yet.</summary>
+    /// <summary>Gets the number of requests in flight.</summary>
     public int UnderWay => Volatile.Read(ref _underWay);
 
-    /// <summary>Cancelled when the node stops: what waits is answered with what there is.</summary>
+    /// <summary>
+    /// Gets a token that is cancelled when the node stops. Waiting requests then respond with the results they have so far.
+    /// </summary>
     public CancellationToken Stopping => _stopping.Token;
 
-    /// <summary>The node was removed from the cluster, or is about to be: it only finishes what is under way.</summary>
+    /// <summary>
+    /// Gets whether the node has been removed from the cluster or is about to be. Such a node only completes in-flight requests.
+    /// </summary>
     public bool IsRemoved => _isRemoved;
 
-    /// <summary>Takes nothing new, and ends all waiting.</summary>
+    /// <summary>Stops accepting new requests and ends all waits.</summary>
     public void BeginRemoval()
     {
         _isRemoved = true;
@@ -73,7 +77,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
 
     public void Leave() => Interlocked.Decrement(ref _underWay);
 
-    /// <summary>Ends all waiting. Idempotent.</summary>
+    /// <summary>Ends all waits. Idempotent.</summary>
     public void BeginStop() => _stopping.Cancel();
 
     public void Dispose()

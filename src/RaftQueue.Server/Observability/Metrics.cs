@@ -7,11 +7,11 @@ using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Server.Observability;
 
-/// <summary>Collects what is measured, for <c>/metrics</c> and for the collector that <c>OTEL_EXPORTER_OTLP_ENDPOINT</c> names.</summary>
+/// <summary>Collects metrics for <c>/metrics</c> and for the collector at <c>OTEL_EXPORTER_OTLP_ENDPOINT</c>.</summary>
 internal static class Metrics
 {
-    /// <param name="options">Of the node.</param>
-    /// <param name="scope">What the node's own meters have: a process may run several nodes, as tests do.</param>
+    /// <summary>Creates the meter provider for one node.</summary>
+    /// <param name="scope">The scope of this node's meters. One process may run several nodes, as tests do.</param>
     public static MeterProvider Collect(ServerOptions options, IMeterFactory scope)
     {
         MeterProviderBuilder builder = Sdk.CreateMeterProviderBuilder()
@@ -27,12 +27,15 @@ internal static class Metrics
                 prometheus.ScopeInfoEnabled = false;
                 prometheus.ScrapeResponseCacheDurationMilliseconds = 0;
             });
-        // Without the variable it would send to a collector on this machine.
+        // Without the variable, the exporter would default to a collector on localhost.
         if (!string.IsNullOrEmpty(Environment.GetEnvironmentVariable("OTEL_EXPORTER_OTLP_ENDPOINT"))) builder.AddOtlpExporter();
         return builder.Build();
     }
 
-    /// <summary>Memory is taken for all at once. What is beyond has the label <c>otel_metric_overflow</c> in place of its own.</summary>
+    /// <summary>
+    /// Returns the cardinality limit of an instrument. Memory for all series is allocated up front. Series over the limit get the
+    /// label <c>otel_metric_overflow</c> instead of their own.
+    /// </summary>
     private static int MostSeriesOf(string instrument)
     {
         if (instrument == QueueMetrics.Jobs) return QueueMetrics.MostNames * JobStates.Count;

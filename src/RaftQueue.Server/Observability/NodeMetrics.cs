@@ -4,17 +4,17 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Observability;
 
-/// <summary>What a node knows of itself and its shards, read when somebody asks.</summary>
+/// <summary>Metrics about a node and its shards, which are read at collection time.</summary>
 internal static class NodeMetrics
 {
     public static void Add(Meter meter, ServerContext server)
     {
-        meter.CreateObservableGauge("raftqueue.ready", () => server.Node.IsReady ? 1 : 0, null, "1 when this node can serve any request now.");
+        meter.CreateObservableGauge("raftqueue.ready", () => server.Node.IsReady ? 1 : 0, null, "1 if this node is ready to serve all requests.");
         if (server.Options.PeerTls is { } certificate)
         {
             meter.CreateObservableGauge(
                 "raftqueue.peer_certificate.expires.timestamp", () => certificate.Tls.ExpiresAt.ToUnixTimeSeconds(), "s",
-                "When the certificate ends that this node shows the others.");
+                "Expiry time of the certificate that this node presents to its peers.");
         }
 
         Add(meter, server.Node.Status);
@@ -24,37 +24,37 @@ internal static class NodeMetrics
     {
         meter.CreateObservableGauge(
             "raftqueue.disk_full", () => status().IsDiskFull ? 1 : 0, null,
-            "1 while the disk has no room for the log or the state: new work is refused, or goes to other nodes.");
+            "1 while the disk has no space for the log or the state. New work is rejected or handled by other nodes.");
         meter.CreateObservableGauge(
             "raftqueue.loop.longest_turn",
             () => status().Loops.Select(loop => Of("loop", loop.Name, loop.LongestTurnMicroseconds / 1e6)), "s",
-            "How long the longest turn of the last minute took.");
+            "Duration of the longest loop iteration in the last minute.");
 
-        Gauge("raftqueue.shard.leader", null, shard => shard.Role == "leader" ? 1 : 0, "1 on the node that leads the shard.");
-        Gauge("raftqueue.shard.commit_index", null, shard => shard.CommitIndex.Value, "Log index known to be committed.");
-        Gauge("raftqueue.shard.applied_index", null, shard => shard.AppliedIndex.Value, "Log index applied to the state.");
+        Gauge("raftqueue.shard.leader", null, shard => shard.Role == "leader" ? 1 : 0, "1 if this node is the leader of the shard.");
+        Gauge("raftqueue.shard.commit_index", null, shard => shard.CommitIndex.Value, "Highest log index known to be committed.");
+        Gauge("raftqueue.shard.applied_index", null, shard => shard.AppliedIndex.Value, "Highest log index applied to the state.");
         Gauge("raftqueue.shard.in_doubt", null, shard => shard.IsStateUnconfirmed ? 1 : 0,
-            "1 while the state here is another than a voter's and no majority is known to agree on any: nobody is served.");
+            "1 while this node's state differs from a voter's and no majority is known to agree on one state. No requests are served.");
 
         Gauge("raftqueue.damaged_pages", "{page}", shard => shard.Repair is { } repair ? repair.PagesNeeded - repair.PagesDone : 0,
-            "Pages of this node's own state found damaged and not whole again.");
-        Counter("raftqueue.repaired_pages", "{page}", shard => shard.Checkpoint.MendedPages, "Damaged pages that came from other nodes again.");
+            "Corrupt pages in this node's state that are not yet repaired.");
+        Counter("raftqueue.repaired_pages", "{page}", shard => shard.Checkpoint.MendedPages, "Corrupt pages repaired with copies from other nodes.");
         Gauge("raftqueue.transfer.pages_needed", "{page}", shard => shard.Transfer?.PagesNeeded ?? 0,
-            "Pages of the state that differ and come from other nodes; 0 while none are fetched.");
-        Gauge("raftqueue.transfer.pages_done", "{page}", shard => shard.Transfer?.PagesDone ?? 0, "Of these, how many are here.");
-        Counter("raftqueue.transfer.received", "By", shard => shard.Checkpoint.FetchedBytes, "What transfers that are over fetched from other nodes.");
+            "State pages that the current transfer must fetch from other nodes; 0 if no transfer is in progress.");
+        Gauge("raftqueue.transfer.pages_done", "{page}", shard => shard.Transfer?.PagesDone ?? 0, "State pages that the current transfer has fetched so far.");
+        Counter("raftqueue.transfer.received", "By", shard => shard.Checkpoint.FetchedBytes, "Bytes fetched from other nodes by completed transfers.");
 
-        Gauge("raftqueue.pages.allocated", "{page}", shard => shard.Pages.AllocatedPages, "Pages of 4 KiB that the state has.");
-        Gauge("raftqueue.pages.resident", "{page}", shard => shard.Pages.ResidentPages, "Of these, how many are in memory.");
+        Gauge("raftqueue.pages.allocated", "{page}", shard => shard.Pages.AllocatedPages, "Number of 4 KiB pages allocated for the state.");
+        Gauge("raftqueue.pages.resident", "{page}", shard => shard.Pages.ResidentPages, "Number of state pages held in memory.");
         Counter("raftqueue.pages.read", "{page}", shard => shard.Pages.ColdReads,
-            "Pages that were read from the disk because they were not in memory.");
-        Gauge("raftqueue.idempotency_keys", "{key}", shard => shard.IdempotencyKeys.Count, "Idempotency keys that are remembered.");
-        Gauge("raftqueue.idempotency_keys_max", "{key}", shard => shard.IdempotencyKeys.Most, "How many may be: beyond that the oldest make way.");
+            "Pages read from disk because they were not in memory.");
+        Gauge("raftqueue.idempotency_keys", "{key}", shard => shard.IdempotencyKeys.Count, "Number of stored idempotency keys.");
+        Gauge("raftqueue.idempotency_keys_max", "{key}", shard => shard.IdempotencyKeys.Most, "Maximum number of stored idempotency keys. Beyond it, the oldest keys are evicted.");
         Gauge("raftqueue.checkpoint.index", null, shard => shard.Checkpoint.Index.Value,
-            "Log index of the newest checkpoint that this node wrote since its start.");
-        Gauge("raftqueue.checkpoint.duration", "s", shard => shard.Checkpoint.Microseconds / 1e6, "How long writing it took.");
-        Gauge("raftqueue.checkpoint.written", "By", shard => shard.Checkpoint.Bytes, "What was written for it.");
-        Gauge("raftqueue.checkpoint.file", "By", shard => shard.Checkpoint.FileBytes, "What the shard's checkpoint file takes on the disk.");
+            "Log index of the latest checkpoint that this node has written since it started.");
+        Gauge("raftqueue.checkpoint.duration", "s", shard => shard.Checkpoint.Microseconds / 1e6, "Time taken to write the latest checkpoint.");
+        Gauge("raftqueue.checkpoint.written", "By", shard => shard.Checkpoint.Bytes, "Bytes written for the latest checkpoint.");
+        Gauge("raftqueue.checkpoint.file", "By", shard => shard.Checkpoint.FileBytes, "Size of the shard's checkpoint file on disk.");
 
         void Gauge(string name, string? unit, Func<ShardStatus, double> value, string help) =>
             meter.CreateObservableGauge(name, () => Each(value), unit, help);

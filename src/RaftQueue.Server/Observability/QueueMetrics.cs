@@ -9,20 +9,26 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Observability;
 
-/// <summary>What is told of queues. Every node tells of all of them, as far as it has applied the log.</summary>
+/// <summary>Per-queue metrics. Every node reports all queues, based on the log entries that it has applied.</summary>
 internal sealed class QueueMetrics : IDisposable
 {
     public const string Jobs = "raftqueue.queue.jobs";
 
-    /// <summary>Of more queues the busiest are told of: those that most jobs went through, so that a queue stays once it is there.</summary>
+    /// <summary>
+    /// The maximum number of queues reported. If there are more, those with the most jobs ever enqueued are chosen, which keeps
+    /// the selection stable.
+    /// </summary>
     public const int MostQueues = 1_000;
 
-    /// <summary>OpenTelemetry has room for so many names, and takes none back: when there are more the instruments begin anew.</summary>
+    /// <summary>
+    /// The number of queue names that OpenTelemetry has capacity for. It never releases a name, so the instruments are recreated
+    /// when this limit is exceeded.
+    /// </summary>
     public const int MostNames = 2 * MostQueues;
 
     private const int QueuesPerRead = 1_000;
 
-    /// <summary>A node whose state cannot be read, perhaps because its disk hangs, still tells everything else.</summary>
+    /// <summary>Limits the wait for the state, so that a node whose disk hangs still reports its other metrics.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private readonly ServerContext _server;
@@ -40,19 +46,21 @@ internal sealed class QueueMetrics : IDisposable
 
     public void Dispose() => _meter.Dispose();
 
-    /// <summary>Instruments are asked in the order in which they were made: the first one reads for all.</summary>
+    /// <summary>
+    /// Creates the instruments. They are observed in creation order, so the first one reads the data for all of them.
+    /// </summary>
     private Meter NewMeter()
     {
         var meter = new Meter(new MeterOptions("RaftQueue") { Scope = _scope });
-        meter.CreateObservableGauge(Jobs, ReadJobs, "{job}", "Jobs by state.");
+        meter.CreateObservableGauge(Jobs, ReadJobs, "{job}", "Number of jobs by state.");
         meter.CreateObservableGauge(
             "raftqueue.queue.retrying_jobs", () => Each(row => row.Retrying), "{job}",
-            "Scheduled jobs that wait for another attempt after one that failed.");
+            "Scheduled jobs waiting to be retried after a failed attempt.");
         meter.CreateObservableGauge(
-            "raftqueue.queue.oldest_ready", () => Each(row => row.OldestReadySeconds), "s", "For how long the oldest ready job has been due.");
-        meter.CreateObservableCounter("raftqueue.queue.enqueued", () => Each(row => row.Enqueued), "{job}", "Jobs that were enqueued.");
-        meter.CreateObservableCounter("raftqueue.queue.succeeded", () => Each(row => row.Succeeded), "{job}", "Jobs that succeeded.");
-        meter.CreateObservableCounter("raftqueue.queue.failed", () => Each(row => row.Failed), "{attempt}", "Attempts that failed.");
+            "raftqueue.queue.oldest_ready", () => Each(row => row.OldestReadySeconds), "s", "Time since the oldest ready job became due.");
+        meter.CreateObservableCounter("raftqueue.queue.enqueued", () => Each(row => row.Enqueued), "{job}", "Total number of enqueued jobs.");
+        meter.CreateObservableCounter("raftqueue.queue.succeeded", () => Each(row => row.Succeeded), "{job}", "Total number of jobs that succeeded.");
+        meter.CreateObservableCounter("raftqueue.queue.failed", () => Each(row => row.Failed), "{attempt}", "Total number of failed attempts.");
         return meter;
     }
 
@@ -68,14 +76,14 @@ internal sealed class QueueMetrics : IDisposable
             _names.Clear();
             _meter.Dispose();
             _meter = NewMeter();
-            return []; // the new instruments are asked as well
+            return []; // the new instruments are observed in this collection too
         }
 
         return _rows.SelectMany(row => row.Counts.Select((count, state) =>
             new Measurement<long>(count, new("queue", row.Queue), new("state", ((JobState)state).Text()))));
     }
 
-    /// <summary>Waits for the apply loop, on a thread that does nothing else than to collect.</summary>
+    /// <summary>Reads all queues. Blocking on the apply loop is acceptable, because this thread only collects metrics.</summary>
     private List<Row> Read()
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(_server.Stopping);
@@ -110,7 +118,7 @@ internal sealed class QueueMetrics : IDisposable
         int before = rows.Count;
         while (reader.Position < queues.Length)
         {
-            Invariant.That(QueueView.TryRead(ref reader, out QueueView queue), "a queue in a listing can be read");
+            Invariant.That(QueueView.TryRead(ref reader, out QueueView queue), "a queue in a listing can be decoded");
             long[] counts = new long[JobStates.Count];
             for (int state = 0; state < counts.Length; state++) counts[state] = queue.CountOf((JobState)state);
             double? oldest = queue.OldestReadyAtMs is { } due ? Math.Max(0, _server.Clock.WallUnixMs - due) / 1000.0 : null;

@@ -7,12 +7,14 @@ using RaftQueue.Sqs.Messages;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
-/// Results of the state machine, written as replies. False from any of them: the result cannot be read, which is a bug or a
-/// difference in versions; what was written so far is then worthless.
+/// Writes state machine results as responses. Each method returns false if the result cannot be decoded, which indicates a bug or
+/// a version mismatch. The partial output must then be discarded.
 /// </summary>
 public static class JobReplies
 {
-    /// <summary>A whole job, with payload, tags and headers, or of a list those <paramref name="fields"/> that were asked for.</summary>
+    /// <summary>
+    /// Writes a complete job, including payload, tags and headers, or only the requested <paramref name="fields"/> for a listing.
+    /// </summary>
     public static bool TryWriteJob(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader body, JobFields? fields = null)
     {
         if (!JobView.TryRead(ref body, out JobView job)) return false;
@@ -23,7 +25,7 @@ public static class JobReplies
         return whole;
     }
 
-    /// <summary>The reply to an enqueue of one job; <paramref name="id"/> is the job's.</summary>
+    /// <summary>Writes the response to a single enqueue and returns the job's id in <paramref name="id"/>.</summary>
     public static bool TryWriteSingle(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader body, out JobId id, out bool created)
     {
         id = default;
@@ -39,7 +41,7 @@ public static class JobReplies
         return whole;
     }
 
-    /// <summary>The reply to a batch.</summary>
+    /// <summary>Writes the response to a batch enqueue.</summary>
     public static bool TryWriteBatch(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader body, out bool anyCreated)
     {
         anyCreated = false;
@@ -63,7 +65,7 @@ public static class JobReplies
         return true;
     }
 
-    /// <summary>The member <c>jobs</c> of the reply to a lease request that was granted something.</summary>
+    /// <summary>Writes the <c>jobs</c> member of the response to a lease request that was granted jobs.</summary>
     public static bool TryWriteGrants(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader body)
     {
         if (!body.TryReadArrayHeader(out int count)) return false;
@@ -129,7 +131,7 @@ public static class JobReplies
 
     private static bool Wants(JobFields? fields, JsonName name) => fields is null || fields.Has(name);
 
-    /// <summary>All members but <c>lease</c>, or of these the <paramref name="fields"/>.</summary>
+    /// <summary>Writes all members except <c>lease</c>, restricted to <paramref name="fields"/> if that is given.</summary>
     private static bool TryWriteMembers(ReplyWriter reply, ShardId shard, scoped ref JobView job, JobFields? fields, bool withContent = true)
     {
         WriteId(reply, new JobId(job.Sequence, shard, job.Slot));
@@ -166,7 +168,10 @@ public static class JobReplies
         return TryWriteDependents(reply, shard, job);
     }
 
-    /// <summary>Texts are there where they were given, and lists always, but for a header that is shown as another field.</summary>
+    /// <summary>
+    /// Writes string fields only if they are set, and lists and maps even if they are empty. A header that is shown as a separate
+    /// field is omitted.
+    /// </summary>
     private static bool TryWriteContent(ReplyWriter reply, ReadOnlySpan<byte> content, JobFields? fields, bool withLists, ReadOnlySpan<byte> hiddenHeader)
     {
         foreach (ContentField field in ContentField.All)
@@ -195,7 +200,8 @@ public static class JobReplies
             return;
         }
 
-        if (job.PayloadKind != PayloadKind.None && !job.HasPayload) return; // a long one, of a job that was changed
+        // a large payload is omitted when a modified job is returned
+        if (job.PayloadKind != PayloadKind.None && !job.HasPayload) return;
         ReadOnlySpan<byte> json = job.HasPayload ? job.Payload : "null"u8;
         Json(reply, JsonNames.Payload, json, fields);
         if (fields?.Has(JsonNames.PayloadPreview) == true) Text(reply, JsonNames.PayloadPreview, TextRules.Cut(json, JobFields.PreviewBytes));
@@ -331,7 +337,7 @@ public static class JobReplies
         reply.EndObject();
     }
 
-    /// <summary>Writes the name of a member whose value comes next, if it is wanted.</summary>
+    /// <summary>Writes a member's name and returns true if the member was requested. The caller then writes the value.</summary>
     private static bool TryName(ReplyWriter reply, JsonName name, JobFields? fields)
     {
         if (!Wants(fields, name)) return false;

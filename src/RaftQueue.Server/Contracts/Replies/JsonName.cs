@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>A name or fixed word of replies, encoded once for both formats.</summary>
+/// <summary>A member name or fixed string value in responses, pre-encoded for both formats.</summary>
 public sealed class JsonName(string text)
 {
     internal JsonEncodedText Json { get; } = JsonEncodedText.Encode(text);

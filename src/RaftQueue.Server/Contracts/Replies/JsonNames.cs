@@ -3,8 +3,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
-/// The names and fixed words of a job in replies, encoded once: a lease reply has some 30 of them for each of up to 1,000 jobs. Other replies
-/// name their members where they write them.
+/// The pre-encoded names and fixed values of a job in responses. A lease response contains about 30 of them for each of up to
+/// 1,000 jobs. Other responses specify their member names inline.
 /// </summary>
 internal static class JsonNames
 {

@@ -5,7 +5,9 @@ using System.Text.Json.Serialization;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Replies that are seldom asked for, as objects whose members have the names of the contract. What is null is left out.</summary>
+/// <summary>
+/// Serializes infrequent responses from objects whose member names match the API contract. Null members are omitted.
+/// </summary>
 internal static class JsonReply
 {
     private static readonly JsonSerializerOptions Options = new()
@@ -14,12 +16,12 @@ internal static class JsonReply
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    /// <summary>A null that is written.</summary>
+    /// <summary>A null value that is written instead of omitted.</summary>
     public static JsonElement Null { get; } = JsonSerializer.SerializeToElement<object?>(null);
 
     public static byte[] Write(object reply) => JsonSerializer.SerializeToUtf8Bytes(reply, Options);
 
-    /// <summary>A time as replies write it.</summary>
+    /// <summary>Formats a time for a response.</summary>
     public static string Time(long unixMs)
     {
         Span<byte> text = stackalloc byte[Rfc3339.Length];

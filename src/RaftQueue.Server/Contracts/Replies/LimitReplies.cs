@@ -3,10 +3,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Named limits, written as replies. False as in <see cref="JobReplies"/>.</summary>
+/// <summary>Writes named limits as responses. Returns false under the same conditions as <see cref="JobReplies"/>.</summary>
 internal static class LimitReplies
 {
-    /// <param name="reply">Where it is written.</param>
     /// <param name="body">A <see cref="LimitView"/> that counts the jobs of all shards.</param>
     public static bool TryWrite(ReplyWriter reply, scoped ref MessagePackReader body)
     {

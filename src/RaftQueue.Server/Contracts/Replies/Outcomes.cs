@@ -4,14 +4,16 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>What became of a command, as the problem that says so: 4xx and 503 mean that nothing was applied, 504 leaves it open.</summary>
+/// <summary>
+/// Maps command outcomes to problems. A 4xx or 503 status means that nothing was applied; 504 means that the outcome is unknown.
+/// </summary>
 internal static class Outcomes
 {
     public static Problem Unknown { get; } = new(
         ProblemCode.OutcomeUnknown,
-        "The request may or may not take effect. Repeat it with the same Idempotency-Key, or look before repeating it.");
+        "The request may or may not take effect. Retry it with the same Idempotency-Key, or check its effect before retrying.");
 
-    /// <summary>What an outcome without a result means; null when the command was decided.</summary>
+    /// <summary>Returns the problem for an outcome without a result, or null if the command was applied.</summary>
     public static Problem? Undecided(in CommandOutcome outcome) => outcome.Kind switch
     {
         OutcomeKind.Applied => null,
@@ -19,56 +21,64 @@ internal static class Outcomes
         _ => Unknown,
     };
 
-    /// <summary>A read that was not decided: no leader confirmed it in time, or this node had not applied in time what it had to show.</summary>
+    /// <summary>
+    /// Returns the problem for an undecided read: no leader confirmed it in time, or this node did not catch up in time.
+    /// </summary>
     public static Problem Undecided(in ReadOutcome read) => read.LacksState ? WithoutState
-        : read.IsBehind ? Busy("This node is far behind the others. Ask another one, or read with ?consistency=stale.")
+        : read.IsBehind ? Busy("This node is far behind the others. Try another node, or read with ?consistency=stale.")
         : NoLeader("No leader was found in time. Try again, or read with ?consistency=stale.");
 
-    public static Problem WithoutState => Busy("This node has no state yet, or has lost it and gets it back from the others. Ask another one.");
+    public static Problem WithoutState => Busy("This node has no state yet, or is recovering its state from the other nodes. Try another node.");
 
     public static Problem NotApplied(NotAppliedReason reason) => reason switch
     {
         NotAppliedReason.NoLeader => NoLeader("No leader was found in time; nothing was applied. Try again."),
-        NotAppliedReason.DiskFull => Busy("The disk is full; new work is refused until there is room, finishing goes on while there is a reserve."),
-        NotAppliedReason.CannotAnswer => Busy("This node gets its state from the others, or its disk is full or stalled; nothing was applied. Ask another one."),
-        NotAppliedReason.Stopping => Busy("This node is stopping; ask another one."),
-        NotAppliedReason.Removed => new Problem(ProblemCode.Removed, "This node was removed from the cluster; ask another one."),
-        NotAppliedReason.TooLarge => new Problem(ProblemCode.PayloadTooLarge, "The request is larger than one entry of the log may be; split it."),
-        _ => Busy("Too much is under way; nothing was applied. Come again shortly."),
+        NotAppliedReason.DiskFull => Busy("The disk is full. New work is rejected until space is available; existing jobs can be finished while reserved space remains."),
+        NotAppliedReason.CannotAnswer => Busy("This node is fetching its state from the other nodes, or its disk is full or stalled; nothing was applied. Try another node."),
+        NotAppliedReason.Stopping => Busy("This node is stopping. Try another node."),
+        NotAppliedReason.Removed => new Problem(ProblemCode.Removed, "This node was removed from the cluster. Try another node."),
+        NotAppliedReason.TooLarge => new Problem(ProblemCode.PayloadTooLarge, "The request exceeds the maximum size of a log entry. Split it into smaller requests."),
+        _ => Busy("Too many requests are in flight; nothing was applied. Retry shortly."),
     };
 
-    /// <summary>A decided refusal; null for <see cref="ResultCode.Ok"/> and <see cref="ResultCode.Empty"/>.</summary>
+    /// <summary>
+    /// Returns the problem for a result code that rejects a command, or null for <see cref="ResultCode.Ok"/> and
+    /// <see cref="ResultCode.Empty"/>.
+    /// </summary>
     public static Problem? Refused(ResultCode code) => code switch
     {
         ResultCode.Ok or ResultCode.Empty => null,
         ResultCode.DuplicateRequest => Unknown,
-        ResultCode.InvalidCommand => Problem.Invalid("The cluster refused the request as invalid; nothing was applied."),
+        ResultCode.InvalidCommand => Problem.Invalid("The cluster rejected the request as invalid; nothing was applied."),
         ResultCode.UniqueConflict => new Problem(ProblemCode.UniqueConflict, "The unique key is held by another job."),
         ResultCode.IdempotencyConflict => new Problem(
-            ProblemCode.IdempotencyConflict, "This Idempotency-Key came with another body before; use a new key for a new request."),
-        ResultCode.JobNotFound => new Problem(ProblemCode.JobNotFound, "There is no job of this id, or it is forgotten."),
-        ResultCode.QueueNotFound => new Problem(ProblemCode.QueueNotFound, "There is no queue of this name."),
-        ResultCode.WrongState => new Problem(ProblemCode.WrongState, "The job's state does not allow this."),
-        ResultCode.VersionMismatch => new Problem(ProblemCode.VersionMismatch, "The job has changed; read it and decide again."),
-        ResultCode.QueueFull => new Problem(ProblemCode.QueueFull, "The queue holds as many jobs as it may."),
-        ResultCode.BatchTooLarge => new Problem(ProblemCode.QueueFull, "The batch has more jobs than the queue may hold, which is its setting maxJobs; split it.") { IsFinal = true },
-        ResultCode.TooManyQueues => new Problem(ProblemCode.TooManyQueues, "There are as many queues as there may be."),
-        ResultCode.IdempotencyFull => Busy("As many idempotency keys are remembered as may be; nothing was applied."),
-        ResultCode.StateFull => Busy("The cluster holds as much as it may; new work is refused until jobs are finished."),
-        ResultCode.ScheduleNotFound => new Problem(ProblemCode.ScheduleNotFound, "There is no schedule of this name."),
-        ResultCode.SchedulesFull => new Problem(ProblemCode.TooManySchedules, $"There are {JobLimits.MaxSchedules:N0} schedules, as many as there may be in a shard.") { IsFinal = true },
-        ResultCode.LimitNotFound => new Problem(ProblemCode.NotFound, "There is no limit of this name; it may be one of those that a name with * stands for."),
-        ResultCode.LimitsFull => Problem.Invalid($"{JobLimits.MaxLimitSettings:N0} limits are set, as many as may be; a name that ends in * stands for many."),
+            ProblemCode.IdempotencyConflict, "This Idempotency-Key was already used with a different body. Use a new key for a new request."),
+        ResultCode.JobNotFound => new Problem(ProblemCode.JobNotFound, "No job with this id exists, or it is no longer retained."),
+        ResultCode.QueueNotFound => new Problem(ProblemCode.QueueNotFound, "No queue with this name exists."),
+        ResultCode.WrongState => new Problem(ProblemCode.WrongState, "The job's current state does not allow this operation."),
+        ResultCode.VersionMismatch => new Problem(ProblemCode.VersionMismatch, "The job has changed. Read it again before retrying."),
+        ResultCode.QueueFull => new Problem(ProblemCode.QueueFull, "The queue has reached its maximum number of jobs."),
+        ResultCode.BatchTooLarge => new Problem(ProblemCode.QueueFull, "The batch has more jobs than the queue's maxJobs setting allows. Split it into smaller batches.") { IsFinal = true },
+        ResultCode.TooManyQueues => new Problem(ProblemCode.TooManyQueues, "The maximum number of queues has been reached."),
+        ResultCode.IdempotencyFull => Busy("The maximum number of stored idempotency keys has been reached; nothing was applied."),
+        ResultCode.StateFull => Busy("The cluster has reached its capacity. New work is rejected until jobs are finished."),
+        ResultCode.ScheduleNotFound => new Problem(ProblemCode.ScheduleNotFound, "No schedule with this name exists."),
+        ResultCode.SchedulesFull => new Problem(ProblemCode.TooManySchedules, $"The limit of {JobLimits.MaxSchedules:N0} schedules per shard has been reached.") { IsFinal = true },
+        ResultCode.LimitNotFound => new Problem(ProblemCode.NotFound, "No limit with this exact name exists. It may be covered by a name that ends in *."),
+        ResultCode.LimitsFull => Problem.Invalid($"The maximum of {JobLimits.MaxLimitSettings:N0} limits has been reached. A name that ends in * can cover many limits."),
         ResultCode.OperationsFull => new Problem(
             ProblemCode.TooManyOperations,
-            $"A shard runs at most {JobLimits.MaxRunningOperations} operations at once and keeps a limited number of finished ones; retry later."),
+            $"A shard runs at most {JobLimits.MaxRunningOperations} operations concurrently and keeps a limited number of finished ones. Retry later."),
         _ => Unknown,
     };
 
-    /// <summary>What keeps every token of a request from being decided; null when they have each their own result.</summary>
+    /// <summary>Returns the problem that applies to all tokens of a request, or null if each token has its own result.</summary>
     public static Problem? Refused(TokenResults results) => results.ForAll is { } outcome ? Undecided(outcome) ?? Refused(outcome.Code) : null;
 
-    /// <summary>Null when a request took effect in all shards that it is for. When only in some, it is open what will become of it.</summary>
+    /// <summary>
+    /// Returns null if a request took effect in all of its shards. If it took effect in only some of them, the outcome is
+    /// reported as unknown.
+    /// </summary>
     public static Problem? Refused(ShardOutcomes outcomes)
     {
         Problem? problem = Undecided(outcomes.Decisive) ?? Refused(outcomes.Decisive.Code);

@@ -1,26 +1,26 @@
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>An error reply (RFC 9457), before it is written.</summary>
-/// <param name="Code">Gives status and title.</param>
-/// <param name="Detail">What is wrong and what to do.</param>
+/// <summary>An error response (RFC 9457) that has not been written yet.</summary>
+/// <param name="Code">Determines the status and the title.</param>
+/// <param name="Detail">What is wrong and how to fix it.</param>
 public sealed record Problem(ProblemCode Code, string Detail)
 {
-    /// <summary>When to come again, for 429 and 503; the default is a second.</summary>
+    /// <summary>The retry delay for 429 and 503 responses. The default is one second.</summary>
     public long? RetryAfterMs
     {
         get => field ?? (Code.IsRetryable && !IsFinal ? 1000 : null);
         init;
     }
 
-    /// <summary>The same request would be refused again: the reply does not ask to come again.</summary>
+    /// <summary>Whether the same request would be rejected again, in which case the response suggests no retry.</summary>
     public bool IsFinal { get; init; }
 
     public IReadOnlyList<RequestError> Errors { get; init; } = [];
 
-    /// <summary>The job in the way (<c>unique_conflict</c>), or the first that is not there (<c>job_not_found</c>).</summary>
+    /// <summary>The conflicting job (<c>unique_conflict</c>) or the first missing job (<c>job_not_found</c>).</summary>
     public string? JobId { get; init; }
 
-    /// <summary>Bad input: the first error stands in <see cref="Detail"/> as well.</summary>
+    /// <summary>Creates a problem for invalid input. The first error is repeated in <see cref="Detail"/>.</summary>
     public static Problem Invalid(RequestErrors errors)
     {
         RequestError first = errors.Items[0];
@@ -29,13 +29,13 @@ public sealed record Problem(ProblemCode Code, string Detail)
         return new Problem(errors.Code, $"{where}: {first.Detail}{more}") { Errors = [.. errors.Items] };
     }
 
-    /// <summary>Bad input outside the body, or about all of it.</summary>
+    /// <summary>Creates a problem for invalid input outside the body, or for the body in general.</summary>
     public static Problem Invalid(string detail) => new(ProblemCode.InvalidRequest, detail);
 
-    /// <summary>Bad input at one place.</summary>
+    /// <summary>Creates a problem for invalid input at one JSON pointer.</summary>
     public static Problem Invalid(string pointer, string detail) =>
         new(ProblemCode.InvalidRequest, detail) { Errors = [new RequestError(pointer, detail)] };
 
-    /// <summary>A part of the interface that this version does not have.</summary>
+    /// <summary>Creates a problem for a part of the API that this version does not implement.</summary>
     public static Problem NotYet(string what) => new(ProblemCode.NotImplemented, $"{what} is not available yet in this version.");
 }

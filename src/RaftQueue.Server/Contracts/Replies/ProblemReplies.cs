@@ -1,6 +1,6 @@
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Problems as replies (RFC 9457).</summary>
+/// <summary>Writes problems as RFC 9457 responses.</summary>
 internal static class ProblemReplies
 {
     public static byte[] Write(Problem problem) => JsonReply.Write(new

@@ -4,10 +4,10 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Queues, written as replies. False from any of them as in <see cref="JobReplies"/>.</summary>
+/// <summary>Writes queues as responses. Returns false under the same conditions as <see cref="JobReplies"/>.</summary>
 public static class QueueReplies
 {
-    /// <summary>One queue. <paramref name="nowMs"/> is the clock by which the oldest ready job has an age.</summary>
+    /// <summary>Writes one queue. <paramref name="nowMs"/> is the time used to compute the age of the oldest ready job.</summary>
     public static bool TryWriteQueue(ReplyWriter reply, scoped ref MessagePackReader body, long nowMs)
     {
         if (!QueueView.TryRead(ref body, out QueueView queue)) return false;
@@ -44,7 +44,7 @@ public static class QueueReplies
         return true;
     }
 
-    /// <summary>The settings map as it was set; only jitter stands in another unit.</summary>
+    /// <summary>Writes the settings map as it was set, converting the jitter back from parts per million.</summary>
     public static bool TryWriteSettings(ReplyWriter reply, ReadOnlySpan<byte> encoded)
     {
         var reader = new MessagePackReader(encoded);
@@ -81,7 +81,7 @@ public static class QueueReplies
         for (int i = 0; i < count; i++)
         {
             if (!reader.TryReadString(out ReadOnlySpan<byte> name)) return false;
-            // A header of jobs may have this name as well, and is a string.
+            // A job header may also have this name, but its value is a string.
             if (name.SequenceEqual("jitterPpm"u8) && reader.TryReadInt64(out long millionths))
             {
                 reply.Name("jitter"u8);

@@ -6,8 +6,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
-/// Writes a reply's body in either format into a pooled buffer. In an object every value follows its name. Reused; one
-/// request's own at a time.
+/// Writes a response body in either format to a pooled buffer. Inside an object, each value must follow its name. Instances are
+/// pooled and used by one request at a time.
 /// </summary>
 public sealed class ReplyWriter : IResettable, IDisposable
 {
@@ -30,12 +30,12 @@ public sealed class ReplyWriter : IResettable, IDisposable
 
     public BodyFormat Format => _isPack ? BodyFormat.MessagePack : BodyFormat.Json;
 
-    /// <summary>What was written, after <see cref="Finish"/>; good until the next <see cref="Start"/>.</summary>
+    /// <summary>The written body. Valid from <see cref="Finish"/> until the next <see cref="Start"/>.</summary>
     public ReadOnlyMemory<byte> Written => _buffer.WrittenMemory;
 
     private MessagePackWriter Pack => new(_buffer);
 
-    /// <summary>Begins a new reply; the buffer is empty again.</summary>
+    /// <summary>Clears the buffer and starts a new response.</summary>
     public void Start(BodyFormat format)
     {
         _isPack = format == BodyFormat.MessagePack;
@@ -44,14 +44,14 @@ public sealed class ReplyWriter : IResettable, IDisposable
         _json.Reset(_buffer);
     }
 
-    /// <summary>Forgets the reply, and the memory of a long one.</summary>
+    /// <summary>Discards the response and releases the memory of a large one.</summary>
     public bool TryReset()
     {
         _buffer.Clear(KeptBytes);
         return true;
     }
 
-    /// <summary>After the last value.</summary>
+    /// <summary>Completes the body. Call this after the last value.</summary>
     public void Finish()
     {
         if (!_isPack) _json.Flush();
@@ -119,14 +119,14 @@ public sealed class ReplyWriter : IResettable, IDisposable
         Value(truth);
     }
 
-    /// <summary>A member that is an object.</summary>
+    /// <summary>Starts a member whose value is an object.</summary>
     public void BeginObject(ReadOnlySpan<byte> name)
     {
         Name(name);
         BeginObject();
     }
 
-    /// <summary>A member that is an array.</summary>
+    /// <summary>Starts a member whose value is an array.</summary>
     public void BeginArray(ReadOnlySpan<byte> name)
     {
         Name(name);
@@ -147,7 +147,7 @@ public sealed class ReplyWriter : IResettable, IDisposable
         else _json.WriteStringValue(text);
     }
 
-    /// <summary>Text that is valid UTF-8.</summary>
+    /// <summary>Writes a string, which must be valid UTF-8.</summary>
     public void Value(ReadOnlySpan<byte> utf8)
     {
         Count();
@@ -183,7 +183,7 @@ public sealed class ReplyWriter : IResettable, IDisposable
         else _json.WriteNullValue();
     }
 
-    /// <summary>Unix milliseconds as an RFC 3339 time.</summary>
+    /// <summary>Writes Unix milliseconds as an RFC 3339 time.</summary>
     public void Time(long unixMs)
     {
         Span<byte> text = stackalloc byte[Rfc3339.Length];
@@ -191,7 +191,7 @@ public sealed class ReplyWriter : IResettable, IDisposable
         Value(text);
     }
 
-    /// <summary>A decimal of millionths, without trailing zeros.</summary>
+    /// <summary>Writes a number of millionths as a decimal without trailing zeros.</summary>
     public void Millionths(long millionths)
     {
         Count();
@@ -200,7 +200,7 @@ public sealed class ReplyWriter : IResettable, IDisposable
         else WriteDouble((double)number);
     }
 
-    /// <summary>JSON text as it is: byte for byte in JSON, a str in MessagePack.</summary>
+    /// <summary>Writes JSON text: verbatim in JSON, and as a str in MessagePack.</summary>
     public void JsonText(ReadOnlySpan<byte> json)
     {
         Count();
@@ -208,7 +208,7 @@ public sealed class ReplyWriter : IResettable, IDisposable
         else _json.WriteRawValue(json, skipInputValidation: true);
     }
 
-    /// <summary>Base64 in JSON, a bin in MessagePack.</summary>
+    /// <summary>Writes bytes: as base64 in JSON, and as a bin in MessagePack.</summary>
     public void Bytes(ReadOnlySpan<byte> bytes)
     {
         Count();
@@ -230,7 +230,7 @@ public sealed class ReplyWriter : IResettable, IDisposable
         Pack.WriteRaw(encoded);
     }
 
-    /// <summary>In a map only values are counted: each stands for its pair.</summary>
+    /// <summary>Counts a value in the enclosing MessagePack container. In a map, each value counts as one pair.</summary>
     private void Count()
     {
         if (_isPack && _depth > 0) _open[_depth - 1].Count++;

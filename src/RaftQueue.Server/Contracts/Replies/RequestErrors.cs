@@ -4,8 +4,8 @@ using System.Text;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
-/// What is wrong with a body, each with its JSON pointer (RFC 6901), at most <see cref="RequestLimits.MaxErrors"/>.
-/// Keeps the path to where the parser stands without allocating while nothing is wrong. One parser's own.
+/// Collects up to <see cref="RequestLimits.MaxErrors"/> errors in a body, each with its JSON pointer (RFC 6901). It tracks the
+/// parser's current path and does not allocate while there are no errors. Used by one parser at a time.
 /// </summary>
 public sealed class RequestErrors
 {
@@ -14,17 +14,17 @@ public sealed class RequestErrors
     private readonly List<RequestError> _errors = [];
     private int _depth;
 
-    /// <summary>Errors found, those that are not named included.</summary>
+    /// <summary>The number of errors found, including those beyond the limit.</summary>
     public int Count { get; private set; }
 
     public bool Any => Count > 0;
 
-    /// <summary>No further error is named: callers may spare themselves the words.</summary>
+    /// <summary>Whether further errors are only counted, so that callers can skip building messages.</summary>
     public bool IsFull => _errors.Count == RequestLimits.MaxErrors;
 
     public IReadOnlyList<RequestError> Items => _errors;
 
-    /// <summary>The code of the whole reply when another than <c>invalid_request</c> fits every error.</summary>
+    /// <summary>The code of the response: the code shared by all errors, or otherwise <c>invalid_request</c>.</summary>
     public ProblemCode Code { get; private set; } = ProblemCode.InvalidRequest;
 
     public void Enter(string name) => _path[_depth++] = (name, 0);
@@ -33,10 +33,10 @@ public sealed class RequestErrors
 
     public void Leave() => _depth--;
 
-    /// <summary>Something is wrong with the value the path leads to.</summary>
+    /// <summary>Adds an error for the value at the current path.</summary>
     public void Add(string detail) => Add(ProblemCode.InvalidRequest, null, detail);
 
-    /// <summary>Something is wrong with a member of the value the path leads to.</summary>
+    /// <summary>Adds an error for a member of the value at the current path.</summary>
     public void Add(string? member, string detail) => Add(ProblemCode.InvalidRequest, member, detail);
 
     public void Add(ProblemCode code, string? member, string detail)
@@ -46,14 +46,16 @@ public sealed class RequestErrors
         if (_errors.Count < RequestLimits.MaxErrors) _errors.Add(new RequestError(Pointer(member), detail));
     }
 
-    /// <summary>An error of which the pointer is known already.</summary>
+    /// <summary>Adds an error at an explicit pointer.</summary>
     public void AddAt(string pointer, string detail)
     {
         Count++;
         if (_errors.Count < RequestLimits.MaxErrors) _errors.Add(new RequestError(pointer, detail));
     }
 
-    /// <summary>Takes back the error that was added last, of fewer than <see cref="RequestLimits.MaxErrors"/>.</summary>
+    /// <summary>
+    /// Removes the most recent error. Valid only while there are fewer than <see cref="RequestLimits.MaxErrors"/> errors.
+    /// </summary>
     public void TakeBack()
     {
         if (Count == _errors.Count) _errors.RemoveAt(Count - 1);
@@ -69,7 +71,7 @@ public sealed class RequestErrors
         Code = ProblemCode.InvalidRequest;
     }
 
-    /// <summary>One segment of a pointer, with ~ and / escaped.</summary>
+    /// <summary>Escapes ~ and / in one segment of a pointer.</summary>
     public static string Escape(string segment) =>
         segment.Replace("~", "~0", StringComparison.Ordinal).Replace("/", "~1", StringComparison.Ordinal);
 

@@ -8,7 +8,9 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Recurring schedules, written as replies. False as in <see cref="JobReplies"/>.</summary>
+/// <summary>
+/// Writes recurring schedules as responses. Returns false under the same conditions as <see cref="JobReplies"/>.
+/// </summary>
 internal static class ScheduleReplies
 {
     private const int NextRuns = 5;
@@ -44,7 +46,7 @@ internal static class ScheduleReplies
         return true;
     }
 
-    /// <summary>Those in the state, and what this node computes behind them.</summary>
+    /// <summary>Returns the next run times: those stored in the state, followed by ones that this node computes.</summary>
     private static IEnumerable<long> Next(scoped in ScheduleView schedule)
     {
         Recurrence? recurrence = null;

@@ -3,10 +3,10 @@ using RaftQueue.JobService;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>What became of lease tokens, written as a reply.</summary>
+/// <summary>Writes the results for lease tokens as a response.</summary>
 internal static class TokenReplies
 {
-    /// <summary>Writes the member <c>results</c>, of one verb after the other.</summary>
+    /// <summary>Writes the <c>results</c> member, grouped by verb.</summary>
     public static void Write(ReplyWriter reply, IEnumerable<(TokensRequest Request, TokenResults Results)> verbs)
     {
         reply.BeginArray("results"u8);
@@ -51,7 +51,9 @@ internal static class TokenReplies
         if (result.CancelRequested) reply.Member("cancelRequested"u8, true);
     }
 
-    /// <summary>Of the jobs that follow; null for one of another shard, which gets its id there.</summary>
+    /// <summary>
+    /// Writes the ids of the follow-up jobs. The id is null for a job in another shard, which assigns the id itself.
+    /// </summary>
     private static void WriteIds(ReplyWriter reply, IReadOnlyList<string?> ids)
     {
         reply.BeginArray("then"u8);

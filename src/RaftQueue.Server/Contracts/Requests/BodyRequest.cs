@@ -1,10 +1,10 @@
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>What the body of one kind of request is read into. One request's own.</summary>
+/// <summary>The base class for the parsed body of one kind of request. Each instance belongs to a single request.</summary>
 public abstract class BodyRequest
 {
     /// <summary>
-    /// Takes the value the reader stands at and leaves what is wrong in <see cref="RequestScratch.Errors"/>. Called once, by
+    /// Reads the reader's current value and records errors in <see cref="RequestScratch.Errors"/>. Called once, by
     /// <see cref="BodyParsing.Run"/>.
     /// </summary>
     public abstract void Read(scoped ref ValueReader reader);

@@ -5,7 +5,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>The body of a bulk change: which jobs, and what is to become of them.</summary>
+/// <summary>The body of a bulk operation: a job filter and an action.</summary>
 public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, IdempotencyKey? key) : BodyRequest
 {
     private static readonly Fields Names = new("filter", "action", "all", "to");
@@ -19,10 +19,10 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
     private byte[] _to = [];
     private bool _all;
 
-    /// <summary>The queue whose jobs are meant; empty for those of all queues.</summary>
+    /// <summary>The queue that the filter selects, or empty for all queues.</summary>
     public byte[] Queue => _filter.Queue;
 
-    /// <summary>Leaves the command's body in <see cref="RequestScratch.Command"/>.</summary>
+    /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)
     {
         if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members)) return;
@@ -30,15 +30,15 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
         if (_errors.Any) return;
         if (_action is not { } action)
         {
-            _errors.Add("action", "Is missing: cancel, retry, delete or move.");
+            _errors.Add("action", "Is required: cancel, retry, delete or move.");
             return;
         }
 
-        if (action == BulkAction.Move && _to.Length == 0) _errors.Add("to", "Is missing: the queue that the jobs go to.");
-        if (action != BulkAction.Move && _to.Length > 0) _errors.Add("to", "Goes only with \"action\": \"move\".");
+        if (action == BulkAction.Move && _to.Length == 0) _errors.Add("to", "Is required: the queue to move the jobs to.");
+        if (action != BulkAction.Move && _to.Length > 0) _errors.Add("to", "Is only allowed with \"action\": \"move\".");
 
         JobFilter filter = _filter.ToFilter();
-        if (filter.IsEmpty && !_all) _errors.Add("filter", "Names no jobs. If all jobs of all queues are meant, say \"all\": true.");
+        if (filter.IsEmpty && !_all) _errors.Add("filter", "Must have at least one criterion. To select all jobs in all queues, set \"all\": true.");
         scratch.Command.Clear();
         BulkCommand.Write(new MessagePackWriter(scratch.Command), key is null ? default : key.Envelope, action, filter, _to);
     }
@@ -83,9 +83,9 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
         while (items.Next(ref reader)) ReadCriterion(ref reader, name, null);
     }
 
-    /// <param name="reader">Where its text stands.</param>
+    /// <summary>Reads one value of a filter criterion.</summary>
     /// <param name="name">The criterion.</param>
-    /// <param name="member">Where errors stand: null for the item of an array.</param>
+    /// <param name="member">The member at which errors are reported, or null for an array item.</param>
     private void ReadCriterion(scoped ref ValueReader reader, string name, string? member)
     {
         if (!reader.TryTakeString(out ReadOnlySpan<byte> text)) FieldReading.Refuse(ref reader, _errors, member, "Must be a string.");

@@ -12,7 +12,7 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
 
     private static ReadOnlySpan<byte> TraceParentName => "traceparent"u8;
 
-    /// <summary>Before the fields of a job.</summary>
+    /// <summary>Resets the parser before the fields of a job.</summary>
     public void Begin()
     {
         scratch.Content.Clear();
@@ -20,7 +20,7 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
         _hasHeaders = false;
     }
 
-    /// <summary>Takes the value that stands next.</summary>
+    /// <summary>Reads the reader's current value as the given field.</summary>
     public void Read(scoped ref ValueReader reader, ContentField field)
     {
         if (reader.TryTakeNull()) return;
@@ -33,7 +33,9 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
         }
     }
 
-    /// <summary>The job's <see cref="JobContent"/>, with the request's trace context if it has no headers of its own.</summary>
+    /// <summary>
+    /// Returns the job's <see cref="JobContent"/>, adding the request's trace context if the job has no headers.
+    /// </summary>
     public ReadOnlySpan<byte> Finish()
     {
         if (!_hasHeaders && !traceParent.IsEmpty)
@@ -71,7 +73,7 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
         MessagePackPatching.SetCount(scratch.Content, header, items.Count);
     }
 
-    /// <summary>Adds the request's trace context when there is none among them.</summary>
+    /// <summary>Reads the headers and adds the request's trace context unless they contain one.</summary>
     private void ReadHeaders(scoped ref ValueReader reader, MessagePackWriter writer)
     {
         _hasHeaders = true;
@@ -96,8 +98,8 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
         }
 
         _errors.Leave();
-        if (count > limits.Headers) _errors.Add("headers", $"Must be at most {limits.Headers} headers, and are {count}.");
-        if (bytes > limits.HeaderBytes) _errors.Add("headers", $"Must be at most {limits.HeaderBytes} bytes in all, and are {bytes}.");
+        if (count > limits.Headers) _errors.Add("headers", $"Must have at most {limits.Headers} headers, but has {count}.");
+        if (bytes > limits.HeaderBytes) _errors.Add("headers", $"Must be at most {limits.HeaderBytes} bytes in total, but is {bytes}.");
         if (!traced && count < limits.Headers) AddTraceParent(writer, ref count);
         MessagePackPatching.SetCount(scratch.Content, header, count);
     }
@@ -107,7 +109,7 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
         bool isRepeated = HasHeader(header, name, count);
         if (reader.TryTakeString(out ReadOnlySpan<byte> value) && !isRepeated && !name.IsEmpty)
         {
-            // Beyond what may be kept only the size counts: the buffer stays small whatever the body holds.
+            // Beyond the limit, only the size is counted, so that the buffer stays small for any body.
             if (scratch.Content.Length - header < 4 * limits.HeaderBytes && value.Length <= limits.HeaderBytes)
             {
                 writer.WriteString(name);
@@ -118,7 +120,7 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
         }
 
         if (value.IsEmpty && reader.Kind != ValueKind.String) reader.Skip();
-        _errors.Add(Fields.Shown(name), isRepeated ? "This header is there twice." : name.IsEmpty ? "A header has a name." : "Must be a string.");
+        _errors.Add(Fields.Shown(name), isRepeated ? "Duplicate header." : name.IsEmpty ? "A header name must not be empty." : "Must be a string.");
         return 0;
     }
 

@@ -5,15 +5,16 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Reads which others the jobs of one request wait for: <c>dependsOn</c>, <c>onDependencyFailure</c> and <c>ref</c>.</summary>
-/// <param name="limits">What a request may carry.</param>
-/// <param name="scratch">The request's buffers.</param>
-/// <param name="shards">A job of a higher shard is unknown.</param>
-/// <param name="hasRefs">The jobs may name earlier ones of the same request.</param>
-/// <param name="missing">Jobs of other shards that were found not to exist. They become <see cref="NoJob"/>.</param>
+/// <summary>Parses the dependencies of a request's jobs: <c>dependsOn</c>, <c>onDependencyFailure</c> and <c>ref</c>.</summary>
+/// <param name="shards">The number of shards. An id with a higher shard refers to no job.</param>
+/// <param name="hasRefs">Whether jobs may refer to earlier jobs of the same request.</param>
+/// <param name="missing">Jobs in other shards that are known not to exist. They are replaced by <see cref="NoJob"/>.</param>
 public sealed class DependencyParser(RequestLimits limits, RequestScratch scratch, int shards, bool hasRefs, IReadOnlySet<JobId>? missing = null)
 {
-    /// <summary>Of the shard that has the command, and never given out: the command is refused for it as for any other job that does not exist there.</summary>
+    /// <summary>
+    /// A job id in the command's own shard that is never assigned. The command is rejected for it as for any other nonexistent
+    /// job.
+    /// </summary>
     public static readonly Dependency NoJob = new() { Sequence = ulong.MaxValue, Slot = JobId.MaxSlot, Shard = -1 };
 
     private static readonly Fields Failures = new("die", "run");
@@ -26,10 +27,10 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
     private int _first;
     private int _job;
 
-    /// <summary>What all jobs of the request wait for, each with the place of the job that does.</summary>
+    /// <summary>The dependencies of all jobs in the request, each with the index of the dependent job.</summary>
     public IReadOnlyList<(int Job, Dependency On)> All => _all ?? [];
 
-    /// <summary>Before the members of a job.</summary>
+    /// <summary>Resets the parser before the members of a job.</summary>
     public void Begin()
     {
         _first = All.Count;
@@ -37,7 +38,7 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
         _runsAfterFailure = false;
     }
 
-    /// <summary>One of the three members.</summary>
+    /// <summary>Reads one of the three dependency members.</summary>
     public void ReadField(scoped ref ValueReader reader, string name)
     {
         switch (name)
@@ -48,7 +49,10 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
         }
     }
 
-    /// <summary>After the members of a job. Returns a <see cref="DependencyList"/>, empty for none, until the next job begins.</summary>
+    /// <summary>
+    /// Completes a job and returns its encoded <see cref="DependencyList"/>, or an empty span if it has none. The span is valid
+    /// until the next job begins.
+    /// </summary>
     public ReadOnlySpan<byte> Finish()
     {
         if (_ref is not null) (_refs ??= new Dictionary<string, int>(StringComparer.Ordinal)).TryAdd(_ref, _job);
@@ -65,14 +69,14 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
     {
         if (!hasRefs)
         {
-            if (!reader.TryTakeNull()) FieldReading.Refuse(ref reader, _errors, name, "Only jobs that are enqueued in one batch name each other by a ref.");
+            if (!reader.TryTakeNull()) FieldReading.Refuse(ref reader, _errors, name, "A ref is only allowed for jobs that are enqueued in a batch.");
             return;
         }
 
         ReadOnlySpan<byte> text = FieldReading.String(ref reader, _errors, name, limits.KeyBytes);
         if (text.IsEmpty) return;
         _ref = Encoding.UTF8.GetString(text);
-        if (_refs?.ContainsKey(_ref) == true) _errors.Add(name, "An earlier job of this batch has the same ref.");
+        if (_refs?.ContainsKey(_ref) == true) _errors.Add(name, "An earlier job in this batch has the same ref.");
     }
 
     private void ReadJobs(scoped ref ValueReader reader, string name)
@@ -84,7 +88,7 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
         {
             if (!reader.TryTakeString(out ReadOnlySpan<byte> text))
             {
-                FieldReading.Refuse(ref reader, _errors, null, "Must be a string: the id of a job.");
+                FieldReading.Refuse(ref reader, _errors, null, "Must be a job id as a string.");
             }
             else if (Find(text) is { } job)
             {
@@ -93,22 +97,22 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
             }
         }
 
-        if (isFull) _errors.Add(name, $"All jobs of a request together wait for {JobLimits.MaxDependencies:N0} others at most.");
+        if (isFull) _errors.Add(name, $"The jobs of a request may have at most {JobLimits.MaxDependencies:N0} dependencies in total.");
     }
 
-    /// <summary>Null, and an error, when it names no job.</summary>
+    /// <summary>Resolves a job id or ref. If it refers to no job, records an error and returns null.</summary>
     private Dependency? Find(ReadOnlySpan<byte> text)
     {
         if (text is [(byte)'#', ..])
         {
             if (_refs is not null && _refs.TryGetValue(Encoding.UTF8.GetString(text[1..]), out int earlier)) return new Dependency { EarlierJob = earlier };
-            _errors.Add(hasRefs ? $"No earlier job of this batch has the ref {Fields.Shown(text[1..])}." : "Must be the id of a job: only those of one batch name each other by a ref.");
+            _errors.Add(hasRefs ? $"No earlier job in this batch has the ref {Fields.Shown(text[1..])}." : "Must be a job id. Refs are only allowed between jobs in the same batch.");
             return null;
         }
 
         if (JobId.TryParse(text, out JobId id) && id.Slot != 0 && id.Shard.Value < shards)
             return missing?.Contains(id) == true ? NoJob : new Dependency { Sequence = id.Sequence, Slot = id.Slot, Shard = id.Shard.Value };
-        _errors.Add(ProblemCode.JobNotFound, null, $"There is no job {Fields.Shown(text)}.");
+        _errors.Add(ProblemCode.JobNotFound, null, $"Job {Fields.Shown(text)} does not exist.");
         return null;
     }
 }

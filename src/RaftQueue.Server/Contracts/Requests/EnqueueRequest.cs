@@ -5,30 +5,32 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>The body of an enqueue request, turned straight into the body of its command.</summary>
-/// <param name="limits">What a request may carry.</param>
-/// <param name="scratch">The request's buffers.</param>
-/// <param name="queue">A valid name.</param>
+/// <summary>Parses the body of an enqueue request directly into its command body.</summary>
+/// <param name="queue">A valid queue name.</param>
 /// <param name="key">The request's idempotency key.</param>
 /// <param name="traceParent">The request's trace context, or empty.</param>
-/// <param name="missing">Jobs of other shards that were found not to exist: the command is refused for them.</param>
+/// <param name="missing">
+/// Jobs in other shards that are known not to exist. A dependency on one causes the command to be rejected.
+/// </param>
 public sealed class EnqueueRequest(
     RequestLimits limits, RequestScratch scratch, byte[] queue, IdempotencyKey? key, ReadOnlyMemory<byte> traceParent, IReadOnlySet<JobId>? missing = null) : BodyRequest
 {
     private readonly RequestErrors _errors = scratch.Errors;
     private readonly JobParser _parser = new(limits, scratch, traceParent, new DependencyParser(limits, scratch, ushort.MaxValue + 1, hasRefs: true, missing));
 
-    /// <summary>One job, answered as a whole; otherwise a batch, answered with a row a job.</summary>
+    /// <summary>
+    /// Whether the request is a single job, which is returned in full, rather than a batch, which gets one row per job.
+    /// </summary>
     public bool IsSingle { get; private set; } = true;
 
-    /// <summary>What the jobs wait for, each with the place of the job that does. Whether these exist is not looked at.</summary>
+    /// <summary>The jobs' dependencies, each with the index of the dependent job. Their existence is not checked here.</summary>
     public IReadOnlyList<(int Job, Dependency On)> Dependencies => _parser.Dependencies!.All;
 
-    /// <summary>Leaves the command's body in <see cref="RequestScratch.Command"/>.</summary>
+    /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)
     {
         scratch.Command.Clear();
-        scratch.Command.Reserve(scratch.Body.Length); // what a long body becomes is about as long
+        scratch.Command.Reserve(scratch.Body.Length); // the command is about as large as the body
         if (!JobParser.Names.TryOpen(ref reader, _errors, null, out ObjectMembers members)) return;
         var job = new JobSpec();
         _parser.Begin();
@@ -45,7 +47,7 @@ public sealed class EnqueueRequest(
         }
         else if (members.Count > 1)
         {
-            _errors.Add("jobs", "A batch has only this field; what belongs to a job stands in the job.");
+            _errors.Add("jobs", "A batch must have only this field. Put job fields inside each job.");
         }
     }
 

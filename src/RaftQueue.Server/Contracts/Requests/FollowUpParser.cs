@@ -4,13 +4,13 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Reads <c>then</c>: jobs that are enqueued in the step in which another one ends, each with its queue.</summary>
+/// <summary>Parses <c>then</c>: the jobs, each with its queue, that are enqueued atomically when another job finishes.</summary>
 internal sealed class FollowUpParser : IDisposable
 {
     private static readonly Fields Names = new(["queue", .. JobParser.Members]);
 
     private readonly RequestLimits _limits;
-    private readonly RequestScratch _scratch = new(); // the request's own may hold the payload of the job that ends
+    private readonly RequestScratch _scratch = new(); // the request's scratch may hold the finishing job's payload
     private readonly JobParser _jobs;
 
     public FollowUpParser(RequestLimits limits, int shards)
@@ -19,10 +19,13 @@ internal sealed class FollowUpParser : IDisposable
         _jobs = new JobParser(limits, _scratch, default, new DependencyParser(limits, _scratch, shards, hasRefs: false));
     }
 
-    /// <summary>What is wrong with those that were read last.</summary>
+    /// <summary>The errors in the most recently read list.</summary>
     public RequestErrors Errors => _scratch.Errors;
 
-    /// <summary>Takes the list that stands next and encodes it (see <see cref="FollowUp"/>); empty for none. Valid until the next one is read.</summary>
+    /// <summary>
+    /// Reads the reader's current value and returns the encoded list (see <see cref="FollowUp"/>), or an empty span if there are
+    /// no jobs. The span is valid until the next call.
+    /// </summary>
     public ReadOnlySpan<byte> Read(scoped ref ValueReader reader)
     {
         Errors.Clear();
@@ -48,7 +51,7 @@ internal sealed class FollowUpParser : IDisposable
             else if (FieldReading.TryTakeText(ref reader, Errors, name, out queue) && !QueueName.IsValid(queue)) Errors.Add(name, LeaseRequest.NameRule);
         }
 
-        if (!members.Has("queue"u8)) Errors.Add("queue", "Is missing.");
+        if (!members.Has("queue"u8)) Errors.Add("queue", "Is required.");
         _jobs.Finish(ref job, members);
         if (Errors.Any) return;
         var writer = new MessagePackWriter(_scratch.Command);

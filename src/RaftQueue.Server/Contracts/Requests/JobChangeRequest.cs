@@ -6,27 +6,25 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
-/// The body of a PATCH of a job, turned into the body of its command. What is not given stays, and a null takes a field back to what a new job of
-/// the queue would have (RFC 7396).
+/// Parses the body of a job PATCH into its command body. Omitted fields are unchanged, and null resets a field to the default for
+/// a new job in the queue (RFC 7396).
 /// </summary>
-/// <param name="limits">What a request may carry.</param>
-/// <param name="scratch">The request's buffers.</param>
-/// <param name="id">The job.</param>
-/// <param name="ifVersion">The only version that is changed; null for any.</param>
+/// <param name="id">The job to change.</param>
+/// <param name="ifVersion">The version that the job must have, or null for any.</param>
 /// <param name="key">The request's idempotency key.</param>
 public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratch, JobId id, long? ifVersion, IdempotencyKey? key) : BodyRequest
 {
     private static readonly Fields Names = new("payload", "payloadBase64", "contentType", "priority", "delayMs", "runAt", "tags")
     {
-        NoSuchField = "This is no field that can be changed",
+        NoSuchField = "This field cannot be changed",
     };
 
     private readonly RequestErrors _errors = scratch.Errors;
 
-    /// <summary>What is given.</summary>
+    /// <summary>The fields that the request specifies.</summary>
     public ChangedFields Changed { get; private set; }
 
-    /// <summary>Leaves the command's body in <see cref="RequestScratch.Command"/>.</summary>
+    /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)
     {
         if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members)) return;
@@ -40,7 +38,7 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
         }
 
         parser.Finish(ref job, members);
-        if (Changed == ChangedFields.None && !_errors.Any) _errors.Add($"Must change something; {Names.Hint}.");
+        if (Changed == ChangedFields.None && !_errors.Any) _errors.Add($"Must change at least one field; {Names.Hint}.");
         if (_errors.Any) return;
         scratch.Command.Clear();
         var writer = new MessagePackWriter(scratch.Command);
@@ -48,7 +46,7 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
         job.Write(writer);
     }
 
-    /// <summary>A content type changes nothing without its payload.</summary>
+    /// <summary>Maps a member to the field that it changes. A content type has no effect without a payload.</summary>
     private static ChangedFields FieldOf(string name) => name switch
     {
         "payload" or "payloadBase64" => ChangedFields.Payload,

@@ -3,13 +3,18 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Which members the jobs of a list have: <c>?fields=state,error</c>. Beside them there is always the id.</summary>
+/// <summary>
+/// The members to include for each job in a listing, as in <c>?fields=state,error</c>. The id is always included.
+/// </summary>
 public sealed class JobFields
 {
-    /// <summary>Of a payload's text in <c>payloadPreview</c>; a character that begins within the rest of what was read is left out.</summary>
+    /// <summary>
+    /// The maximum size of <c>payloadPreview</c>. It is slightly less than the prefix that is read, so that the preview can end
+    /// on a character boundary.
+    /// </summary>
     internal const int PreviewBytes = JobLimits.PayloadStartBytes - 4;
 
-    /// <summary>All that there are, in the order of a job.</summary>
+    /// <summary>All selectable members, in the order in which a job is written.</summary>
     private static readonly JsonName[] Members =
     [
         JsonNames.Id, JsonNames.Queue, .. ContentField.All.Select(JsonNames.Of), JsonNames.Attributes, JsonNames.State, JsonNames.Reason, JsonNames.Priority, JsonNames.Attempt,
@@ -28,7 +33,10 @@ public sealed class JobFields
     {
     }
 
-    /// <summary>What the state machine is to show for that. The attributes of a message may stand in its payload, which a header tells.</summary>
+    /// <summary>
+    /// The job parts that the state machine must return for these fields. A message's attributes may be stored in its payload,
+    /// which a header indicates.
+    /// </summary>
     public JobParts Parts =>
         (Has(JsonNames.Payload) || Has(JsonNames.PayloadBase64) || Has(JsonNames.Attributes) ? JobParts.Payload | JobParts.TagsAndHeaders : JobParts.None)
         | (Has(JsonNames.PayloadPreview) ? JobParts.PayloadStart : JobParts.None)
@@ -38,18 +46,20 @@ public sealed class JobFields
         | (Has(JsonNames.Error) ? JobParts.Error : JobParts.None)
         | (Has(JsonNames.Attempts) ? JobParts.Attempts : JobParts.None);
 
-    /// <summary>Takes names with commas between them, none being the id alone. Returns what is wrong with them, or null.</summary>
+    /// <summary>
+    /// Parses a comma-separated list of names. An empty list selects only the id. Returns an error message, or null on success.
+    /// </summary>
     public static string? TryParse(string text, out JobFields fields)
     {
         fields = new JobFields();
         foreach (string name in text.Split(',', StringSplitOptions.RemoveEmptyEntries))
         {
             int member = Names.Find(Encoding.UTF8.GetBytes(name));
-            if (member < 0) return $"Must be names with commas between them, of {Names}.";
+            if (member < 0) return $"Must be a comma-separated list of these names: {Names}.";
             fields._wanted.Add(Members[member]);
         }
 
-        // Whoever asks for the payload means it in whichever form it came.
+        // Requesting the payload includes it in either form, JSON or bytes.
         if (fields.Has(JsonNames.Payload)) fields._wanted.UnionWith([JsonNames.PayloadBase64, JsonNames.ContentType]);
         return null;
     }

@@ -3,10 +3,12 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Which jobs a request means, read criterion by criterion. Each is a text, in a body as in a query.</summary>
+/// <summary>
+/// Builds a job filter one criterion at a time. Each value is a string, whether it comes from a body or a query.
+/// </summary>
 public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch)
 {
-    /// <summary>All criteria.</summary>
+    /// <summary>The names of all criteria.</summary>
     public static readonly IReadOnlyList<string> Names = ["queue", "state", "type", "tag", "group", "uniqueKey", "worker", "createdAfter", "createdBefore", "retrying"];
 
     private static readonly Fields States = new([.. Enumerable.Range(0, JobStates.Count).Select(state => ((JobState)state).Text())]);
@@ -20,13 +22,15 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
     private long? _createdAfterMs;
     private long? _createdBeforeMs;
 
-    /// <summary>The queue whose jobs are meant; empty for those of all queues.</summary>
+    /// <summary>The queue that the filter selects, or empty for all queues.</summary>
     public byte[] Queue { get; private set; } = [];
 
-    /// <summary>Whether the jobs wait for another attempt after one that failed; null when it does not matter.</summary>
+    /// <summary>Whether the jobs must be waiting for a retry after a failed attempt, or null for either.</summary>
     public bool? Retrying { get; set; }
 
-    /// <summary>Takes one criterion, <c>state</c> and <c>tag</c> as often as they come. Returns what is wrong with the text, or null.</summary>
+    /// <summary>
+    /// Adds one criterion; <c>state</c> and <c>tag</c> may be repeated. Returns an error message, or null on success.
+    /// </summary>
     public string? Add(string name, ReadOnlySpan<byte> text)
     {
         switch (name)
@@ -40,7 +44,7 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
                 return state >= 0 ? null : $"Must be one of {States}.";
             case "tag":
                 _tags.Add(text.ToArray());
-                return FieldReading.WrongLength(text, limits.TagBytes) ?? (_tags.Count > limits.Tags ? $"Must be at most {limits.Tags} tags." : null);
+                return FieldReading.WrongLength(text, limits.TagBytes) ?? (_tags.Count > limits.Tags ? $"Must have at most {limits.Tags} tags." : null);
             case "type": return Keep(text, ContentField.Type.MaxBytes, out _type);
             case "group": return Keep(text, limits.KeyBytes, out _group);
             case "uniqueKey": return Keep(text, limits.KeyBytes, out _uniqueKey);
@@ -51,11 +55,11 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
                 Retrying = text.SequenceEqual("true"u8);
                 return Retrying.Value || text.SequenceEqual("false"u8) ? null : "Must be true or false.";
             default:
-                throw new ArgumentOutOfRangeException(nameof(name), name, "There is no such criterion.");
+                throw new ArgumentOutOfRangeException(nameof(name), name, "Unknown criterion.");
         }
     }
 
-    /// <summary>All criteria together. Uses <see cref="RequestScratch.Content"/>.</summary>
+    /// <summary>Returns the filter with all criteria. Uses <see cref="RequestScratch.Content"/>.</summary>
     public JobFilter ToFilter() => new()
     {
         Queue = Queue,
@@ -70,7 +74,7 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
         Group = _group,
     };
 
-    /// <summary>The filter as <see cref="JobFilter.TryRead"/> reads it.</summary>
+    /// <summary>Encodes the filter for <see cref="JobFilter.TryRead"/>.</summary>
     public byte[] Encode()
     {
         using var encoded = new PooledBuffer();

@@ -6,11 +6,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Reads one job of an enqueue request. What it returns points into the body and the scratch buffers.</summary>
-/// <param name="limits">What a request may carry.</param>
-/// <param name="scratch">The request's buffers.</param>
+/// <summary>Parses one job of an enqueue request. The result points into the body and the scratch buffers.</summary>
 /// <param name="traceParent">The request's trace context, or empty.</param>
-/// <param name="dependencies">Null where jobs cannot wait for others.</param>
+/// <param name="dependencies">Null if the jobs cannot have dependencies.</param>
 public sealed class JobParser(RequestLimits limits, RequestScratch scratch, ReadOnlyMemory<byte> traceParent, DependencyParser? dependencies = null)
 {
     private static readonly Fields UniqueNames = new("key", "until", "windowMs", "onConflict");
@@ -23,7 +21,7 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
     private readonly RequestErrors _errors = scratch.Errors;
     private readonly ContentParser _content = new(limits, scratch, traceParent);
 
-    /// <summary>All that an enqueue request may have; <c>jobs</c> only at the top.</summary>
+    /// <summary>All members of an enqueue request. <c>jobs</c> is allowed only at the top level.</summary>
     internal static readonly string[] Members =
     [
         "jobs", "payload", "payloadBase64", "payloadBytes", "contentType", .. ContentField.All.Select(field => field.Name), "priority", "delayMs", "runAt",
@@ -32,13 +30,13 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
 
     public static Fields Names { get; } = new(Members)
     {
-        Remark = "what a job is about goes under \"payload\"; ",
+        Remark = "application data goes under \"payload\"; ",
     };
 
-    /// <summary>Null where jobs cannot wait for others.</summary>
+    /// <summary>Null if the jobs cannot have dependencies.</summary>
     public DependencyParser? Dependencies => dependencies;
 
-    /// <summary>Reads the object that stands next. What is wrong goes to the errors; the job is then not to be used.</summary>
+    /// <summary>Reads the reader's current value as a job. If errors are recorded, the job must not be used.</summary>
     public void Read(scoped ref ValueReader reader, ref JobSpec job)
     {
         if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members)) return;
@@ -47,7 +45,7 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
         Finish(ref job, members);
     }
 
-    /// <summary>Before the members of a job.</summary>
+    /// <summary>Resets the parser before the members of a job.</summary>
     public void Begin()
     {
         _content.Begin();
@@ -56,7 +54,7 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
         scratch.Limits.Clear();
     }
 
-    /// <summary>One member of a job.</summary>
+    /// <summary>Reads one member of a job.</summary>
     public void ReadField(scoped ref ValueReader reader, ref JobSpec job, string name)
     {
         switch (name)
@@ -83,26 +81,26 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
             case "error":
                 if (FieldReading.TryTakeText(ref reader, _errors, name, out ReadOnlySpan<byte> error)) job.Error = TextRules.Cut(error, limits.ErrorBytes);
                 break;
-            case "jobs": FieldReading.Refuse(ref reader, _errors, name, "A job has no jobs of its own."); break;
+            case "jobs": FieldReading.Refuse(ref reader, _errors, name, "A job cannot contain other jobs."); break;
             default: _content.Read(ref reader, ContentField.Named(name)!); break;
         }
     }
 
-    /// <summary>After the members of a job: what concerns several of them.</summary>
+    /// <summary>Completes a job and validates the rules that involve several members.</summary>
     public void Finish(ref JobSpec job, in ObjectMembers members)
     {
         bool hasBytes = members.Has("payloadBase64"u8) || members.Has("payloadBytes"u8);
-        if (hasBytes && members.Has("payload"u8)) _errors.Add("payload", "A job has one payload: JSON, or bytes, not both.");
+        if (hasBytes && members.Has("payload"u8)) _errors.Add("payload", "A job's payload is either JSON or bytes, not both.");
         if (job.PayloadKind != PayloadKind.Bytes && !job.ContentType.IsEmpty)
-            _errors.Add("contentType", "Goes with payloadBase64; the type of payload is JSON.");
-        if (job.DelayMs is not null && job.RunAtMs is not null) _errors.Add("runAt", "delayMs and runAt exclude each other.");
+            _errors.Add("contentType", "Is only allowed with payloadBase64; payload is always JSON.");
+        if (job.DelayMs is not null && job.RunAtMs is not null) _errors.Add("runAt", "delayMs and runAt are mutually exclusive.");
         job.Content = _content.Finish();
         if (dependencies is not null) job.DependsOn = dependencies.Finish();
-        if (!job.IsDead && !job.Error.IsEmpty) _errors.Add("error", "Goes only with \"state\": \"dead\".");
-        if (job.IsDead && !job.DependsOn.IsEmpty) _errors.Add("dependsOn", "A dead job waits for no other.");
+        if (!job.IsDead && !job.Error.IsEmpty) _errors.Add("error", "Is only allowed with \"state\": \"dead\".");
+        if (job.IsDead && !job.DependsOn.IsEmpty) _errors.Add("dependsOn", "A dead job cannot have dependencies.");
     }
 
-    /// <summary>A share of the delay, in millionths.</summary>
+    /// <summary>Reads the jitter as a fraction of the delay and returns it in millionths.</summary>
     public static int? ReadJitter(scoped ref ValueReader reader, RequestErrors errors, string? name)
     {
         if (reader.TryTakeNull()) return null;
@@ -113,7 +111,7 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
         return null;
     }
 
-    /// <summary>The retry policy that stands next; what it leaves out is as if no retry were given.</summary>
+    /// <summary>Reads a retry policy. Omitted members take their default values.</summary>
     private RetryPolicy? ReadRetry(scoped ref ValueReader reader)
     {
         if (reader.TryTakeNull() || !RetryNames.TryOpen(ref reader, _errors, "retry", out ObjectMembers members)) return null;
@@ -134,7 +132,7 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
 
     private void RefuseForNew(scoped ref ValueReader reader, string name)
     {
-        if (!reader.TryTakeNull()) FieldReading.Refuse(ref reader, _errors, name, "Goes only with a job that is enqueued now.");
+        if (!reader.TryTakeNull()) FieldReading.Refuse(ref reader, _errors, name, "Is only allowed when a job is enqueued directly.");
     }
 
     private void ReadPayload(scoped ref ValueReader reader, ref JobSpec job)
@@ -154,7 +152,7 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
         const string Name = "payloadBase64";
         if (reader.Format == BodyFormat.MessagePack)
         {
-            FieldReading.Refuse(ref reader, _errors, Name, "In MessagePack bytes are given as payloadBytes, a bin.");
+            FieldReading.Refuse(ref reader, _errors, Name, "In MessagePack, send bytes as payloadBytes (a bin).");
             return;
         }
 
@@ -162,7 +160,7 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
         Span<byte> room = scratch.Payload.GetSpan(Base64.GetMaxDecodedFromUtf8Length(text.Length) + 1);
         if (Base64.DecodeFromUtf8(text, room, out _, out int written) != OperationStatus.Done)
         {
-            _errors.Add(Name, "Must be base64 as in RFC 4648 section 4, padded.");
+            _errors.Add(Name, "Must be padded base64 (RFC 4648, section 4).");
             return;
         }
 
@@ -175,7 +173,7 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
         const string Name = "payloadBytes";
         if (reader.Format == BodyFormat.Json)
         {
-            FieldReading.Refuse(ref reader, _errors, Name, "In JSON bytes are given as payloadBase64.");
+            FieldReading.Refuse(ref reader, _errors, Name, "In JSON, send bytes as payloadBase64.");
             return;
         }
 
@@ -188,7 +186,7 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
     {
         if (payload.Length > limits.PayloadBytes)
         {
-            _errors.Add(ProblemCode.PayloadTooLarge, name, $"Must be at most {limits.PayloadBytes} bytes, and is {payload.Length}.");
+            _errors.Add(ProblemCode.PayloadTooLarge, name, $"Must be at most {limits.PayloadBytes} bytes, but is {payload.Length}.");
             return;
         }
 
@@ -196,7 +194,7 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
         job.Payload = payload;
     }
 
-    /// <summary>Names of limits, each once.</summary>
+    /// <summary>Reads a list of distinct limit names.</summary>
     private void ReadLimits(scoped ref ValueReader reader, ref JobSpec job, string limits)
     {
         if (reader.TryTakeNull() || !ArrayItems.TryOpen(ref reader, _errors, limits, 0, JobLimits.MaxLimits, out ArrayItems items)) return;
@@ -206,8 +204,8 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
         while (items.Next(ref reader))
         {
             if (!FieldReading.TryTakeText(ref reader, _errors, null, out ReadOnlySpan<byte> name)) continue;
-            if (!QueueName.IsValid(name)) _errors.Add("Must have 1 to 128 of A-Z a-z 0-9 . _ : -.");
-            else if (!seen.Add(Encoding.ASCII.GetString(name))) _errors.Add("Stands there twice.");
+            if (!QueueName.IsValid(name)) _errors.Add("Must be 1 to 128 characters from A-Z a-z 0-9 . _ : -.");
+            else if (!seen.Add(Encoding.ASCII.GetString(name))) _errors.Add("Duplicate name.");
             else writer.WriteString(name);
         }
 
@@ -240,9 +238,9 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
     {
         bool isWindow = job.UniqueUntil == UniqueUntil.Window;
         _errors.Enter("unique");
-        if (job.UniqueKey.IsEmpty) _errors.Add("key", "Is missing.");
-        if (isWindow && window is null) _errors.Add("windowMs", "Is missing: until is \"window\".");
-        if (!isWindow && window is not null) _errors.Add("windowMs", "Goes only with \"until\": \"window\".");
+        if (job.UniqueKey.IsEmpty) _errors.Add("key", "Is required.");
+        if (isWindow && window is null) _errors.Add("windowMs", "Is required if until is \"window\".");
+        if (!isWindow && window is not null) _errors.Add("windowMs", "Is only allowed with \"until\": \"window\".");
         _errors.Leave();
     }
 

@@ -2,12 +2,12 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>The body of a change of leader: who is to lead, and which shard.</summary>
+/// <summary>The body of a leadership transfer: the target node and the shard.</summary>
 public sealed class LeaderRequest(RequestScratch scratch, int shards) : BodyRequest
 {
     private static readonly Fields Names = new("shard", "to");
 
-    /// <summary>Null: all shards.</summary>
+    /// <summary>The shard, or null for all shards.</summary>
     public ShardId? Shard { get; private set; }
 
     public NodeId To { get; private set; }
@@ -23,6 +23,6 @@ public sealed class LeaderRequest(RequestScratch scratch, int shards) : BodyRequ
             else Shard = new ShardId((ushort)number);
         }
 
-        if (!scratch.Errors.Any && To.IsNone) scratch.Errors.Add("to", "Is missing: the id of the node that is to lead.");
+        if (!scratch.Errors.Any && To.IsNone) scratch.Errors.Add("to", "Is required: the id of the node that should become the leader.");
     }
 }

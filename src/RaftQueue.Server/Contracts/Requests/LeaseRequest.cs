@@ -5,9 +5,7 @@ using RaftQueue.JobService;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>The body of a lease request.</summary>
-/// <param name="limits">What a request may carry.</param>
-/// <param name="scratch">The request's buffers.</param>
-/// <param name="shards">How many shards the cluster has.</param>
+/// <param name="shards">The number of shards in the cluster.</param>
 /// <param name="key">The request's idempotency key.</param>
 public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, int shards, IdempotencyKey? key) : BodyRequest, IDisposable
 {
@@ -17,7 +15,7 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
     private static readonly Fields FinishNames = new("acks", "nacks", "reschedules");
     private readonly RequestErrors _errors = scratch.Errors;
     private readonly List<byte[]> _queues = [];
-    private List<int>? _weights; // one for each, or null
+    private List<int>? _weights; // one per queue, or null
     private int _maxJobs = 1;
     private long? _leaseMs;
     private long _pullAheadMs;
@@ -27,19 +25,24 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
 
     public long WaitMs { get; private set; }
 
-    /// <summary>What is to be finished first, in the order of the request; null where it says nothing of that.</summary>
+    /// <summary>
+    /// The tokens to finish before leasing, in request order, or null if the request has no <c>finish</c> member.
+    /// </summary>
     public IReadOnlyList<TokensRequest>? Finish { get; private set; }
 
     public override void Read(scoped ref ValueReader reader)
     {
         if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members)) return;
         while (members.Next(ref reader, out string name)) ReadField(ref reader, name);
-        if (!members.Has("queues"u8)) _errors.Add("queues", "Is missing: the names of the queues to lease from.");
+        if (!members.Has("queues"u8)) _errors.Add("queues", "Is required: the names of the queues to lease from.");
         if (key is not null && _queues.DistinctBy(queue => QueueName.ShardOf(queue, shards)).Count() > 1)
-            _errors.Add("queues", "A lease request with an Idempotency-Key may name queues of one shard only; name fewer or leave the key out.");
+            _errors.Add("queues", "A lease request with an Idempotency-Key may only list queues of one shard. List fewer queues or omit the key.");
     }
 
-    /// <summary>What is asked for. A reply has at most so many bytes of jobs, or one job.</summary>
+    /// <summary>
+    /// Converts the request to a lease order. The response holds at most <paramref name="maxBytes"/> of jobs, or a single larger
+    /// job.
+    /// </summary>
     public LeaseOrder ToOrder(int maxBytes, long waitMs) => new()
     {
         Queues = _queues,
@@ -87,7 +90,7 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
         }
 
         Finish = _finish.FindAll(list => list.Items.Count > 0);
-        if (_finish.Sum(list => list.Items.Count) > limits.Tokens) _errors.Add(name, $"Must have at most {limits.Tokens} tokens in all.");
+        if (_finish.Sum(list => list.Items.Count) > limits.Tokens) _errors.Add(name, $"Must have at most {limits.Tokens} tokens in total.");
     }
 
     private void ReadQueues(scoped ref ValueReader reader, string name)
@@ -97,7 +100,7 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
         {
             bool hasWeight = reader.Kind == ValueKind.Object;
             if (items.Count == 1 && hasWeight) _weights = [];
-            if (hasWeight != _weights is not null) FieldReading.Refuse(ref reader, _errors, null, "Either every queue has a weight or none.");
+            if (hasWeight != _weights is not null) FieldReading.Refuse(ref reader, _errors, null, "Either all queues must have a weight or none.");
             else if (hasWeight) ReadWeighted(ref reader);
             else if (reader.TryTakeString(out ReadOnlySpan<byte> queue)) AddQueue(null, queue);
             else FieldReading.Refuse(ref reader, _errors, null, "Must be a string, or an object with name and weight.");
@@ -116,8 +119,8 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
             else if (FieldReading.TryTakeText(ref reader, _errors, member, out ReadOnlySpan<byte> queue)) AddQueue(member, queue);
         }
 
-        if (_errors.Count == before && _queues.Count == count) _errors.Add("name", "Is missing.");
-        if (_errors.Count == before && weight is null) _errors.Add("weight", "Is missing.");
+        if (_errors.Count == before && _queues.Count == count) _errors.Add("name", "Is required.");
+        if (_errors.Count == before && weight is null) _errors.Add("weight", "Is required.");
         _weights!.Add((int)(weight ?? 1));
     }
 
@@ -125,10 +128,10 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
     {
         byte[] queue = name.ToArray();
         if (!QueueName.IsValid(queue)) _errors.Add(member, NameRule);
-        else if (_queues.Exists(other => other.AsSpan().SequenceEqual(queue))) _errors.Add(member, $"\"{Encoding.UTF8.GetString(queue)}\" is named twice.");
+        else if (_queues.Exists(other => other.AsSpan().SequenceEqual(queue))) _errors.Add(member, $"\"{Encoding.UTF8.GetString(queue)}\" is listed twice.");
         else _queues.Add(queue);
     }
 
-    /// <summary>What names of queues may be.</summary>
-    public const string NameRule = "A queue's name is 1 to 128 of A-Z, a-z, 0-9 and . _ : -";
+    /// <summary>The error message for an invalid queue name.</summary>
+    public const string NameRule = "A queue's name must be 1 to 128 characters from A-Z, a-z, 0-9 and . _ : -";
 }

@@ -3,7 +3,6 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>The body of a PUT of a named limit.</summary>
-/// <param name="errors">Where what is wrong goes.</param>
 public sealed class LimitRequest(RequestErrors errors) : BodyRequest
 {
     private const long MostJobs = 1_000_000_000;
@@ -26,7 +25,7 @@ public sealed class LimitRequest(RequestErrors errors) : BodyRequest
             }
         }
 
-        if (!errors.Any && Limit is { Concurrency: null, Rate: null }) errors.Add("Needs concurrency, rate or both.");
+        if (!errors.Any && Limit is { Concurrency: null, Rate: null }) errors.Add("Must have concurrency, rate or both.");
     }
 
     private RateLimit? ReadRate(scoped ref ValueReader reader)
@@ -43,7 +42,7 @@ public sealed class LimitRequest(RequestErrors errors) : BodyRequest
         }
 
         if (permits is { } most && perMs is { } span) return new RateLimit(most, span, burst ?? Math.Max(1, most / 10));
-        if (!errors.Any) errors.Add("rate", "Needs permits and perMs.");
+        if (!errors.Any) errors.Add("rate", "Must have permits and perMs.");
         return null;
     }
 }

@@ -4,7 +4,7 @@ using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>The body that adds a member: its id, and where peers and users reach it.</summary>
+/// <summary>The body of a request to add a member: its id, peer address and HTTP address.</summary>
 public sealed class MemberRequest(RequestScratch scratch) : BodyRequest
 {
     private const int MaxAddressBytes = 255;
@@ -27,9 +27,9 @@ public sealed class MemberRequest(RequestScratch scratch) : BodyRequest
         }
 
         if (scratch.Errors.Any) return;
-        if (Id.IsNone) scratch.Errors.Add("id", "Is missing: the NodeId of the new node.");
-        if (Peer.Length == 0) scratch.Errors.Add("peer", "Is missing: where the other nodes reach the new one, such as node4:9090.");
-        if (Http.Length == 0) scratch.Errors.Add("http", "Is missing: where users reach the new node, such as http://node4:8080.");
+        if (Id.IsNone) scratch.Errors.Add("id", "Is required: the NodeId of the new node.");
+        if (Peer.Length == 0) scratch.Errors.Add("peer", "Is required: the address at which other nodes reach the new node, such as node4:9090.");
+        if (Http.Length == 0) scratch.Errors.Add("http", "Is required: the URL at which clients reach the new node, such as http://node4:8080.");
     }
 
     private string Address(scoped ref ValueReader reader, string name, Predicate<string> isValid, string rule)

@@ -1,6 +1,6 @@
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>The body of a request that has no fields, where a client sends one all the same: an empty object.</summary>
+/// <summary>The optional body of a request that has no fields. If present, it must be an empty object.</summary>
 public sealed class NoFieldsRequest(RequestScratch scratch) : BodyRequest
 {
     private static readonly Fields Names = new();

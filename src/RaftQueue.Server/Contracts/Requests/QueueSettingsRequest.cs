@@ -5,17 +5,16 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
-/// The body of a PUT or PATCH of a queue. It is checked and then copied as it is into the settings map of <see cref="PutQueueCommand"/>, only
-/// that <c>jitter</c> stands there as <c>jitterPpm</c>. A null takes a setting back to its default (RFC 7396).
+/// The body of a PUT or PATCH of a queue. It is validated and then copied unchanged into the settings map of
+/// <see cref="PutQueueCommand"/>, except that <c>jitter</c> is stored as <c>jitterPpm</c>. Null resets a setting to its default
+/// (RFC 7396).
 /// </summary>
-/// <param name="limits">What a request may carry.</param>
-/// <param name="scratch">The request's buffers.</param>
-/// <param name="queue">A valid name.</param>
-/// <param name="replaceAll">PUT; otherwise PATCH.</param>
+/// <param name="queue">A valid queue name.</param>
+/// <param name="replaceAll">True for PUT, false for PATCH.</param>
 public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch scratch, byte[] queue, bool replaceAll) : BodyRequest
 {
     private const long MaxKeepFinished = 1_000_000_000;
-    private const long MostJobs = 1_000_000_000; // leased or unfinished
+    private const long MostJobs = 1_000_000_000; // upper bound for concurrency and maxJobs
     private const int MaxPointerBytes = 256;
 
     private static readonly Fields Names = new(
@@ -33,7 +32,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
 
     private readonly RequestErrors _errors = scratch.Errors;
 
-    /// <summary>Leaves the command's body in <see cref="RequestScratch.Command"/>.</summary>
+    /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)
     {
         ValueReader settings = reader;
@@ -69,7 +68,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
         ReadOnlySpan<byte> letters = FieldReading.String(ref reader, _errors, name, QueueName.MaxLength);
         if (letters.IsEmpty) return;
         if (!QueueName.IsValid(letters)) _errors.Add(name, $"{LeaseRequest.NameRule}.");
-        else if (letters.SequenceEqual(queue)) _errors.Add(name, "Must be another queue: what dies here would come back.");
+        else if (letters.SequenceEqual(queue)) _errors.Add(name, "Must be a different queue, because dead jobs would otherwise return to this one.");
     }
 
     private void CheckRate(scoped ref ValueReader reader, string rate)
@@ -81,11 +80,11 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
             else FieldReading.Integer(ref reader, _errors, name, 1, RateLimit.MaxPermits);
         }
 
-        // A PATCH may leave out what is set already.
-        if (replaceAll && !(members.Has("permits"u8) && members.Has("perMs"u8))) _errors.Add(rate, "Needs permits and perMs.");
+        // A PATCH may omit values that are already set.
+        if (replaceAll && !(members.Has("permits"u8) && members.Has("perMs"u8))) _errors.Add(rate, "Must have permits and perMs.");
     }
 
-    /// <summary>A default that is a job's field keeps to that field's rules.</summary>
+    /// <summary>Validates each default with the rules of the corresponding job field.</summary>
     private void CheckDefaults(scoped ref ValueReader reader, string defaults)
     {
         if (!DefaultNames.TryOpen(ref reader, _errors, defaults, out ObjectMembers members)) return;
@@ -108,7 +107,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
             bool isText = reader.TryTakeString(out ReadOnlySpan<byte> pointer);
             if (!isText) reader.Skip();
             if (!isText || pointer.Length > MaxPointerBytes || !IsPointer(pointer))
-                _errors.Add($"Must be a JSON pointer as in RFC 6901, such as /customerId, of at most {MaxPointerBytes} bytes.");
+                _errors.Add($"Must be an RFC 6901 JSON pointer of at most {MaxPointerBytes} bytes, such as /customerId.");
         }
     }
 
@@ -123,7 +122,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
         return true;
     }
 
-    /// <summary>Writes the value that stands next, which was checked, as MessagePack.</summary>
+    /// <summary>Copies the reader's current, already validated value as MessagePack.</summary>
     private void Copy(scoped ref ValueReader reader, MessagePackWriter writer)
     {
         int header = scratch.Payload.Length;
@@ -157,7 +156,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
 
     private void CopyMember(scoped ref ValueReader reader, MessagePackWriter writer, scoped ReadOnlySpan<byte> name)
     {
-        // A header may have this name as well, and is a string.
+        // A header may also have this name, but its value is a string.
         bool isJitter = name.SequenceEqual("jitter"u8) && reader.Kind != ValueKind.String;
         writer.WriteString(isJitter ? "jitterPpm"u8 : name);
         if (isJitter && JobParser.ReadJitter(ref reader, _errors, null) is { } millionths) writer.WriteInt64(millionths);

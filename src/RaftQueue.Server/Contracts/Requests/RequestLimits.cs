@@ -3,37 +3,41 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>What one request may carry. Checked before a command exists, so these are each node's own settings.</summary>
+/// <summary>
+/// The limits on a single request. They are checked before a command is created, so they are per-node settings.
+/// </summary>
 public sealed record RequestLimits
 {
-    /// <summary>A hundred years: the longest duration a request may name, except where another bound stands.</summary>
+    /// <summary>The longest duration that a request may specify unless a stricter limit applies: 100 years.</summary>
     public const long MaxDurationMs = 100L * 36525 * 864 * 1000;
 
-    /// <summary>Nesting of a payload, result or progress by itself: what JSON readers commonly take.</summary>
+    /// <summary>
+    /// The maximum nesting depth of a payload, result or progress value. It matches the usual limit of JSON parsers.
+    /// </summary>
     public const int MaxDepth = 64;
 
-    /// <summary>With the request around it.</summary>
+    /// <summary>The maximum nesting depth including the enclosing request.</summary>
     public const int MaxBodyDepth = MaxDepth + 16;
 
-    /// <summary>Problems named in one reply; what is beyond stays unnamed.</summary>
+    /// <summary>The maximum number of errors listed in one response.</summary>
     public const int MaxErrors = 100;
 
-    /// <summary>Queues that one lease request names.</summary>
+    /// <summary>The maximum number of queues in one lease request.</summary>
     public const int LeaseQueues = 1000;
 
     public const int ContentTypeBytes = 256;
 
     public const int MaxAttempts = 1_000_000;
 
-    /// <summary>Bytes of one job's payload, as JSON text or as decoded bytes.</summary>
+    /// <summary>The maximum size of a job's payload, as JSON text or decoded bytes.</summary>
     [Range(1, 8 << 20)]
     public int PayloadBytes { get; init; } = 1 << 20;
 
-    /// <summary>Bytes of one job's result as JSON text.</summary>
+    /// <summary>The maximum size of a job's result as JSON text.</summary>
     [Range(1, 8 << 20)]
     public int ResultBytes { get; init; } = 1 << 20;
 
-    /// <summary>A longer <c>error</c> is cut here, not refused.</summary>
+    /// <summary>The maximum size of an <c>error</c>. A longer one is truncated rather than rejected.</summary>
     [Range(0, JobLimits.MaxErrorBytes)]
     public int ErrorBytes { get; init; } = 4096;
 
@@ -43,23 +47,23 @@ public sealed record RequestLimits
     [Range(1, 10_000)]
     public int BatchJobs { get; init; } = 1000;
 
-    /// <summary>Bytes of a request's body.</summary>
+    /// <summary>The maximum size of a request body.</summary>
     [Range(1024, 12 << 20)]
     public int BodyBytes { get; init; } = 8 << 20;
 
-    /// <summary>Tokens in one ack, nack, extend, release or reschedule.</summary>
+    /// <summary>The maximum number of tokens in one ack, nack, extend, release or reschedule request.</summary>
     [Range(1, 10_000)]
     public int Tokens { get; init; } = 1000;
 
-    /// <summary>Jobs in one lease reply.</summary>
+    /// <summary>The maximum number of jobs in one lease response.</summary>
     [Range(1, JobLimits.MaxJobsPerLease)]
     public int LeaseJobs { get; init; } = 1000;
 
-    /// <summary>Bytes of the jobs in one lease reply.</summary>
+    /// <summary>The maximum total size of the jobs in one lease response.</summary>
     [Range(1024, 16 << 20)]
     public int LeaseBytes { get; init; } = 8 << 20;
 
-    /// <summary>Unique keys, groups and workers.</summary>
+    /// <summary>The maximum size of a unique key, group or worker name.</summary>
     [Range(1, JobLimits.MaxKeyBytes)]
     public int KeyBytes { get; init; } = 256;
 
@@ -72,7 +76,7 @@ public sealed record RequestLimits
     [Range(0, JobLimits.MaxTags)]
     public int Headers { get; init; } = 32;
 
-    /// <summary>Names and values of one job's headers together.</summary>
+    /// <summary>The maximum total size of a job's header names and values.</summary>
     [Range(0, 16_384)]
     public int HeaderBytes { get; init; } = 4096;
 

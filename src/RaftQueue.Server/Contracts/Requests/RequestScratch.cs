@@ -4,18 +4,18 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
-/// The buffers that one request needs from its first byte to its command, reused by the next. One request's own; what parsers
-/// return points into them.
+/// The pooled buffers that a request needs from reading its body to building its command. They belong to one request at a time,
+/// and parser results point into them.
 /// </summary>
 public sealed class RequestScratch : IResettable, IDisposable
 {
-    /// <summary>Buffers that grew beyond this are given up when the request is over.</summary>
+    /// <summary>Buffers that grew beyond this size are released when the request ends.</summary>
     private const int KeptBytes = 64 * 1024;
 
     /// <summary>The body as received.</summary>
     public PooledBuffer Body { get; } = new(256);
 
-    /// <summary>The command's body.</summary>
+    /// <summary>The command body.</summary>
     public PooledBuffer Command { get; } = new(256);
 
     /// <summary>Bytes decoded from base64.</summary>
@@ -24,7 +24,7 @@ public sealed class RequestScratch : IResettable, IDisposable
     /// <summary>A job's content, or the tags of a filter.</summary>
     public PooledBuffer Content { get; } = new(256);
 
-    /// <summary>Which others a job waits for.</summary>
+    /// <summary>A job's dependencies.</summary>
     public PooledBuffer Dependencies { get; } = new(256);
 
     /// <summary>A job's named limits.</summary>
@@ -32,7 +32,7 @@ public sealed class RequestScratch : IResettable, IDisposable
 
     public RequestErrors Errors { get; } = new();
 
-    /// <summary>Makes everything empty again for the next request.</summary>
+    /// <summary>Clears all buffers for the next request.</summary>
     public bool TryReset()
     {
         Body.Clear(KeptBytes);

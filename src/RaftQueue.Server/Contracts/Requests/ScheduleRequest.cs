@@ -7,9 +7,7 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>The body of a PUT of a recurring schedule.</summary>
-/// <param name="limits">What a request may carry.</param>
-/// <param name="scratch">The request's buffers.</param>
-/// <param name="schedule">A valid name.</param>
+/// <param name="schedule">A valid schedule name.</param>
 public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch, byte[] schedule) : BodyRequest
 {
     private static readonly Fields Names = new("cron", "timeZone", "everyMs", "queue", "job", "missed", "overlap");
@@ -23,10 +21,10 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
     private string? _cron;
     private string? _zone;
 
-    /// <summary>The queue that gets the jobs.</summary>
+    /// <summary>The queue that receives the jobs.</summary>
     public byte[] Queue { get; private set; } = [];
 
-    /// <summary>Leaves the command's body in <see cref="RequestScratch.Command"/>.</summary>
+    /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)
     {
         if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members)) return;
@@ -49,7 +47,7 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
             }
         }
 
-        if (!_errors.Any && !members.Has("queue"u8)) _errors.Add("queue", "Is missing: the queue that gets the jobs.");
+        if (!_errors.Any && !members.Has("queue"u8)) _errors.Add("queue", "Is required: the queue that receives the jobs.");
         else if (!_errors.Any && !QueueName.IsValid(Queue)) _errors.Add("queue", $"{LeaseRequest.NameRule}.");
         if (!_errors.Any) CheckTimes();
         if (!_errors.Any) Write(text, job);
@@ -68,7 +66,7 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
         parser.Begin();
         while (members.Next(ref reader, out string field))
         {
-            if (field == "runAt") FieldReading.Refuse(ref reader, _errors, field, "The schedule says when its jobs run.");
+            if (field == "runAt") FieldReading.Refuse(ref reader, _errors, field, "Is not allowed, because the schedule determines when its jobs run.");
             else parser.ReadField(ref reader, ref job, field);
         }
 
@@ -81,16 +79,16 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
     {
         if (_cron is null)
         {
-            if (_everyMs is null) _errors.Add("cron", "Is missing: a schedule has cron, such as \"0 5 * * *\", or everyMs.");
-            else if (_zone is not null) _errors.Add("timeZone", "Goes with cron; everyMs is the same everywhere.");
+            if (_everyMs is null) _errors.Add("cron", "A schedule requires either cron, such as \"0 5 * * *\", or everyMs.");
+            else if (_zone is not null) _errors.Add("timeZone", "Is only allowed with cron; everyMs does not depend on a time zone.");
         }
         else if (_everyMs is not null)
         {
-            _errors.Add("everyMs", "cron and everyMs exclude each other.");
+            _errors.Add("everyMs", "cron and everyMs are mutually exclusive.");
         }
         else if (!Recurrence.TryFindZone(_zone, out TimeZoneInfo? zone))
         {
-            _errors.Add("timeZone", $"There is no time zone {_zone}; use a name of the IANA database, such as Europe/Berlin.");
+            _errors.Add("timeZone", $"Unknown time zone {_zone}. Use an IANA name, such as Europe/Berlin.");
         }
         else if (!Recurrence.TryOfCron(_cron, zone, out Recurrence? recurrence, out string wrong))
         {
@@ -98,7 +96,7 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
         }
         else if (recurrence.Next(0, 1).Count == 0)
         {
-            _errors.Add("cron", "Such a date never comes.");
+            _errors.Add("cron", "This expression never matches a date.");
         }
     }
 

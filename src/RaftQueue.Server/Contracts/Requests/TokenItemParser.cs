@@ -3,10 +3,10 @@ using RaftQueue.JobService;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Reads one item of a request on lease tokens.</summary>
+/// <summary>Parses one item of a lease token request.</summary>
 internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scratch, CommandType verb, int shards) : IDisposable
 {
-    /// <summary>Of any text in the place of a token; the reply has it again.</summary>
+    /// <summary>The maximum length of any text passed as a token, because the response echoes it.</summary>
     private const int MaxTokenBytes = 256;
 
     private static readonly Dictionary<CommandType, Fields> Names = new()
@@ -24,21 +24,21 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
     private Dictionary<string, Problem>? _refusals;
     private FollowUpParser? _followUps;
 
-    /// <summary>What can be done with a lease.</summary>
+    /// <summary>The operations on a lease.</summary>
     public static IReadOnlyCollection<CommandType> Verbs => Names.Keys;
 
-    /// <summary>One item; points into the body and the scratch buffers.</summary>
+    /// <summary>One parsed item. It points into the body and the scratch buffers.</summary>
     public ref struct Draft
     {
         public ReadOnlySpan<byte> Token;
 
         public LeaseUpdate Update;
 
-        /// <summary>What is wrong with a value; this token is then <c>invalid</c>.</summary>
+        /// <summary>The error in one of the item's values, which makes this token <c>invalid</c>.</summary>
         public Problem? Refusal;
     }
 
-    /// <summary>False when the item has no sense: the errors say why.</summary>
+    /// <summary>Reads one item. If it is malformed, records the errors and returns false.</summary>
     public bool Read(scoped ref ValueReader reader, ref Draft draft)
     {
         int before = _errors.Count;
@@ -46,7 +46,7 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
         scratch.Payload.Clear();
         _values.Clear();
         while (members.Next(ref reader, out string name)) ReadField(ref reader, ref draft, name);
-        if (!members.Has("token"u8)) _errors.Add("token", "Is missing.");
+        if (!members.Has("token"u8)) _errors.Add("token", "Is required.");
         CheckWhole(ref draft);
         if (_values.Any && draft.Refusal is null) draft.Refusal = Problem.Invalid(_values);
         if (draft.Refusal is { } refusal) draft.Refusal = TheSame(refusal);
@@ -55,7 +55,10 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
 
     public void Dispose() => _followUps?.Dispose();
 
-    /// <summary>A thousand tokens may be refused for the same reason, and keep it until the others are through the log.</summary>
+    /// <summary>
+    /// Interns a problem. A thousand tokens may be rejected for the same reason, and their problems stay in memory until the
+    /// other tokens have been applied.
+    /// </summary>
     private Problem TheSame(Problem refusal)
     {
         _refusals ??= [];
@@ -75,7 +78,7 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
         {
             case "token":
                 if (!FieldReading.TryTakeText(ref reader, _errors, name, out draft.Token)) _errors.Add(name, "Must be a string.");
-                else if (draft.Token.Length > MaxTokenBytes) _errors.Add(name, $"Must have at most {MaxTokenBytes} bytes.");
+                else if (draft.Token.Length > MaxTokenBytes) _errors.Add(name, $"Must be at most {MaxTokenBytes} bytes.");
                 break;
             case "result": ReadJson(ref reader, ref draft, name, limits.ResultBytes); break;
             case "progress": ReadJson(ref reader, ref draft, name, limits.ProgressBytes); break;
@@ -101,7 +104,7 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
         }
     }
 
-    /// <summary>Null unless the value is of a type that the field never has.</summary>
+    /// <summary>Returns an error message if the value's type is never valid for the field, and otherwise null.</summary>
     private static string? IsWrongType(ValueKind kind, string name, BodyFormat format)
     {
         if (kind == ValueKind.Null) return null;
@@ -110,7 +113,7 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
             "delayMs" or "leaseMs" or "priority" when kind != ValueKind.Number => "Must be an integer.",
             "runAt" or "token" or "error" or "payloadBase64" or "contentType" when kind != ValueKind.String => "Must be a string.",
             "result" or "progress" or "payload" when format == BodyFormat.MessagePack && kind != ValueKind.String =>
-                "Must be a str of JSON text.",
+                "Must be a str that contains JSON text.",
             _ => null,
         };
     }
@@ -124,7 +127,7 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
         }
         else if (text.Length > maxBytes)
         {
-            draft.Refusal = new Problem(ProblemCode.PayloadTooLarge, $"{name}: must be at most {maxBytes} bytes, and is {text.Length}.");
+            draft.Refusal = new Problem(ProblemCode.PayloadTooLarge, $"{name}: must be at most {maxBytes} bytes, but is {text.Length}.");
         }
         else
         {
@@ -137,7 +140,7 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
         int before = _errors.Count;
         if (draft.Update.HasPayload && name != "contentType")
         {
-            FieldReading.Refuse(ref reader, _errors, name, "A job has one payload: JSON, or bytes, not both.");
+            FieldReading.Refuse(ref reader, _errors, name, "A job's payload is either JSON or bytes, not both.");
             return;
         }
 
@@ -145,7 +148,7 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
         _jobs.ReadField(ref reader, ref draft.Update.Job, name);
         if (_errors.Count == before + 1 && _errors.Code == ProblemCode.PayloadTooLarge)
         {
-            // Too large is this token's own trouble; the request itself makes sense.
+            // An oversized payload invalidates only this token. The request itself is well formed.
             draft.Refusal = new Problem(ProblemCode.PayloadTooLarge, $"{name}: {_errors.Items[^1].Detail}");
             _errors.TakeBack();
         }
@@ -156,14 +159,14 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
         switch (verb)
         {
             case CommandType.Extend when draft.Update.LeaseMs is null && !_values.Any:
-                _errors.Add("leaseMs", "Is missing.");
+                _errors.Add("leaseMs", "Is required.");
                 break;
             case CommandType.Reschedule when !_values.Any:
-                if (draft.Update.Job.DelayMs is null && draft.Update.Job.RunAtMs is null) _errors.Add("delayMs", "Is missing: delayMs or runAt.");
+                if (draft.Update.Job.DelayMs is null && draft.Update.Job.RunAtMs is null) _errors.Add("delayMs", "Either delayMs or runAt is required.");
                 if (draft.Update.Job.DelayMs is not null && draft.Update.Job.RunAtMs is not null)
-                    _errors.Add("runAt", "delayMs and runAt exclude each other.");
+                    _errors.Add("runAt", "delayMs and runAt are mutually exclusive.");
                 if (!draft.Update.Job.ContentType.IsEmpty && draft.Update.Job.PayloadKind != PayloadKind.Bytes)
-                    _errors.Add("contentType", "Goes with payloadBase64; the type of payload is JSON.");
+                    _errors.Add("contentType", "Is only allowed with payloadBase64; payload is always JSON.");
                 break;
         }
     }

@@ -7,24 +7,24 @@ using RaftQueue.Sqs.Protocol;
 namespace RaftQueue.Sqs;
 
 /// <summary>
-/// Answers clients of Amazon's SQS in both of its protocols: AWS JSON 1.0, and the older one with forms and XML. Messages are jobs like all others.
-/// Thread-safe.
+/// Serves Amazon SQS clients in both SQS protocols: AWS JSON 1.0 and the older query protocol (forms and XML). Messages are
+/// stored as ordinary jobs. Thread-safe.
 /// </summary>
-/// <param name="node">The node that clients ask.</param>
-/// <param name="leases">Of the node.</param>
-/// <param name="clock">Of the node.</param>
-/// <param name="limits">What clients may ask for.</param>
-/// <param name="stopping">Ends all waiting: the node is about to go.</param>
+/// <param name="limits">The limits on client requests.</param>
+/// <param name="stopping">Cancelled when the node is stopping, which ends all waits.</param>
 public sealed class SqsDoor(Node node, LeaseService leases, IClock clock, SqsLimits limits, CancellationToken stopping)
 {
     private const string TargetStart = "AmazonSQS.";
 
     private readonly Cluster _cluster = new(node, leases, clock, stopping);
 
-    /// <summary>Whether a request ends work or makes room, by the header of the JSON protocol or the form that came without one.</summary>
+    /// <summary>
+    /// Returns whether a request finishes work or frees capacity. The action is taken from the JSON protocol's target header or,
+    /// if there is none, from the form.
+    /// </summary>
     public static bool IsFinishing(string? target, ReadOnlySpan<byte> form) => NameOf(target, form) is { } name && SqsAction.Named(name)?.IsFinishing == true;
 
-    /// <summary>The answer to a request that went wrong before or behind the door.</summary>
+    /// <summary>Creates the error response for a request that failed inside or outside this front end.</summary>
     public static SqsReply Refuse(string? target, string requestId, SqsError error)
     {
         SqsReply reply = target is null ? XmlReplyWriter.Write(requestId, error) : JsonReplyWriter.Write(requestId, error);
@@ -40,14 +40,14 @@ public sealed class SqsDoor(Node node, LeaseService leases, IClock clock, SqsLim
         };
     }
 
-    /// <summary>Carries a request out. Throws only for bugs, and when <paramref name="callerGone"/> is cancelled.</summary>
+    /// <summary>Executes a request. Throws only because of a bug or when <paramref name="callerGone"/> is cancelled.</summary>
     public async Task<SqsReply> AnswerAsync(SqsRequest request, CancellationToken callerGone)
     {
         ArgumentNullException.ThrowIfNull(request);
         try
         {
             string name = NameOf(request.Target, request.Body.Span) ?? throw new SqsException(new SqsError(400, "MissingAction", "The request must contain the parameter Action."));
-            SqsAction action = SqsAction.Named(name) ?? throw new SqsException(new SqsError(400, "InvalidAction", $"There is no action {MessageText.Clean(name)} here."));
+            SqsAction action = SqsAction.Named(name) ?? throw new SqsException(new SqsError(400, "InvalidAction", $"The action {MessageText.Clean(name)} is not supported."));
             RequestFields fields = request.Target is null ? FormFields.Parse(request.Body.Span) : JsonFields.Parse(request.Body);
             Action<ReplyWriter> reply = await action.RunAsync(new ActionContext(_cluster, limits, request, fields, callerGone)).ConfigureAwait(false);
             return request.Target is null ? XmlReplyWriter.Write(name, request.RequestId, reply) : JsonReplyWriter.Write(request.RequestId, reply);

@@ -1,17 +1,17 @@
 namespace RaftQueue.Sqs;
 
-/// <summary>An error as SQS clients know it.</summary>
-/// <param name="Status">The HTTP status; clients repeat a request after 5xx.</param>
-/// <param name="Name">Its name in the JSON protocol, by which clients choose the exception.</param>
-/// <param name="Message">For people.</param>
+/// <summary>An error in the form that SQS clients expect.</summary>
+/// <param name="Status">The HTTP status. Clients retry a request after a 5xx status.</param>
+/// <param name="Name">The error's name in the JSON protocol, which clients map to an exception type.</param>
+/// <param name="Message">A human-readable description.</param>
 public sealed record SqsError(int Status, string Name, string Message)
 {
     private const string Prefix = "AWS.SimpleQueueService.";
 
-    /// <summary>When to come again.</summary>
+    /// <summary>Gets how long the client should wait before retrying, in milliseconds.</summary>
     public int? RetryAfterMs { get; init; }
 
-    /// <summary>Its name in the query protocol.</summary>
+    /// <summary>Gets the error's name in the query protocol.</summary>
     public string Code => Name switch
     {
         "QueueDoesNotExist" => Prefix + "NonExistentQueue",
@@ -27,6 +27,6 @@ public sealed record SqsError(int Status, string Name, string Message)
 
     public static SqsError Missing(string parameter) => new(400, "MissingParameter", $"The request must contain the parameter {parameter}.");
 
-    /// <summary>Nothing was done, or it does no harm to do it again.</summary>
+    /// <summary>Creates a retryable error, for a request that was not applied or is safe to repeat.</summary>
     public static SqsError Unavailable(string message) => new(503, "ServiceUnavailable", message) { RetryAfterMs = 1000 };
 }

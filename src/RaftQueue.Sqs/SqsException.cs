@@ -1,6 +1,6 @@
 namespace RaftQueue.Sqs;
 
-/// <summary>Ends a request with an error that its client is told.</summary>
+/// <summary>Aborts a request with an error that is returned to the client.</summary>
 internal sealed class SqsException(SqsError error) : Exception(error.Message)
 {
     public SqsError Error => error;

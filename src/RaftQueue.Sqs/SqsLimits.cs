@@ -1,18 +1,18 @@
 namespace RaftQueue.Sqs;
 
-/// <summary>What a request may ask for: the node's own settings.</summary>
+/// <summary>The limits on SQS requests, taken from the node's settings.</summary>
 public sealed record SqsLimits
 {
-    /// <summary>Of a message with its attributes.</summary>
+    /// <summary>Gets the maximum size of a message, including its attributes.</summary>
     public required int MessageBytes { get; init; }
 
-    /// <summary>Messages that are received, sent or deleted at once.</summary>
+    /// <summary>Gets the maximum number of messages received, sent or deleted in one request.</summary>
     public required int Messages { get; init; }
 
-    /// <summary>Of the messages that are received at once, or one message.</summary>
+    /// <summary>Gets the maximum total size of the messages in one receive. A single message may exceed it.</summary>
     public required int ReceivedBytes { get; init; }
 
-    /// <summary>How long a receive may wait.</summary>
+    /// <summary>Gets the maximum time that a receive may wait.</summary>
     public required long WaitMs { get; init; }
 
     public required long MinLeaseMs { get; init; }

@@ -1,25 +1,33 @@
 namespace RaftQueue.Sqs;
 
-/// <summary>A request of an SQS client as it came over HTTP.</summary>
+/// <summary>An SQS client's request as received over HTTP.</summary>
 public sealed record SqsRequest
 {
-    /// <summary>The header <c>X-Amz-Target</c>: there in the JSON protocol, absent in the older query protocol.</summary>
+    /// <summary>
+    /// Gets the <c>X-Amz-Target</c> header, which is present in the JSON protocol and absent in the older query protocol.
+    /// </summary>
     public string? Target { get; init; }
 
     public required ReadOnlyMemory<byte> Body { get; init; }
 
-    /// <summary>The queue that the address names; null where it names none.</summary>
+    /// <summary>Gets the queue named in the URL, or null if there is none.</summary>
     public string? Queue { get; init; }
 
-    /// <summary>Scheme and host by which the client reaches this node, such as <c>http://node1:8080</c>: addresses of queues begin with it.</summary>
+    /// <summary>
+    /// Gets the scheme and host that the client uses to reach this node, such as <c>http://node1:8080</c>. Queue URLs start with
+    /// it.
+    /// </summary>
     public required string BaseAddress { get; init; }
 
-    /// <summary>The header <c>amz-sdk-invocation-id</c>, or <c>aws-sdk-invocation-id</c> from PHP: the same in every repeat of one call.</summary>
+    /// <summary>
+    /// Gets the <c>amz-sdk-invocation-id</c> header (<c>aws-sdk-invocation-id</c> in PHP), which is the same in every retry of a
+    /// call.
+    /// </summary>
     public string? InvocationId { get; init; }
 
-    /// <summary>By what name messages are leased.</summary>
+    /// <summary>Gets the worker name under which messages are leased.</summary>
     public string Worker { get; init; } = "";
 
-    /// <summary>Told in the reply.</summary>
+    /// <summary>Gets the request id that is returned in the response.</summary>
     public required string RequestId { get; init; }
 }

@@ -3,15 +3,13 @@ using RaftQueue.Sqs.Queues;
 
 namespace RaftQueue.Sqs.Actions;
 
-/// <summary>One request, for the action that it names.</summary>
-/// <param name="Cluster">Where it is carried out.</param>
-/// <param name="Limits">What it may ask for.</param>
-/// <param name="Request">As it came.</param>
-/// <param name="Fields">What it says.</param>
-/// <param name="CallerGone">The client does not wait any more.</param>
+/// <summary>The input of an action for one request.</summary>
+/// <param name="Request">The raw request.</param>
+/// <param name="Fields">The parsed request parameters.</param>
+/// <param name="CallerGone">Cancelled when the client stops waiting.</param>
 internal sealed record ActionContext(Cluster Cluster, SqsLimits Limits, SqsRequest Request, RequestFields Fields, CancellationToken CallerGone)
 {
-    /// <summary>The name of the queue that it is about. Some clients name it in the address alone.</summary>
+    /// <summary>Returns the name of the target queue. Some clients specify it only in the request URL.</summary>
     public byte[] Queue() => Fields.Text("QueueUrl") is { Length: > 0 } address ? QueueAddress.Parse(address)
         : Request.Queue is { } queue ? QueueAddress.Checked(queue)
         : throw new SqsException(SqsError.Missing("QueueUrl"));

@@ -2,34 +2,37 @@ using RaftQueue.Sqs.Protocol;
 
 namespace RaftQueue.Sqs.Actions;
 
-/// <summary>One of several that a request asks for at once. Each has its own outcome.</summary>
+/// <summary>One entry of a batch request. Each entry has its own outcome.</summary>
 internal sealed class BatchEntry(string id, RequestFields fields)
 {
     public RequestFields Fields => fields;
 
-    /// <summary>Why it failed; null where it did not.</summary>
+    /// <summary>Gets or sets the reason why the entry failed, or null if it did not fail.</summary>
     public SqsError? Error { get; set; }
 
-    /// <param name="context">The request.</param>
-    /// <param name="action">Its name, with which the entries of a form begin.</param>
+    /// <summary>Reads and validates the entries of a batch request.</summary>
+    /// <param name="action">The action's name, which prefixes the entries in a form.</param>
     public static IReadOnlyList<BatchEntry> Read(ActionContext context, string action)
     {
         IReadOnlyList<RequestFields> items = context.Fields.Items("Entries", $"{action}RequestEntry");
         if (items.Count == 0) throw Refused("EmptyBatchRequest", "There should be at least one entry in the request.");
         if (items.Count > context.Limits.Messages) throw Refused("TooManyEntriesInBatchRequest", $"Maximum number of entries per request are {context.Limits.Messages}. You have sent {items.Count}.");
-        // Some clients leave ids out: the place stands for one then.
+        // Some clients omit the ids. The entry's index is used instead.
         BatchEntry[] entries = [.. items.Select(static (item, place) => new BatchEntry(item.Text("Id") ?? FormattableString.Invariant($"{place}"), item))];
         var ids = new HashSet<string>(StringComparer.Ordinal);
         foreach (BatchEntry entry in entries)
         {
-            if (!MessageText.IsValid(entry.Id) || entry.Id.Length is 0 or > 256) throw Refused("InvalidBatchEntryId", "A batch entry id has 1 to 256 characters.");
+            if (!MessageText.IsValid(entry.Id) || entry.Id.Length is 0 or > 256) throw Refused("InvalidBatchEntryId", "A batch entry id must have 1 to 256 characters.");
             if (!ids.Add(entry.Id)) throw Refused("BatchEntryIdsNotDistinct", $"Id {entry.Id} repeated.");
         }
 
         return entries;
     }
 
-    /// <summary>Reads one thing of each entry; where that cannot be, the entry has failed. Returns those that have not.</summary>
+    /// <summary>
+    /// Reads a value from each entry, and marks an entry as failed if that throws. Returns the remaining entries with their
+    /// values.
+    /// </summary>
     public static IReadOnlyList<(BatchEntry Entry, T Value)> ReadEach<T>(IReadOnlyList<BatchEntry> entries, Func<RequestFields, T> read)
     {
         var good = new List<(BatchEntry Entry, T Value)>(entries.Count);
@@ -48,10 +51,9 @@ internal sealed class BatchEntry(string id, RequestFields fields)
         return good;
     }
 
-    /// <summary>Tells what became of all.</summary>
+    /// <summary>Returns a writer for the response, which lists the outcome of every entry.</summary>
     /// <param name="action">See <see cref="Read"/>.</param>
-    /// <param name="entries">All of the request.</param>
-    /// <param name="writeMore">What there is to tell of one that succeeded, beside its id.</param>
+    /// <param name="writeMore">Writes the fields of a successful entry other than its id.</param>
     public static Action<ReplyWriter> Answer(string action, IReadOnlyList<BatchEntry> entries, Action<ReplyWriter, BatchEntry>? writeMore = null) => reply =>
     {
         reply.Items("Successful", $"{action}ResultEntry", [.. entries.Where(static entry => entry.Error is null)], (writer, entry) =>

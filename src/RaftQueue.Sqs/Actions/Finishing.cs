@@ -9,10 +9,10 @@ using RaftQueue.Sqs.Queues;
 
 namespace RaftQueue.Sqs.Actions;
 
-/// <summary>What clients do with a message that they have received.</summary>
+/// <summary>The actions that delete a received message or change its visibility.</summary>
 internal static class Finishing
 {
-    private static readonly SqsError BadHandle = new(400, "ReceiptHandleIsInvalid", "The input receipt handle is invalid, or the message was received again since.");
+    private static readonly SqsError BadHandle = new(400, "ReceiptHandleIsInvalid", "The input receipt handle is invalid, or the message has since been received again.");
 
     public static async Task<Action<ReplyWriter>> DeleteAsync(ActionContext context)
     {
@@ -45,7 +45,10 @@ internal static class Finishing
         return BatchEntry.Answer(action, entries);
     }
 
-    /// <summary>One error or null for each. A message that somebody else has by now, or that is done, is deleted as far as its client cares.</summary>
+    /// <summary>
+    /// Returns an error or null for each handle. Deleting a message that another consumer has since received, or that is already
+    /// finished, is reported as a success.
+    /// </summary>
     private static async Task<IReadOnlyList<SqsError?>> DeleteAsync(ActionContext context, IReadOnlyList<string> handles)
     {
         IReadOnlyList<TokenResult> results = await context.Cluster.FinishAsync(() => BatchOf(context, CommandType.Ack, handles, static _ => default), context.CallerGone).ConfigureAwait(false);
@@ -62,8 +65,8 @@ internal static class Finishing
     }
 
     /// <summary>
-    /// Ends a message that was done, but longer than it was hidden. It would come again and again otherwise, and its group stand still. One that somebody
-    /// works on by now ends with that.
+    /// Cancels a FIFO message that was processed but deleted only after its visibility timeout. Otherwise it would be redelivered
+    /// repeatedly and block its group. If another consumer holds the message by now, the job ends with that attempt.
     /// </summary>
     private static async Task CancelAsync(ActionContext context, JobId job)
     {
@@ -71,11 +74,11 @@ internal static class Finishing
         using var command = new PooledBuffer();
         CancelOrRetryCommand.Write(new MessagePackWriter(command), default, job, ifVersion: null);
         CommandOutcome outcome = await context.Cluster.SubmitAsync(job.Shard, CommandType.Cancel, command.WrittenSpan.ToArray(), context.CallerGone).ConfigureAwait(false);
-        if (outcome.Code is ResultCode.WrongState or ResultCode.JobNotFound) return; // it has ended
+        if (outcome.Code is ResultCode.WrongState or ResultCode.JobNotFound) return; // the job has already finished
         if (Cluster.ErrorOf(outcome) is { } error) throw new SqsException(error);
     }
 
-    /// <summary>One error or null for each.</summary>
+    /// <summary>Returns an error or null for each change.</summary>
     private static async Task<IReadOnlyList<SqsError?>> ChangeVisibilityAsync(ActionContext context, IReadOnlyList<Visibility> changes)
     {
         var errors = new SqsError?[changes.Count];
@@ -95,7 +98,7 @@ internal static class Finishing
         var batch = new TokenBatch(verb, context.Cluster.Node.Shards.Count, key: null);
         for (int i = 0; i < handles.Count; i++)
         {
-            // Of a message that is given back: at once to be had again.
+            // The zero delay makes a released message available again immediately.
             var update = new LeaseUpdate { LeaseMs = leaseMs(i), Job = new JobSpec { DelayMs = 0 } };
             batch.Add(Encoding.UTF8.GetBytes(handles[i]), update);
         }
@@ -106,12 +109,13 @@ internal static class Finishing
     private static SqsError? ErrorOf(in TokenResult result) => result.State switch
     {
         TokenState.Ok => null,
-        TokenState.NotApplied or TokenState.Unknown => SqsError.Unavailable("The cluster has no leader at the moment; send the request again."),
+        TokenState.NotApplied or TokenState.Unknown => SqsError.Unavailable("The cluster currently has no leader. Retry the request."),
         _ => BadHandle,
     };
 
-    /// <param name="Handle">Of the message.</param>
-    /// <param name="LeaseMs">From now; 0 gives it back.</param>
+    /// <summary>A change of one message's visibility timeout.</summary>
+    /// <param name="Handle">The message's receipt handle.</param>
+    /// <param name="LeaseMs">The new timeout, counted from now. Zero releases the message.</param>
     private readonly record struct Visibility(string Handle, long LeaseMs)
     {
         public static Visibility Read(RequestFields fields, SqsLimits limits)

@@ -10,7 +10,10 @@ using RaftQueue.Sqs.Queues;
 
 namespace RaftQueue.Sqs.Actions;
 
-/// <summary>Queues and their attributes. One that nobody made is an empty queue: clients end when they are told that there is none.</summary>
+/// <summary>
+/// The actions on queues and their attributes. A queue that was never created is treated as empty, because clients exit when they
+/// learn that a queue does not exist.
+/// </summary>
 internal static class QueueActions
 {
     private const long DefaultLeaseMs = 30_000;
@@ -20,7 +23,7 @@ internal static class QueueActions
         byte[] queue = QueueAddress.Checked(context.Fields.Required("QueueName"));
         var patch = new SettingsPatch();
         QueueState before = await context.Cluster.ReadQueueAsync(queue, ReadConsistency.Linearizable, context.CallerGone).ConfigureAwait(false);
-        // A queue without settings is forgotten with its last message.
+        // A queue without settings would be removed together with its last message.
         if (before.Settings.Defaults.LeaseMs is null) patch.SetDefault("leaseMs", DefaultLeaseMs);
         if (before.KeptAttribute(QueueAttributes.Created) is null) Stamp(context, patch, QueueAttributes.Created);
         QueueTags.Add(context.Fields.Pairs("tags", "Tag"), patch);
@@ -34,11 +37,11 @@ internal static class QueueActions
         return SqsAction.WriteNothing;
     }
 
-    /// <summary>With all its messages, also those that somebody works on.</summary>
+    /// <summary>Deletes the queue with all its messages, including those in flight.</summary>
     public static Task<Action<ReplyWriter>> DeleteAsync(ActionContext context) =>
         ClearAsync(context, CommandType.DeleteQueue, static (command, queue) => DeleteQueueCommand.Write(new MessagePackWriter(command), default, queue, force: true));
 
-    /// <summary>Messages that somebody works on do not come again.</summary>
+    /// <summary>Purges the queue. In-flight messages are cancelled so that they are not redelivered.</summary>
     public static async Task<Action<ReplyWriter>> PurgeAsync(ActionContext context)
     {
         await ClearAsync(context, CommandType.Purge, static (command, queue) => QueueCommand.Write(new MessagePackWriter(command), default, queue)).ConfigureAwait(false);
@@ -74,8 +77,9 @@ internal static class QueueActions
     }
 
     /// <summary>
-    /// People look at a dead letter queue by receiving from it. Its messages are tried by the defaults of the queue: by the usual ones they would stay away
-    /// for longer each time, and be dead in the end.
+    /// Gives a dead-letter queue unlimited attempts and no backoff, unless it has its own settings. Users inspect a dead-letter
+    /// queue by receiving from it. With the usual defaults, its messages would be hidden for longer after each receive and
+    /// eventually become dead.
     /// </summary>
     private static async Task OpenDeadLetterQueueAsync(ActionContext context, byte[] queue)
     {
@@ -92,12 +96,12 @@ internal static class QueueActions
         using var command = new PooledBuffer();
         write(command, queue);
         CommandOutcome outcome = await context.Cluster.SubmitAsync(queue, type, command.WrittenSpan.ToArray(), context.CallerGone).ConfigureAwait(false);
-        // One that does not exist is as empty as it is to become.
+        // A queue that does not exist is already empty.
         if (outcome.Code != ResultCode.QueueNotFound && Cluster.ErrorOf(outcome) is { } error) throw new SqsException(error);
         return SqsAction.WriteNothing;
     }
 
-    /// <summary>Makes the queue where there is none.</summary>
+    /// <summary>Applies the patch, and creates the queue if it does not exist.</summary>
     public static async Task ChangeAsync(ActionContext context, byte[] queue, SettingsPatch patch)
     {
         if (patch.IsEmpty) return;

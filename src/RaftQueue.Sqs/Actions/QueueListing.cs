@@ -6,14 +6,16 @@ using RaftQueue.Sqs.Queues;
 
 namespace RaftQueue.Sqs.Actions;
 
-/// <summary>The names of queues as this node has them.</summary>
+/// <summary>Lists queue names from this node's local state.</summary>
 internal static class QueueListing
 {
     private const int PageRows = 1000;
 
     private static readonly NamedRows Rows = new(static (store, after, limit, maxBytes, into) => store.WriteQueues(after, limit, maxBytes, into));
 
-    /// <summary>Without <c>MaxResults</c> all: most clients read no second page.</summary>
+    /// <summary>
+    /// Lists queues. Without <c>MaxResults</c> it returns all of them, because most clients never request a second page.
+    /// </summary>
     public static async Task<Action<ReplyWriter>> ListAsync(ActionContext context)
     {
         string prefix = context.Fields.Text("QueueNamePrefix") ?? "";
@@ -35,7 +37,7 @@ internal static class QueueListing
         };
     }
 
-    /// <summary>The queues whose messages go to this one when they fail too often.</summary>
+    /// <summary>Returns the queues that use the given queue as their dead-letter queue.</summary>
     public static async Task<IReadOnlyList<string>> SourcesOfAsync(ActionContext context, byte[] deadLetterQueue)
     {
         var sources = new List<string>();

@@ -5,10 +5,10 @@ using RaftQueue.Sqs.Queues;
 
 namespace RaftQueue.Sqs.Actions;
 
-/// <summary>What people write on a queue to find it again.</summary>
+/// <summary>The actions on queue tags, which are user-defined labels.</summary>
 internal static class QueueTags
 {
-    private const int MostBytes = 1024; // four times what SQS allows, in the longest characters
+    private const int MostBytes = 1024; // four times the SQS limit, to allow for the longest UTF-8 characters
 
     public static async Task<Action<ReplyWriter>> AddAsync(ActionContext context)
     {
@@ -34,7 +34,7 @@ internal static class QueueTags
         return reply => reply.Pairs("Tags", "Tag", state.Tags);
     }
 
-    /// <summary>Puts tags that a client sets into a patch.</summary>
+    /// <summary>Validates the tags from a client and adds them to a patch.</summary>
     public static void Add(IReadOnlyList<KeyValuePair<string, string>> tags, SettingsPatch patch)
     {
         foreach ((string key, string value) in tags)

@@ -10,7 +10,7 @@ using RaftQueue.Sqs.Queues;
 
 namespace RaftQueue.Sqs.Actions;
 
-/// <summary>Messages are leased jobs.</summary>
+/// <summary>Implements receiving messages by leasing jobs.</summary>
 internal static class Receiving
 {
     private const int MostNames = 1000;
@@ -45,13 +45,13 @@ internal static class Receiving
         LeaseOutcome outcome = await context.Cluster.LeaseAsync(order, waitMs, context.CallerGone).ConfigureAwait(false);
         context.CallerGone.ThrowIfCancellationRequested();
         if (outcome.IsGrant) return Read(outcome.Leased);
-        // An outage is no error for who waits for a message: there is none meanwhile.
+        // An outage is not reported as an error to a polling client. The client receives no messages instead.
         return Cluster.ErrorOf(outcome.Leased) is { IsSenders: true } error ? throw new SqsException(error) : [];
     }
 
     /// <summary>
-    /// A client that lost the reply asks again under the same id. In a FIFO queue it gets the same messages then: their groups would stand still until they
-    /// are visible again.
+    /// Returns the idempotency key of a receive. A client that lost the response retries with the same id, and in a FIFO queue it
+    /// must get the same messages. Otherwise their groups would be blocked until the messages became visible again.
     /// </summary>
     private static IdempotencyKey? KeyOf(ActionContext context, byte[] queue) =>
         (context.Fields.Text("ReceiveRequestAttemptId") ?? context.Request.InvocationId) is { } id && IdempotencyKey.IsValid(id)
@@ -75,7 +75,7 @@ internal static class Receiving
             if (isRead) messages[i] = new ReceivedMessage(leased.Shard, grant);
         }
 
-        Invariant.That(isRead, "the result of a lease can be read");
+        Invariant.That(isRead, "the result of a lease can be decoded");
         return messages;
     }
 }

@@ -9,7 +9,7 @@ using RaftQueue.Sqs.Queues;
 
 namespace RaftQueue.Sqs.Actions;
 
-/// <summary>Messages of a dead letter queue go back to where they came from.</summary>
+/// <summary>The actions that move messages from a dead-letter queue back to their source queue.</summary>
 internal static class Redriving
 {
     public static async Task<Action<ReplyWriter>> ListSourcesAsync(ActionContext context)
@@ -18,13 +18,15 @@ internal static class Redriving
         return reply => reply.Texts("queueUrls", "QueueUrl", sources.Select(name => QueueAddress.Of(context.Request.BaseAddress, name)));
     }
 
-    /// <summary>Moves all at once. The handle is the id of an operation, by which the HTTP API tells how far it is.</summary>
+    /// <summary>
+    /// Starts moving all messages, without a rate limit. The task handle is an operation id, whose progress the HTTP API reports.
+    /// </summary>
     public static async Task<Action<ReplyWriter>> StartAsync(ActionContext context)
     {
         byte[] from = QueueAddress.ParseArn(context.Fields.Required("SourceArn"));
         byte[] to = context.Fields.Text("DestinationArn") is { Length: > 0 } destination ? QueueAddress.ParseArn(destination)
             : await QueueListing.SourcesOfAsync(context, from).ConfigureAwait(false) is [var source] ? Encoding.ASCII.GetBytes(source)
-            : throw new SqsException(SqsError.Invalid("DestinationArn must name a queue: SourceArn is the dead letter queue of none, or of several."));
+            : throw new SqsException(SqsError.Invalid("DestinationArn is required, because SourceArn is not the dead-letter queue of exactly one queue."));
         using var command = new PooledBuffer();
         BulkCommand.Write(new MessagePackWriter(command), default, BulkAction.Move, new JobFilter { Queue = from }, to);
         CommandOutcome outcome = await context.Cluster.SubmitAsync(from, CommandType.Bulk, command.WrittenSpan.ToArray(), context.CallerGone).ConfigureAwait(false);

@@ -12,7 +12,7 @@ using RaftQueue.Sqs.Queues;
 
 namespace RaftQueue.Sqs.Actions;
 
-/// <summary>Messages become jobs.</summary>
+/// <summary>Implements sending messages by enqueuing jobs.</summary>
 internal static class Sending
 {
     public static async Task<Action<ReplyWriter>> SendAsync(ActionContext context)
@@ -37,7 +37,10 @@ internal static class Sending
         return BatchEntry.Answer(Action, entries, (reply, entry) => WriteSent(reply, state, sent[entry].Message, sent[entry].Id));
     }
 
-    /// <summary>A queue that this node does not know may have been made at another one a moment ago, with attributes that count for its messages.</summary>
+    /// <summary>
+    /// Reads the queue locally, and falls back to a linearizable read if it is not found. The queue may have just been created
+    /// through another node, with attributes that apply to its messages.
+    /// </summary>
     private static async Task<QueueState> FindQueueAsync(ActionContext context, byte[] queue)
     {
         QueueState known = await context.Cluster.ReadQueueAsync(queue, ReadConsistency.Stale, context.CallerGone).ConfigureAwait(false);
@@ -53,7 +56,7 @@ internal static class Sending
         if (queue.IsFifo) reply.Text(SystemAttributes.SequenceNumber, SystemAttributes.SequenceNumberOf(id.Sequence));
     }
 
-    /// <summary>All or none. Returns the ids in the same order.</summary>
+    /// <summary>Enqueues the messages atomically and returns their ids in the same order.</summary>
     private static async Task<JobId[]> EnqueueAsync(ActionContext context, byte[] queue, IReadOnlyList<NewMessage> messages)
     {
         IdempotencyKey key = KeyOf(context.Request, queue);
@@ -67,7 +70,7 @@ internal static class Sending
             ids[i] = new JobId(row.Sequence, outcome.Shard, row.Slot);
         }
 
-        Invariant.That(isRead, "the result of an enqueue can be read");
+        Invariant.That(isRead, "the result of an enqueue can be decoded");
         return ids;
     }
 
@@ -81,8 +84,8 @@ internal static class Sending
     }
 
     /// <summary>
-    /// Clients repeat a call under the id that they gave it: it is sent once. A call without one has a key as well, so that this node can repeat it when a
-    /// leader fails.
+    /// Returns the idempotency key of a send. Clients retry a call with the same invocation id, so the message is enqueued only
+    /// once. A call without an id gets a random key, so that this node can retry it after a leader failure.
     /// </summary>
     private static IdempotencyKey KeyOf(SqsRequest request, byte[] queue)
     {

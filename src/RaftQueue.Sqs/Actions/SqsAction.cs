@@ -2,10 +2,12 @@ using RaftQueue.Sqs.Protocol;
 
 namespace RaftQueue.Sqs.Actions;
 
-/// <summary>What clients can ask for, the same in both protocols.</summary>
-/// <param name="Name">In requests.</param>
-/// <param name="RunAsync">Carries a request out and returns what writes the reply.</param>
-/// <param name="IsFinishing">It ends work or makes room: admitted when new work is refused.</param>
+/// <summary>An SQS action, which is the same in both protocols.</summary>
+/// <param name="Name">The action's name in requests.</param>
+/// <param name="RunAsync">Executes a request and returns a delegate that writes the response.</param>
+/// <param name="IsFinishing">
+/// Whether the action finishes work or frees capacity, and is therefore admitted even when new work is rejected.
+/// </param>
 internal sealed record SqsAction(string Name, Func<ActionContext, Task<Action<ReplyWriter>>> RunAsync, bool IsFinishing = false)
 {
     private static readonly Dictionary<string, SqsAction> All = new SqsAction[]
@@ -31,10 +33,10 @@ internal sealed record SqsAction(string Name, Func<ActionContext, Task<Action<Re
         new("ListQueueTags", QueueTags.ListAsync),
     }.ToDictionary(static action => action.Name, StringComparer.Ordinal);
 
-    /// <summary>Null for a name that is none.</summary>
+    /// <summary>Returns the action with the given name, or null if there is none.</summary>
     public static SqsAction? Named(string name) => All.GetValueOrDefault(name);
 
-    /// <summary>The reply of an action that tells nothing.</summary>
+    /// <summary>Writes the response of an action that returns no data.</summary>
     public static void WriteNothing(ReplyWriter reply)
     {
     }

@@ -7,18 +7,17 @@ using RaftQueue.Sqs.Protocol;
 namespace RaftQueue.Sqs.Messages;
 
 /// <summary>
-/// What a message of Celery says of its task. SQS knows nothing of it: there a task that is due later goes to a worker at once, which keeps it, and to another
-/// one whenever the message gets visible again.
+/// The task metadata in a Celery message. Amazon SQS ignores it: a task that is due later is delivered to a worker immediately,
+/// which holds it, and to another worker each time the message becomes visible again.
 /// </summary>
-/// <param name="Name">Of the task.</param>
-/// <param name="DueMs">When it is to run, Unix ms; null for now.</param>
-/// <param name="ExpiresMs">When it is of no use any more, Unix ms.</param>
-/// <param name="Priority">Higher first, as with RabbitMQ.</param>
+/// <param name="DueMs">When the task should run, in Unix milliseconds, or null to run it now.</param>
+/// <param name="ExpiresMs">When the task expires, in Unix milliseconds.</param>
+/// <param name="Priority">Higher values run first, as in RabbitMQ.</param>
 internal sealed record CeleryTask(string Name, long? DueMs, long? ExpiresMs, int? Priority)
 {
-    private const int MostNameCharacters = 128; // of the type of a job
+    private const int MostNameCharacters = 128; // the maximum length of a job type
 
-    /// <summary>Null for a message that is not Celery's.</summary>
+    /// <summary>Returns the task in a message body, or null if the message is not from Celery.</summary>
     public static CeleryTask? Find(string body)
     {
         if (JsonOf(body) is not { } json || json.AsSpan().IndexOf("\"task\""u8) < 0) return null;
@@ -29,15 +28,15 @@ internal sealed record CeleryTask(string Name, long? DueMs, long? ExpiresMs, int
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
-            return null; // somebody else's text
+            return null; // not a Celery message
         }
     }
 
-    /// <summary>Kombu sends its messages as base64 of JSON.</summary>
+    /// <summary>Returns the JSON in a body. Kombu sends its messages as base64-encoded JSON.</summary>
     private static byte[]? JsonOf(string body)
     {
         if (body.StartsWith('{')) return Encoding.UTF8.GetBytes(body);
-        if (!body.StartsWith("ey", StringComparison.Ordinal)) return null; // how {" begins
+        if (!body.StartsWith("ey", StringComparison.Ordinal)) return null; // the base64 prefix of {"
         byte[] json = new byte[body.Length];
         return Convert.TryFromBase64String(body, json, out int length) ? json[..length] : null;
     }
@@ -52,7 +51,7 @@ internal sealed record CeleryTask(string Name, long? DueMs, long? ExpiresMs, int
         return new CeleryTask(MessageText.Clean(name[..Math.Min(name.Length, MostNameCharacters)]), TimeOf(headers, "eta"), TimeOf(headers, "expires"), priority);
     }
 
-    /// <summary>A time without a zone is in UTC, unless its sender was told otherwise.</summary>
+    /// <summary>Reads a timestamp header. A time without a zone is treated as UTC, which is Celery's default.</summary>
     private static long? TimeOf(JsonElement headers, string name)
     {
         if (!TryGet(headers, name, JsonValueKind.String, out JsonElement text)) return null;

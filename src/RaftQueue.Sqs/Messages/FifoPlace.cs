@@ -6,13 +6,15 @@ using RaftQueue.Sqs.Queues;
 
 namespace RaftQueue.Sqs.Messages;
 
-/// <summary>Where a message stands in a FIFO queue, and what keeps it from standing there twice.</summary>
-/// <param name="Group">Messages of one group are handed out one at a time, in order.</param>
-/// <param name="DeduplicationId">The client's own, or the sum of the body.</param>
-/// <param name="UniqueKey">What no other message of the queue may have for five minutes.</param>
+/// <summary>The group and deduplication data of a message in a FIFO queue.</summary>
+/// <param name="Group">Messages of one group are delivered one at a time, in order.</param>
+/// <param name="DeduplicationId">The client's id, or the hash of the body.</param>
+/// <param name="UniqueKey">The key that no other message in the queue may have for five minutes.</param>
 internal sealed record FifoPlace(string Group, string DeduplicationId, byte[] UniqueKey)
 {
-    /// <summary>How long a message keeps others with its deduplication id out, from when it was sent.</summary>
+    /// <summary>
+    /// How long after a message is sent that other messages with its deduplication id are treated as duplicates.
+    /// </summary>
     public const long WindowMs = 300_000;
 
     public const string GroupField = "MessageGroupId";
@@ -31,12 +33,12 @@ internal sealed record FifoPlace(string Group, string DeduplicationId, byte[] Un
 
         Checked(DeduplicationField, id, JobLimits.MaxKeyBytes);
         bool isByGroup = queue.KeptAttribute(QueueAttributes.DeduplicationScope) == "messageGroup";
-        // Group and id together may be longer than a key.
+        // Hash the group and id, because together they may exceed the maximum key length.
         string key = isByGroup ? Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{group}\0{id}"))) : id;
         return new FifoPlace(group, id, Encoding.UTF8.GetBytes(key));
     }
 
-    /// <summary>A text of a length that jobs can have.</summary>
+    /// <summary>Returns the text if it has valid characters and fits the limit of the job field. Throws otherwise.</summary>
     public static string Checked(string field, string text, int mostBytes) => MessageText.IsValid(text) && Encoding.UTF8.GetByteCount(text) <= mostBytes
         ? text
         : throw new SqsException(SqsError.Invalid($"Value for parameter {field} is invalid. Reason: It can have at most {mostBytes} bytes, and no control characters."));

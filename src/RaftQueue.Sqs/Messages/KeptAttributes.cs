@@ -8,17 +8,18 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Sqs.Messages;
 
 /// <summary>
-/// Where the attributes of a message stand in its job: as JSON in one header, so that the payload is the body alone. Those that are too long for a header stand
-/// in the payload beside the body, <c>{"body":…,"attributes":{…}}</c>, and the header says so.
+/// Stores message attributes in a job. They are stored as JSON in one header, so that the payload is only the body. Attributes
+/// that are too large for a header are stored in the payload as <c>{"body":…,"attributes":{…}}</c>, and the header holds a marker
+/// instead.
 /// </summary>
 public static class KeptAttributes
 {
-    /// <summary>The header of a job.</summary>
+    /// <summary>The name of the job header that holds the attributes.</summary>
     internal const string Header = "sqs.attributes";
 
     private const string InPayload = "in payload";
 
-    /// <summary>Leaves room for the other headers that the door writes.</summary>
+    /// <summary>Leaves space for the other headers that the SQS front end writes.</summary>
     private const int MostHeaderBytes = 60_000;
 
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -26,7 +27,10 @@ public static class KeptAttributes
     /// <summary>The header's name in UTF-8.</summary>
     public static ReadOnlySpan<byte> HeaderUtf8 => "sqs.attributes"u8;
 
-    /// <summary>What the header says, null for no attributes; the payload may become another.</summary>
+    /// <summary>
+    /// Returns the header value, or null if there are no attributes. Replaces <paramref name="payload"/> if the attributes must
+    /// be stored there.
+    /// </summary>
     internal static string? Keep(IReadOnlyCollection<KeyValuePair<string, MessageAttribute>> attributes, ref byte[] payload)
     {
         if (attributes.Count == 0) return null;
@@ -37,12 +41,12 @@ public static class KeptAttributes
     }
 
     /// <summary>
-    /// What the HTTP API shows of them, as JSON: null for a job that has none, and empty where they stand in a payload that is not shown. Others are taken out of
-    /// the payload, so that it is the body alone.
+    /// Returns the attributes as JSON for the HTTP API. The result is null if the job has none, and empty if they are stored in a
+    /// payload that is not being returned. Attributes stored in the payload are removed from it, leaving only the body.
     /// </summary>
     public static byte[]? Take(scoped ref JobView job)
     {
-        // Every job that is shown comes by here, and few have any.
+        // Fast path: this runs for every job that is returned, and few jobs have attributes.
         if (JobContent.Find(job.Content, ContentField.Headers).IndexOf(HeaderUtf8) < 0) return null;
         IReadOnlyDictionary<string, string> headers = SystemAttributes.HeadersOf(job.Content);
         if (!job.HasPayload && headers.GetValueOrDefault(Header) == InPayload) return [];
@@ -50,7 +54,10 @@ public static class KeptAttributes
         return attributes.Count == 0 ? null : ToJson(attributes);
     }
 
-    /// <summary>The attributes of a message; a job from elsewhere has none. The payload is the body alone afterwards.</summary>
+    /// <summary>
+    /// Returns the attributes of a message and leaves only the body in the payload. A job that was not sent through SQS has no
+    /// attributes.
+    /// </summary>
     internal static SortedDictionary<string, MessageAttribute> Read(scoped ref JobView job, IReadOnlyDictionary<string, string> headers)
     {
         var attributes = new SortedDictionary<string, MessageAttribute>(StringComparer.Ordinal);
@@ -66,7 +73,7 @@ public static class KeptAttributes
         }
         catch (Exception exception) when (exception is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {
-            // Somebody else's header of this name, or a payload that was changed since: the message is still to be had.
+            // Another producer used this header name, or the payload was modified. The message must still be deliverable.
             attributes.Clear();
         }
 

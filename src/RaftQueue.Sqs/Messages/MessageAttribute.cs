@@ -6,16 +6,18 @@ using RaftQueue.Sqs.Protocol;
 
 namespace RaftQueue.Sqs.Messages;
 
-/// <summary>What a client gives to a message beside its body.</summary>
-/// <param name="DataType"><c>String</c>, <c>Number</c> or <c>Binary</c>, and after a dot whatever the client likes.</param>
-/// <param name="Text">Of a string or number.</param>
-/// <param name="Bytes">Of a binary one.</param>
+/// <summary>An attribute that a client attaches to a message in addition to its body.</summary>
+/// <param name="DataType">
+/// <c>String</c>, <c>Number</c> or <c>Binary</c>, optionally followed by a dot and a custom suffix.
+/// </param>
+/// <param name="Text">The value of a string or number attribute.</param>
+/// <param name="Bytes">The value of a binary attribute.</param>
 internal sealed record MessageAttribute(string DataType, string? Text, byte[]? Bytes)
 {
     private const byte TextMark = 1;
     private const byte BytesMark = 2;
 
-    /// <summary>Bytes that count for the size of a message.</summary>
+    /// <summary>Gets the number of bytes that the attribute adds to the message size.</summary>
     public int Length => Encoding.UTF8.GetByteCount(DataType) + (Bytes?.Length ?? Encoding.UTF8.GetByteCount(Text!));
 
     public static MessageAttribute Read(string name, RequestFields fields)
@@ -31,7 +33,7 @@ internal sealed record MessageAttribute(string DataType, string? Text, byte[]? B
         byte[] bytes = new byte[value.Length];
         return Convert.TryFromBase64String(value, bytes, out int length)
             ? new MessageAttribute(type, null, bytes[..length])
-            : throw Invalid($"The value of the message attribute '{name}' is no base64.");
+            : throw Invalid($"The value of the message attribute '{name}' is not valid base64.");
     }
 
     public void Write(ReplyWriter reply)
@@ -41,7 +43,7 @@ internal sealed record MessageAttribute(string DataType, string? Text, byte[]? B
         reply.Text("DataType", DataType);
     }
 
-    /// <summary>As it is kept with a job.</summary>
+    /// <summary>Writes the attribute in the format that is stored with a job.</summary>
     public void Write(Utf8JsonWriter json)
     {
         json.WriteStartObject();
@@ -51,7 +53,9 @@ internal sealed record MessageAttribute(string DataType, string? Text, byte[]? B
         json.WriteEndObject();
     }
 
-    /// <summary>What <see cref="Write(Utf8JsonWriter)"/> wrote. Throws, as JSON readers do, for anything else.</summary>
+    /// <summary>
+    /// Reads the output of <see cref="Write(Utf8JsonWriter)"/>. Throws the usual JSON reader exceptions for any other input.
+    /// </summary>
     public static MessageAttribute Read(JsonElement kept)
     {
         string type = TextOf(kept, "type");
@@ -60,7 +64,7 @@ internal sealed record MessageAttribute(string DataType, string? Text, byte[]? B
             : new MessageAttribute(type, TextOf(kept, "value"), null);
     }
 
-    /// <summary>The sum by which clients check what the queue has; null for no attributes.</summary>
+    /// <summary>Returns the checksum that clients use to verify the attributes, or null if there are no attributes.</summary>
     public static string? SumOf(IReadOnlyCollection<KeyValuePair<string, MessageAttribute>> attributes)
     {
         if (attributes.Count == 0) return null;
@@ -76,8 +80,8 @@ internal sealed record MessageAttribute(string DataType, string? Text, byte[]? B
         return SumOf(data.GetBuffer().AsSpan(0, (int)data.Length));
     }
 
-    /// <summary>MD5 in hexadecimal: the protocol asks for it, and it protects nothing.</summary>
-#pragma warning disable CA5351 // Clients compare it with their own.
+    /// <summary>Returns the MD5 hash in hexadecimal. The protocol requires it; it is not used for security.</summary>
+#pragma warning disable CA5351 // Clients compare it with their own MD5 hash.
     public static string SumOf(ReadOnlySpan<byte> data) => Convert.ToHexStringLower(MD5.HashData(data));
 #pragma warning restore CA5351
 

@@ -7,12 +7,12 @@ using RaftQueue.Sqs.Protocol;
 namespace RaftQueue.Sqs.Messages;
 
 /// <summary>
-/// The body of a message as the payload of a job: a JSON object or array as it stands, so that workers of the HTTP API find what they would expect; any other
-/// text as a JSON string. Both come back byte for byte.
+/// Converts between a message body and a job payload. A JSON object or array is stored unchanged, so that HTTP API workers see
+/// the payload they expect. Any other text is stored as a JSON string. Both round-trip byte for byte.
 /// </summary>
 internal static class MessageBody
 {
-    private const int MaxDepth = 64; // of any payload
+    private const int MaxDepth = 64; // the limit for all payloads
 
     private static readonly JavaScriptEncoder Readable = JavaScriptEncoder.UnsafeRelaxedJsonEscaping;
 
@@ -22,7 +22,9 @@ internal static class MessageBody
         return IsObjectOrArray(utf8) ? utf8 : [(byte)'"', .. JsonEncodedText.Encode(body, Readable).EncodedUtf8Bytes, (byte)'"'];
     }
 
-    /// <summary>Of a job that came from anywhere: a string as its text, other JSON as JSON, bytes as base64.</summary>
+    /// <summary>
+    /// Returns the message body for a job from any source: the text of a JSON string, other JSON unchanged, and bytes as base64.
+    /// </summary>
     public static string Of(PayloadKind kind, ReadOnlySpan<byte> payload)
     {
         if (kind == PayloadKind.Bytes) return Convert.ToBase64String(payload);
@@ -41,7 +43,7 @@ internal static class MessageBody
         {
             while (reader.Read())
             {
-                // Reading a text finds halves of surrogate pairs.
+                // Decoding the string detects unpaired surrogates.
                 if (reader.TokenType is JsonTokenType.String or JsonTokenType.PropertyName && reader.ValueIsEscaped) reader.GetString();
             }
 

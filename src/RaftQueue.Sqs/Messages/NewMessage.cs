@@ -6,13 +6,15 @@ using RaftQueue.Sqs.Queues;
 
 namespace RaftQueue.Sqs.Messages;
 
-/// <summary>A message that is sent.</summary>
+/// <summary>A message that a client is sending.</summary>
 internal sealed class NewMessage
 {
-    /// <summary>The most that a job may have: SQS knows no limit but that of a redrive policy.</summary>
+    /// <summary>The highest attempt limit that a job can have. SQS limits attempts only through a redrive policy.</summary>
     public const long UnlimitedAttempts = 1_000_000;
 
-    /// <summary>A message attribute that goes before <c>DelaySeconds</c>, of which some clients refuse more than 900.</summary>
+    /// <summary>
+    /// A message attribute that overrides <c>DelaySeconds</c>, because some clients reject delays above 900 seconds.
+    /// </summary>
     private const string DelayAttribute = "RaftQueue.DelayMs";
 
     private static readonly RetryPolicy AtOnce = new(BackoffKind.Fixed, BaseMs: 0, MaxMs: 0, JitterPpm: 0);
@@ -49,14 +51,14 @@ internal sealed class NewMessage
 
     public string? SystemAttributeSum => MessageAttribute.SumOf(_systemAttributes);
 
-    /// <param name="fields">Of the request, or of an entry of a batch.</param>
-    /// <param name="mostBytes">Of body and attributes.</param>
-    /// <param name="queue">Where it goes.</param>
+    /// <summary>Reads and validates a message.</summary>
+    /// <param name="fields">The fields of the request or of a batch entry.</param>
+    /// <param name="mostBytes">The size limit for the body and attributes together.</param>
+    /// <param name="queue">The destination queue.</param>
     public static NewMessage Read(RequestFields fields, int mostBytes, QueueState queue) => new(fields, mostBytes, queue);
 
-    /// <summary>Writes the job that it becomes.</summary>
-    /// <param name="writer">Where to.</param>
-    /// <param name="nowMs">Unix ms.</param>
+    /// <summary>Writes the job that represents this message.</summary>
+    /// <param name="nowMs">The current time in Unix milliseconds.</param>
     public void Write(in MessagePackWriter writer, long nowMs)
     {
         byte[] payload = MessageBody.ToPayload(_body);
@@ -67,7 +69,8 @@ internal sealed class NewMessage
         if (_place is not null) headers.Add(KeyValuePair.Create(FifoPlace.DeduplicationField, _place.DeduplicationId));
         using var content = new PooledBuffer();
         int start = JobContent.Begin(content);
-        // Also when there are none: the queue's default headers are its own attributes.
+        // Always write the headers, even if empty, so that the job does not inherit the queue's default headers, which hold the
+        // queue's attributes.
         MessagePackWriter map = JobContent.Add(content, start, ContentField.Headers);
         map.WriteMapHeader(headers.Count);
         foreach ((string name, string value) in headers)
@@ -99,11 +102,11 @@ internal sealed class NewMessage
         }.Write(writer);
     }
 
-    /// <summary>On other queues a group just names whose message it is.</summary>
+    /// <summary>In a standard (non-FIFO) queue, the message group only identifies the tenant.</summary>
     private static string? ReadTenant(RequestFields fields)
     {
         if (!string.IsNullOrEmpty(fields.Text(FifoPlace.DeduplicationField)))
-            throw new SqsException(SqsError.Invalid("The request includes the parameter MessageDeduplicationId, which is valid for queues alone whose name ends with .fifo"));
+            throw new SqsException(SqsError.Invalid("The request includes the parameter MessageDeduplicationId, which is valid only for queues whose name ends with .fifo"));
         return fields.Text(FifoPlace.GroupField) is { Length: > 0 } group ? FifoPlace.Checked(FifoPlace.GroupField, group, JobLimits.MaxGroupBytes) : null;
     }
 

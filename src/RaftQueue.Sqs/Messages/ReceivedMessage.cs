@@ -6,7 +6,7 @@ using RaftQueue.Sqs.Protocol;
 
 namespace RaftQueue.Sqs.Messages;
 
-/// <summary>A message that is handed out.</summary>
+/// <summary>A message that is being delivered to a client.</summary>
 internal sealed class ReceivedMessage
 {
     private readonly string _id;
@@ -18,7 +18,8 @@ internal sealed class ReceivedMessage
     public ReceivedMessage(ShardId shard, scoped in GrantView grant)
     {
         var id = new JobId(grant.Job.Sequence, shard, grant.Job.Slot);
-        _id = (grant.Job.Origin.IsNone ? id : grant.Job.Origin.Id).ToUuid(); // a message keeps it in a dead letter queue
+        // a message keeps its id in a dead-letter queue
+        _id = (grant.Job.Origin.IsNone ? id : grant.Job.Origin.Id).ToUuid();
         _token = new LeaseToken(id, grant.Fence).ToString();
         IReadOnlyDictionary<string, string> headers = SystemAttributes.HeadersOf(grant.Job.Content);
         JobView job = grant.Job;
@@ -27,9 +28,11 @@ internal sealed class ReceivedMessage
         _told = SystemAttributes.Of(grant.Job, headers);
     }
 
-    /// <param name="reply">Where to.</param>
-    /// <param name="told">The names of system attributes that the client asked for, or <c>All</c>.</param>
-    /// <param name="attributes">Names of message attributes; <c>All</c>, <c>.*</c> and <c>prefix.*</c> stand for several.</param>
+    /// <summary>Writes the message with the attributes that the client requested.</summary>
+    /// <param name="told">The names of the requested system attributes, or <c>All</c>.</param>
+    /// <param name="attributes">
+    /// The names of the requested message attributes. <c>All</c>, <c>.*</c> and <c>prefix.*</c> are wildcards.
+    /// </param>
     public void Write(ReplyWriter reply, IReadOnlyCollection<string> told, IReadOnlyCollection<string> attributes)
     {
         reply.Text("MessageId", _id);

@@ -7,15 +7,15 @@ using RaftQueue.Sqs.Queues;
 
 namespace RaftQueue.Sqs.Messages;
 
-/// <summary>What SQS itself tells of a message.</summary>
+/// <summary>The system attributes that SQS reports for a message.</summary>
 internal static class SystemAttributes
 {
-    /// <summary>Also the name of the job's header that holds it.</summary>
+    /// <summary>The name of the trace attribute, and of the job header that stores it.</summary>
     public const string TraceHeader = "AWSTraceHeader";
 
     public const string SequenceNumber = "SequenceNumber";
 
-    /// <summary>Of a message in a FIFO queue: grows with each that is sent, on all nodes.</summary>
+    /// <summary>Formats the sequence number of a FIFO message. It increases with every message sent, through any node.</summary>
     public static string SequenceNumberOf(ulong sequence) => sequence.ToString("D20", CultureInfo.InvariantCulture);
 
     public static IReadOnlyList<KeyValuePair<string, string>> Of(scoped in JobView job, IReadOnlyDictionary<string, string> headers)
@@ -36,7 +36,7 @@ internal static class SystemAttributes
         return told;
     }
 
-    /// <summary>The headers of a job; none where there are none.</summary>
+    /// <summary>Returns the headers of a job, which may be empty.</summary>
     public static IReadOnlyDictionary<string, string> HeadersOf(ReadOnlySpan<byte> content)
     {
         var headers = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -47,7 +47,7 @@ internal static class SystemAttributes
         return headers;
     }
 
-    /// <summary>Of the attempts that are remembered.</summary>
+    /// <summary>Returns the start time of the earliest attempt that is still recorded.</summary>
     private static long FirstStartOf(scoped in JobView job)
     {
         MessagePackReader attempts = job.Attempts;

@@ -4,10 +4,10 @@ using System.Text;
 
 namespace RaftQueue.Sqs.Protocol;
 
-/// <summary>The fields of a form, whose names are paths: <c>MessageAttribute.1.Value.StringValue</c>.</summary>
+/// <summary>The fields of a form. Field names are paths, such as <c>MessageAttribute.1.Value.StringValue</c>.</summary>
 internal sealed class FormFields : RequestFields
 {
-    // A thousand messages with all that one may have are fewer, and no name goes deeper.
+    // A batch of 1,000 messages with all allowed fields stays below this count, and no valid name is nested deeper.
     private const int MostFields = 50_000;
     private const int MostParts = 8;
 
@@ -36,7 +36,7 @@ internal sealed class FormFields : RequestFields
         return whole;
     }
 
-    /// <summary>The action that a form names, without reading the rest; null where it names none.</summary>
+    /// <summary>Returns the form's action without parsing the other fields, or null if it has none.</summary>
     public static string? FindAction(ReadOnlySpan<byte> form)
     {
         foreach (Range range in form.Split((byte)'&'))
@@ -63,20 +63,20 @@ internal sealed class FormFields : RequestFields
     private static string NameOf(FormFields item, string list) =>
         item.Text("Name") ?? item.Text("Key") ?? throw new SqsException(SqsError.Missing($"{list}.Name"));
 
-    /// <summary>The items of a list in the order of their numbers.</summary>
+    /// <summary>Returns the items of a list, ordered by their index.</summary>
     private IReadOnlyList<FormFields> Numbered(string list)
     {
         if (_parts?.GetValueOrDefault(list)?._parts is not { } items) return [];
         return [.. items.OrderBy(item => PlaceOf(item.Key)).Select(static item => item.Value)];
 
         int PlaceOf(string key) =>
-            int.TryParse(key, NumberStyles.None, CultureInfo.InvariantCulture, out int place) ? place : throw Broken($"{list}.{key} has no number.");
+            int.TryParse(key, NumberStyles.None, CultureInfo.InvariantCulture, out int place) ? place : throw Broken($"{list}.{key} does not have a numeric index.");
     }
 
     private void Add(string path, string text)
     {
         string[] names = path.Split('.');
-        if (names.Length > MostParts) throw Broken($"There is no parameter {path[..Math.Min(path.Length, 100)]}.");
+        if (names.Length > MostParts) throw Broken($"Unknown parameter {path[..Math.Min(path.Length, 100)]}.");
         FormFields at = this;
         foreach (string name in names)
         {
@@ -97,7 +97,7 @@ internal sealed class FormFields : RequestFields
         }
         catch (DecoderFallbackException)
         {
-            throw Broken("The request has bytes that are no UTF-8.");
+            throw Broken("The request is not valid UTF-8.");
         }
     }
 

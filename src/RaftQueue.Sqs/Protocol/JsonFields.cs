@@ -13,7 +13,7 @@ internal sealed class JsonFields : RequestFields
         _object = value;
     }
 
-    /// <summary>Of a whole request; an empty one has no fields.</summary>
+    /// <summary>Parses a request body. An empty body has no fields.</summary>
     public static JsonFields Parse(ReadOnlyMemory<byte> body)
     {
         try
@@ -41,7 +41,7 @@ internal sealed class JsonFields : RequestFields
 
     private JsonElement? Find(string name)
     {
-        // Other names are decoded as well, to be compared.
+        // The lookup also decodes other property names in order to compare them, which can fail.
         JsonElement value = Decoded(name, () => _object.TryGetProperty(name, out JsonElement found) ? found : default);
         return value.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null ? null : value;
     }
@@ -59,7 +59,7 @@ internal sealed class JsonFields : RequestFields
         return value.EnumerateObject().Select(member => KeyValuePair.Create(Decoded(name, () => member.Name), member.Value));
     }
 
-    /// <summary>Numbers and truth values count as their text: clients differ in what they send.</summary>
+    /// <summary>Numbers and booleans are accepted as text, because clients differ in which type they send.</summary>
     private static string TextOf(string name, JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.String => Decoded(name, () => value.GetString()!),
@@ -75,7 +75,7 @@ internal sealed class JsonFields : RequestFields
         }
         catch (InvalidOperationException)
         {
-            throw Broken($"{name}, or a name beside it, has bytes that are no UTF-8, or half of a surrogate pair.");
+            throw Broken($"{name}, or another name in the same object, contains invalid UTF-8 or an unpaired surrogate.");
         }
     }
 

@@ -4,7 +4,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Sqs.Protocol;
 
-/// <summary>Replies of the protocol AWS JSON 1.0.</summary>
+/// <summary>Writes responses in the AWS JSON 1.0 protocol.</summary>
 internal sealed class JsonReplyWriter : ReplyWriter
 {
     private const string ContentType = "application/x-amz-json-1.0";
@@ -25,7 +25,7 @@ internal sealed class JsonReplyWriter : ReplyWriter
             reply.Text("__type", $"com.amazonaws.sqs#{error.Name}");
             reply.Text("message", error.Message);
         }),
-        // Clients made from the older protocol choose by its names.
+        // Clients that originated with the query protocol select the exception type by that protocol's error codes.
         [RequestId(requestId), KeyValuePair.Create("x-amzn-query-error", $"{error.Code};{(error.IsSenders ? "Sender" : "Receiver")}")]);
 
     public override void Text(string name, string value) => _json.WriteString(name, value);

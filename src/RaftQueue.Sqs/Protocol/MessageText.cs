@@ -1,13 +1,13 @@
 namespace RaftQueue.Sqs.Protocol;
 
-/// <summary>What a text may have for SQS: the characters of XML 1.0.</summary>
+/// <summary>Validates text against the characters that SQS allows, which are those of XML 1.0.</summary>
 internal static class MessageText
 {
     private const char Replacement = '\uFFFD';
 
     public static bool IsValid(string text) => FirstInvalid(text, 0) < 0;
 
-    /// <summary>The same with a replacement character for each that is not allowed.</summary>
+    /// <summary>Returns the text with each invalid character replaced by U+FFFD.</summary>
     public static string Clean(string text)
     {
         int at = FirstInvalid(text, 0);

@@ -1,7 +1,8 @@
 namespace RaftQueue.Sqs.Protocol;
 
 /// <summary>
-/// Writes the fields of a reply in the protocol of its request. Lists and maps have a name for each, as in <see cref="RequestFields"/>; empty ones are left out.
+/// Writes the fields of a response in the protocol of its request. Lists and maps have a different name in each protocol, as in
+/// <see cref="RequestFields"/>. Empty ones are omitted.
 /// </summary>
 internal abstract class ReplyWriter
 {
@@ -11,12 +12,12 @@ internal abstract class ReplyWriter
 
     public abstract void Texts(string inJson, string inXml, IEnumerable<string> values);
 
-    /// <summary>A map of texts.</summary>
+    /// <summary>Writes a map of strings.</summary>
     public abstract void Pairs(string inJson, string inXml, IReadOnlyCollection<KeyValuePair<string, string>> pairs);
 
     public abstract void Items<T>(string inJson, string inXml, IReadOnlyCollection<T> items, Action<ReplyWriter, T> write);
 
-    /// <summary>A map of structures.</summary>
+    /// <summary>Writes a map of structures.</summary>
     public abstract void NamedItems<T>(string inJson, string inXml, IReadOnlyCollection<KeyValuePair<string, T>> items, Action<ReplyWriter, T> write);
 
     public void TextIfAny(string name, string? value)

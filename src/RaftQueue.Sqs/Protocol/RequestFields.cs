@@ -3,22 +3,23 @@ using System.Globalization;
 namespace RaftQueue.Sqs.Protocol;
 
 /// <summary>
-/// The fields of a request or of a structure in it, whichever protocol it came in. Lists and maps have a name for each: <c>AttributeNames</c> in JSON is
-/// <c>AttributeName.1</c> and so on in a form. Throws <see cref="SqsException"/> for what is no such value.
+/// The fields of a request, or of a structure inside it, in either protocol. Lists and maps have a different name in each
+/// protocol: <c>AttributeNames</c> in JSON is <c>AttributeName.1</c> and so on in a form. Members throw
+/// <see cref="SqsException"/> if a value has the wrong type.
 /// </summary>
 internal abstract class RequestFields
 {
-    /// <summary>Null when absent.</summary>
+    /// <summary>Returns a string field, or null if it is absent.</summary>
     public abstract string? Text(string name);
 
     public abstract IReadOnlyList<string> Texts(string inJson, string inForm);
 
     public abstract IReadOnlyList<RequestFields> Items(string inJson, string inForm);
 
-    /// <summary>A map of texts.</summary>
+    /// <summary>Returns a map of strings.</summary>
     public abstract IReadOnlyList<KeyValuePair<string, string>> Pairs(string inJson, string inForm);
 
-    /// <summary>A map of structures.</summary>
+    /// <summary>Returns a map of structures.</summary>
     public abstract IReadOnlyList<KeyValuePair<string, RequestFields>> NamedItems(string inJson, string inForm);
 
     public string Required(string name) => Text(name) is { Length: > 0 } text ? text : throw new SqsException(SqsError.Missing(name));

@@ -3,7 +3,7 @@ using System.Xml;
 
 namespace RaftQueue.Sqs.Protocol;
 
-/// <summary>Replies of the query protocol.</summary>
+/// <summary>Writes responses in the query protocol.</summary>
 internal sealed class XmlReplyWriter : ReplyWriter
 {
     private const string ContentType = "text/xml";
@@ -12,7 +12,7 @@ internal sealed class XmlReplyWriter : ReplyWriter
     private static readonly XmlWriterSettings Settings = new()
     {
         Encoding = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false),
-        // Readers make one character of a line's end, and a body would not be what its sum says.
+        // XML readers normalize line endings, after which a body would no longer match its checksum.
         NewLineHandling = NewLineHandling.Entitize,
     };
 
@@ -40,7 +40,7 @@ internal sealed class XmlReplyWriter : ReplyWriter
         xml.WriteElementString("RequestId", requestId);
     });
 
-    /// <summary>Jobs of the HTTP API may have texts that XML cannot have.</summary>
+    /// <summary>Replaces invalid characters, because jobs from the HTTP API may contain text that XML cannot represent.</summary>
     public override void Text(string name, string value) => _xml.WriteElementString(name, MessageText.Clean(value));
 
     public override void Flag(string name, bool value) => _xml.WriteElementString(name, value ? "true" : "false");

@@ -3,10 +3,10 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Sqs.Queues;
 
-/// <summary>How SQS names queues.</summary>
+/// <summary>Formats and parses SQS queue URLs and ARNs.</summary>
 internal static class QueueAddress
 {
-    /// <summary>There is one.</summary>
+    /// <summary>The id of the only AWS account.</summary>
     public const string Account = "000000000000";
 
     private const int ArnParts = 6;
@@ -16,16 +16,16 @@ internal static class QueueAddress
 
     public static string ArnOf(string queue) => ArnStart + queue;
 
-    /// <summary>The queue that an address ends with.</summary>
+    /// <summary>Returns the queue name at the end of a queue URL.</summary>
     public static byte[] Parse(string address) => Checked(Uri.UnescapeDataString(address[(address.LastIndexOf('/') + 1)..]));
 
-    /// <summary>The queue that an ARN names. The name may have colons.</summary>
+    /// <summary>Returns the queue name in an ARN. The name may contain colons.</summary>
     public static byte[] ParseArn(string arn) => Checked(arn.Split(':', ArnParts)[^1]);
 
-    /// <summary>A name in UTF-8.</summary>
+    /// <summary>Validates a queue name and returns it in UTF-8.</summary>
     public static byte[] Checked(string name)
     {
         byte[] utf8 = Encoding.UTF8.GetBytes(name);
-        return QueueName.IsValid(utf8) ? utf8 : throw new SqsException(SqsError.Invalid("The name of a queue has 1 to 128 of A-Z a-z 0-9 . _ : -"));
+        return QueueName.IsValid(utf8) ? utf8 : throw new SqsException(SqsError.Invalid("A queue name must have 1 to 128 characters from A-Z a-z 0-9 . _ : -"));
     }
 }

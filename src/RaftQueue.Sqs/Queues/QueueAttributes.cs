@@ -3,7 +3,9 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Sqs.Queues;
 
-/// <summary>The attributes of a queue: settings of RaftQueue where it has them, and otherwise only kept.</summary>
+/// <summary>
+/// The SQS attributes of a queue. They map to RaftQueue settings if there is an equivalent, and are otherwise just stored.
+/// </summary>
 internal static class QueueAttributes
 {
     public const string ReceiveWait = "ReceiveMessageWaitTimeSeconds";
@@ -21,7 +23,7 @@ internal static class QueueAttributes
         ReceiveWait, MessageSize, "Policy", "KmsMasterKeyId", "KmsDataKeyReusePeriodSeconds", "SqsManagedSseEnabled", "RedriveAllowPolicy",
     ];
 
-    /// <summary>Of FIFO queues alone.</summary>
+    /// <summary>The stored attributes that only FIFO queues have.</summary>
     private static readonly string[] KeptOfFifo = [ContentBasedDeduplication, DeduplicationScope, "FifoThroughputLimit"];
 
     private static readonly string[] Told =
@@ -30,7 +32,7 @@ internal static class QueueAttributes
         "MessageRetentionPeriod", "RedrivePolicy", Created, Modified, .. Kept, Fifo, .. KeptOfFifo,
     ];
 
-    /// <summary>Puts attributes that a client sets into a patch.</summary>
+    /// <summary>Validates the attributes from a client and adds them to a patch.</summary>
     public static void Set(IReadOnlyList<KeyValuePair<string, string>> attributes, byte[] queue, SqsLimits limits, SettingsPatch patch)
     {
         foreach ((string name, string value) in attributes)
@@ -40,7 +42,7 @@ internal static class QueueAttributes
                 case "VisibilityTimeout": patch.SetDefault("leaseMs", Math.Max(Milliseconds(name, value, limits.MaxLeaseMs), limits.MinLeaseMs)); break;
                 case "DelaySeconds": patch.SetDefault("delayMs", Milliseconds(name, value, JobLimits.MaxDurationMs)); break;
                 case "MessageRetentionPeriod":
-                    // Nobody means that every message is to be dead at once.
+                    // Reject zero, which would expire every message immediately.
                     patch.SetDefault("expireAfterMs", Milliseconds(name, value, JobLimits.MaxDurationMs) is > 0 and var period ? period : throw InvalidValue(name, value));
                     break;
                 case "RedrivePolicy": SetRedrive(value, queue, patch); break;
@@ -49,7 +51,7 @@ internal static class QueueAttributes
                     patch.Keep(QueueState.KeptPrefix + name, value);
                     break;
                 case Fifo:
-                    // The name says it.
+                    // The queue's name determines whether it is a FIFO queue.
                     if (value != (QueueState.IsFifoName(queue) ? "true" : "false")) throw InvalidName(value);
                     break;
                 default:
@@ -62,7 +64,7 @@ internal static class QueueAttributes
         }
     }
 
-    /// <summary>Those that a client asks for; <c>All</c> stands for all.</summary>
+    /// <summary>Returns the requested attributes. <c>All</c> selects every attribute.</summary>
     public static IReadOnlyList<KeyValuePair<string, string>> Of(QueueState queue, IReadOnlyList<string> asked, SqsLimits limits)
     {
         foreach (string attribute in asked)
@@ -87,7 +89,7 @@ internal static class QueueAttributes
         "QueueArn" => QueueAddress.ArnOf(queue.Name),
         "VisibilityTimeout" => Number((queue.Settings.Defaults.LeaseMs ?? DefaultLeaseMs) / 1000),
         "DelaySeconds" => Number((queue.Settings.Defaults.DelayMs ?? 0) / 1000),
-        // Without a setting messages stay for ever; clients read a number of 32 bits.
+        // Without this setting, messages are retained forever. Clients parse the value as a 32-bit integer.
         "MessageRetentionPeriod" => Number(Math.Min((queue.Settings.Defaults.ExpireAfterMs ?? long.MaxValue) / 1000, int.MaxValue)),
         MessageSize => queue.KeptAttribute(attribute) ?? Number(limits.MessageBytes),
         "RedrivePolicy" => RedrivePolicy.Of(queue),
@@ -111,7 +113,7 @@ internal static class QueueAttributes
     private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
 
     private static SqsException InvalidName(string isFifo) => new(SqsError.Invalid(
-        $"Value {Protocol.MessageText.Clean(isFifo)} for parameter FifoQueue is invalid. Reason: The name of a FIFO queue ends with the .fifo suffix, and no other name does."));
+        $"Value {Protocol.MessageText.Clean(isFifo)} for parameter FifoQueue is invalid. Reason: A queue name must end with the .fifo suffix if, and only if, it is a FIFO queue."));
 
     private static SqsException UnknownName(string name) => new(new SqsError(400, "InvalidAttributeName", $"Unknown Attribute {Protocol.MessageText.Clean(name)}."));
 

@@ -6,10 +6,12 @@ using RaftQueue.Sqs.Messages;
 
 namespace RaftQueue.Sqs.Queues;
 
-/// <summary>A queue as SQS sees it. One that does not exist is empty and has no settings.</summary>
+/// <summary>A queue as seen through SQS. A queue that does not exist is empty and has no settings.</summary>
 internal sealed class QueueState
 {
-    /// <summary>What SQS keeps of a queue and RaftQueue has no setting for stands in the default headers of its jobs, under names that begin so.</summary>
+    /// <summary>
+    /// SQS attributes that have no RaftQueue setting are stored in the queue's default job headers, under names with this prefix.
+    /// </summary>
     public const string KeptPrefix = "sqs.";
 
     public const string TagPrefix = "sqs.tag.";
@@ -18,24 +20,26 @@ internal sealed class QueueState
 
     private QueueState(byte[] name) => _name = name;
 
-    /// <summary>The node that was asked knows it.</summary>
+    /// <summary>Gets whether the queried node knows the queue.</summary>
     public bool Exists { get; private init; }
 
     public string Name => Encoding.ASCII.GetString(_name);
 
-    /// <summary>Its messages have groups, and come once and in order.</summary>
+    /// <summary>Gets whether this is a FIFO queue, whose messages are grouped, deduplicated and delivered in order.</summary>
     public bool IsFifo => IsFifoName(_name);
 
     public QueueSettings Settings { get; private init; } = QueueSettings.None;
 
-    /// <summary>Messages that can be received, now or when those before them in their group are done.</summary>
+    /// <summary>
+    /// Gets the number of messages that can be received, either now or after their predecessors in the group have finished.
+    /// </summary>
     public long Visible { get; private init; }
 
     public long InFlight { get; private init; }
 
     public long Delayed { get; private init; }
 
-    /// <summary>By name, with its prefix.</summary>
+    /// <summary>Gets the stored attributes and tags, keyed by their prefixed names.</summary>
     public IReadOnlyDictionary<string, string> Kept { get; private init; } = new Dictionary<string, string>(StringComparer.Ordinal);
 
     public IReadOnlyList<KeyValuePair<string, string>> Tags =>
@@ -45,23 +49,23 @@ internal sealed class QueueState
            select KeyValuePair.Create(one.Key[TagPrefix.Length..], one.Value),
     ];
 
-    /// <summary>An attribute that is only kept; null where it was not set.</summary>
+    /// <summary>Returns a stored attribute, or null if it is not set.</summary>
     public string? KeptAttribute(string name) => Kept.GetValueOrDefault(KeptPrefix + name);
 
     public bool IsTrue(string attribute) => string.Equals(KeptAttribute(attribute), "true", StringComparison.OrdinalIgnoreCase);
 
     public static bool IsFifoName(ReadOnlySpan<byte> name) => name.EndsWith(".fifo"u8);
 
-    /// <summary>One that does not exist.</summary>
+    /// <summary>Returns the state of a queue that does not exist.</summary>
     public static QueueState Empty(byte[] name) => new(name);
 
-    /// <param name="name">Its name.</param>
-    /// <param name="encoded">A <see cref="QueueView"/>.</param>
+    /// <summary>Decodes the state of a queue.</summary>
+    /// <param name="encoded">An encoded <see cref="QueueView"/>.</param>
     public static QueueState Read(byte[] name, ReadOnlySpan<byte> encoded)
     {
         var reader = new MessagePackReader(encoded);
-        if (!QueueView.TryRead(ref reader, out QueueView view)) throw new InvalidDataException("A queue of the state machine cannot be read.");
-        // Settings that were too long to be shown count as none.
+        if (!QueueView.TryRead(ref reader, out QueueView view)) throw new InvalidDataException("A queue returned by the state machine could not be decoded.");
+        // Settings that were too large to be included in the view are treated as absent.
         if (!QueueSettings.TryParse(view.Settings, out QueueSettings settings)) settings = QueueSettings.None;
         return new QueueState(name)
         {

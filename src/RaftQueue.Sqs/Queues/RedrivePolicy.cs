@@ -4,12 +4,12 @@ using System.Text.Json;
 
 namespace RaftQueue.Sqs.Queues;
 
-/// <summary>After how many receives a message goes to which queue.</summary>
+/// <summary>Specifies after how many receives a message moves to which dead-letter queue.</summary>
 internal sealed record RedrivePolicy(byte[] DeadLetterQueue, long MostReceives)
 {
     private const long MostAttempts = 1_000_000;
 
-    /// <summary>Reads <c>{"deadLetterTargetArn":"…","maxReceiveCount":5}</c>, in which clients write the number also as a text.</summary>
+    /// <summary>Parses <c>{"deadLetterTargetArn":"…","maxReceiveCount":5}</c>. Some clients send the count as a string.</summary>
     public static RedrivePolicy Parse(string json)
     {
         try
@@ -29,11 +29,11 @@ internal sealed record RedrivePolicy(byte[] DeadLetterQueue, long MostReceives)
         throw Invalid(json);
     }
 
-    /// <summary>Null where the queue has none.</summary>
+    /// <summary>Returns the queue's redrive policy as JSON, or null if it has none.</summary>
     public static string? Of(QueueState queue) => queue.Settings is { DeadLetterQueue: { } letters, Defaults.MaxAttempts: { } most }
         ? string.Create(CultureInfo.InvariantCulture, $$"""{"deadLetterTargetArn":"{{QueueAddress.ArnOf(Encoding.ASCII.GetString(letters))}}","maxReceiveCount":{{most}}}""")
         : null;
 
     private static SqsException Invalid(string json) => new(SqsError.Invalid(
-        $"Value {Protocol.MessageText.Clean(json)} for parameter RedrivePolicy is invalid. Reason: It needs deadLetterTargetArn and maxReceiveCount of 1 to {MostAttempts}."));
+        $"Value {Protocol.MessageText.Clean(json)} for parameter RedrivePolicy is invalid. Reason: It requires deadLetterTargetArn and a maxReceiveCount from 1 to {MostAttempts}."));
 }

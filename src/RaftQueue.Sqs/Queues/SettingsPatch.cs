@@ -4,7 +4,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Sqs.Queues;
 
-/// <summary>Changes of a queue's settings; null takes one away.</summary>
+/// <summary>A set of changes to a queue's settings. A null value removes a setting.</summary>
 internal sealed class SettingsPatch
 {
     private readonly Dictionary<string, object?> _queue = new(StringComparer.Ordinal);
@@ -13,16 +13,16 @@ internal sealed class SettingsPatch
 
     public bool IsEmpty => _queue.Count + _defaults.Count + _headers.Count == 0;
 
-    /// <summary>A setting of the queue, a number or a text.</summary>
+    /// <summary>Sets a queue setting to a number or a string.</summary>
     public void Set(string name, object? value) => _queue[name] = value;
 
-    /// <summary>A default of its jobs.</summary>
+    /// <summary>Sets a default for the queue's jobs.</summary>
     public void SetDefault(string name, object? value) => _defaults[name] = value;
 
-    /// <summary>What is only kept, see <see cref="QueueState.KeptPrefix"/>.</summary>
+    /// <summary>Stores a value that has no RaftQueue setting. See <see cref="QueueState.KeptPrefix"/>.</summary>
     public void Keep(string name, string? value) => _headers[name] = value;
 
-    /// <summary>The body of a <see cref="PutQueueCommand"/>.</summary>
+    /// <summary>Returns the body of a <see cref="PutQueueCommand"/>.</summary>
     public byte[] ToCommand(byte[] queue)
     {
         var defaults = new Dictionary<string, object?>(_defaults, StringComparer.Ordinal);

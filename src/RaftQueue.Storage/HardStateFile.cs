@@ -4,13 +4,14 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Storage;
 
-/// <summary>
-/// Term and vote of every shard, in two files of the same layout, little endian: magic u64, generation i64, flags u32,
-/// shards u32, then per shard term i64 and vote i32, then CRC32C u32 of all before. Both are written and synced in turn, and
-/// generations take turns in two places of each file: what is being written never stands where the newest whole copies are, so
-/// that one of these may be damaged, or older than it should be, and the process may end in the middle of a write as well. The newest
-/// whole copy counts; where both copies of a place are bad, the newest may have stood there. Used by the log's loop.
-/// </summary>
+/// <summary>Stores the term and vote of every shard in two files with the same layout. Used only by the WAL loop.</summary>
+/// <remarks>
+/// The layout is little-endian: magic u64, generation i64, flags u32, shard count u32, then term i64 and vote i32 per shard, then
+/// a CRC32C u32 of all preceding bytes. The two files are written and synced one after the other, and successive generations
+/// alternate between two slots in each file. A write therefore never overwrites the newest intact copies, so the state survives a
+/// crash during a write even if one of those copies is corrupt or stale. The newest intact copy wins. If both copies of a slot
+/// are bad, that slot may have held the newest state.
+/// </remarks>
 internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
 {
     private const ulong Magic = 0x3230_5453_4852_5152;
@@ -19,10 +20,10 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
     private const int HeaderBytes = 24;
     private const int RowBytes = 12;
 
-    /// <summary>There was a log once: if there is none now, it was lost.</summary>
+    /// <summary>A log has been created. If there is no log now, it was lost.</summary>
     private const uint LogMadeFlag = 1;
 
-    /// <summary>Votes were lost once: this incarnation never votes again.</summary>
+    /// <summary>Votes have been lost, so this incarnation must never vote again.</summary>
     private const uint LostFlag = 2;
 
     private const int Places = 2;
@@ -34,10 +35,13 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
     private long _generation;
     private uint _flags;
 
-    /// <summary>What was wrong, in words; null when nothing was.</summary>
+    /// <summary>Gets a description of the corruption that was found, or null if there was none.</summary>
     public string? Damage { get; private set; }
 
-    /// <summary>Reads all copies. Neither of a place whole means that votes are lost, except when <paramref name="isNew"/>: then all are blank.</summary>
+    /// <summary>
+    /// Reads all copies. If neither copy of a slot is intact, votes have been lost, unless <paramref name="isNew"/> is set, in
+    /// which case all copies are blank.
+    /// </summary>
     public static HardStateFile Open(IDisk disk, string directory, int shards, bool isNew)
     {
         var files = new IDiskFile[Names.Length];
@@ -57,32 +61,32 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
         for (int place = 0; place < Places; place++) isLost |= !result.TryTake(place);
         if (isNew)
         {
-            // Before the first segment exists, so that a crash in between never looks like lost votes.
+            // Write both slots before the first segment exists, so that a crash in between never looks like lost votes.
             for (int place = 0; place < Places; place++) result.Save();
         }
         else if (isLost)
         {
-            result.Lose("both copies of the hard state are bad");
+            result.Lose("both copies of the hard state are corrupt");
         }
 
         return result;
     }
 
     /// <summary>
-    /// After recovery: what was read may be in the page cache only, so it is written again before anybody is told of it. The
-    /// very same bytes, and the first copy first: whichever copy is durable now stays whole on the medium until the other
-    /// one is durable too. <paramref name="logIsEmpty"/> with the memory of a log means that it was lost.
+    /// Makes the recovered state durable before it is used, because what was read may exist only in the page cache. The same
+    /// bytes are rewritten, first copy first, so whichever copy is durable now stays intact on disk until the other is durable
+    /// too. If <paramref name="logIsEmpty"/> is set although a log was created earlier, the log was lost.
     /// </summary>
     public void Settle(bool logIsEmpty)
     {
         WriteCopies();
-        if (logIsEmpty && (_flags & LogMadeFlag) != 0) Lose("the log is gone: the hard state remembers one, and there is no segment");
+        if (logIsEmpty && (_flags & LogMadeFlag) != 0) Lose("the log is missing: the hard state records that a log existed, but there is no segment");
         _flags |= LogMadeFlag;
-        // Also in the other place, whatever is bad or too old there.
+        // Also write the other slot, which may be corrupt or stale.
         Save();
     }
 
-    /// <summary>Null when votes were lost under this incarnation, now or earlier.</summary>
+    /// <summary>Returns a shard's hard state, or null if votes were ever lost in this incarnation.</summary>
     public HardState? Get(ShardId shard) => (_flags & LostFlag) != 0 ? null : _states[shard.Value];
 
     public void Set(ShardId shard, HardState state) => _states[shard.Value] = state;
@@ -102,7 +106,10 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
         }
     }
 
-    /// <summary>Adds what is wrong with the copies to <paramref name="problems"/>; the number of shards in the newest whole one, 0 when there is none.</summary>
+    /// <summary>
+    /// Adds every problem with the copies to <paramref name="problems"/>. Returns the number of shards in the newest intact copy,
+    /// or 0 if there is none.
+    /// </summary>
     public static int Check(IDisk disk, string directory, ICollection<string> problems, Action<string> progress)
     {
         WholeCopy? newest = null;
@@ -112,7 +119,7 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
             progress(path);
             if (!disk.FileExists(path))
             {
-                problems.Add($"'{path}': there is no such file");
+                problems.Add($"'{path}': file not found");
                 continue;
             }
 
@@ -121,12 +128,12 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
             {
                 long offset = place * (file.Length / Places);
                 WholeCopy? copy = ReadCopy(file, offset);
-                if (copy is null) problems.Add($"'{path}' offset {offset}: the copy is not whole");
+                if (copy is null) problems.Add($"'{path}' offset {offset}: the copy is corrupt");
                 else if (newest is null || copy.Generation > newest.Generation) newest = copy;
             }
         }
 
-        if (newest is { IsLost: true }) problems.Add($"'{Path.Combine(directory, Names[0])}': votes were lost once; this incarnation never votes");
+        if (newest is { IsLost: true }) problems.Add($"'{Path.Combine(directory, Names[0])}': votes were lost; this incarnation will never vote");
         return newest?.States.Length ?? 0;
     }
 
@@ -134,7 +141,7 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
 
     private static long PlaceBytes(int shards) => WalFormat.RoundUp(SizeOf(shards));
 
-    /// <summary>Null when there is no whole copy.</summary>
+    /// <summary>Returns the copy at the offset, or null if it is not intact.</summary>
     private static WholeCopy? ReadCopy(IDiskFile file, long offset)
     {
         Span<byte> header = stackalloc byte[HeaderBytes];
@@ -158,7 +165,7 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
             BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(8)), BinaryPrimitives.ReadUInt32LittleEndian(content.AsSpan(16)), states);
     }
 
-    /// <summary>Takes the newest whole copy of a place. False when there is none.</summary>
+    /// <summary>Loads the newest intact copy of a slot. Returns false if there is none.</summary>
     private bool TryTake(int place)
     {
         bool whole = false;
@@ -178,7 +185,7 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
         if (copy.Generation <= _generation) return;
         _generation = copy.Generation;
         _flags = copy.Flags;
-        if (copy.IsLost) Damage = "votes were lost once; this incarnation never votes";
+        if (copy.IsLost) Damage = "votes were lost; this incarnation will never vote";
         copy.States.AsSpan(0, Math.Min(copy.States.Length, _states.Length)).CopyTo(_states);
     }
 
@@ -214,7 +221,7 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
 
     private void Lose(string damage)
     {
-        // A generation that a reader takes notice of, whatever was there before.
+        // Readers ignore generation 0, so make sure that the flag is stored in a later one.
         _generation = Math.Max(_generation, 1);
         _flags |= LostFlag;
         Damage = damage;

@@ -2,22 +2,25 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Storage;
 
-/// <summary>Who a data directory belongs to.</summary>
+/// <summary>Identifies the cluster and node that a data directory belongs to.</summary>
 public sealed record NodeIdentity
 {
     public required string ClusterId { get; init; }
 
     public required NodeId NodeId { get; init; }
 
-    /// <summary>Drawn when the directory is made; <see cref="Primitives.Incarnation.None"/> in what a caller configures.</summary>
+    /// <summary>
+    /// Gets the random value generated when the directory is created. It is <see cref="Primitives.Incarnation.None"/> in an
+    /// identity that a caller configures.
+    /// </summary>
     public Incarnation Incarnation { get; init; }
 
-    /// <summary>Fixed at the first start.</summary>
+    /// <summary>Gets the number of shards, which is fixed at the first start.</summary>
     public required int Shards { get; init; }
 
-    /// <summary>"quorum-fsync" or "quorum-memory"; may change from start to start.</summary>
+    /// <summary>Gets the durability mode, "quorum-fsync" or "quorum-memory". It may change between starts.</summary>
     public required string Durability { get; init; }
 
-    /// <summary>1 at the first start, then one more at each: the high bits of the numbers that must not repeat.</summary>
+    /// <summary>Gets the number of starts, beginning at 1. It forms the high bits of ids that must never repeat.</summary>
     public long BootCounter { get; init; }
 }

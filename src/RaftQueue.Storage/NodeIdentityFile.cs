@@ -5,9 +5,10 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// DIR/identity and DIR/identity-copy: lines "key=value" that a person can read, the last one a CRC32C of those before, then empty
-/// lines up to 4 KiB. Made whole by a rename; each start overwrites one after the other in place, so that one is whole at any time
-/// and a start takes no room on the disk.
+/// Reads and writes DIR/identity and DIR/identity-copy. Each file has human-readable "key=value" lines, the last of which is a
+/// CRC32C of the preceding ones, and is padded with empty lines to 4 KiB. The first file is created atomically by a rename. Each
+/// start overwrites the files in place, one after the other, so that one is always intact and a start needs no additional disk
+/// space.
 /// </summary>
 public static class NodeIdentityFile
 {
@@ -16,17 +17,23 @@ public static class NodeIdentityFile
     private const string NewName = "identity.new";
     private const byte Padding = (byte)'\n';
 
-    /// <summary>Another one for each change after which a version cannot read a directory, any file of it, that one before it made.</summary>
+    /// <summary>
+    /// The directory format. Change it whenever a new version can no longer read some file of a directory created by an earlier
+    /// version.
+    /// </summary>
     private const string Format = "raftqueue-directory-7";
 
     public static bool Exists(IDisk disk, string directory) =>
         disk.FileExists(Path.Combine(directory, Name)) || disk.FileExists(Path.Combine(directory, CopyName));
 
     /// <summary>
-    /// The identity of a directory with this start's boot counter, durable; made, with blank hard states before anything else, when the directory
-    /// is new. Before the log is opened. Throws <see cref="NodeIdentityMismatchException"/> when <paramref name="configured"/> differs
-    /// in cluster, node or shards, or the files are of another format, <see cref="StorageDamagedException"/> when both copies are bad, or missing beside a log.
+    /// Returns the directory's identity after durably incrementing its boot counter. For a new directory, it creates blank hard
+    /// states first and then the identity. Call this before opening the log.
     /// </summary>
+    /// <exception cref="NodeIdentityMismatchException">
+    /// <paramref name="configured"/> has a different cluster, node or shard count, or the files have a different format.
+    /// </exception>
+    /// <exception cref="StorageDamagedException">Both copies are corrupt, or they are missing although a log exists.</exception>
     public static NodeIdentity Open(IDisk disk, string directory, NodeIdentity configured, IRandomSource random)
     {
         disk.CreateDirectory(directory);
@@ -39,13 +46,10 @@ public static class NodeIdentityFile
         return booted;
     }
 
-    /// <summary>
-    /// What stands in the newest whole copy; null when there is none at all. Throws <see cref="StorageDamagedException"/> when none is whole, and
-    /// <see cref="NodeIdentityMismatchException"/> when the directory's files are of another format.
-    /// </summary>
-    /// <param name="disk">Where it is.</param>
-    /// <param name="directory">The data directory.</param>
-    /// <param name="problems">Told of each copy that is missing or not whole, where given.</param>
+    /// <summary>Returns the identity in the newest intact copy, or null if neither file exists.</summary>
+    /// <param name="problems">If not null, receives a message for each copy that is missing or corrupt.</param>
+    /// <exception cref="StorageDamagedException">No copy is intact.</exception>
+    /// <exception cref="NodeIdentityMismatchException">The directory's files have a different format.</exception>
     public static NodeIdentity? Read(IDisk disk, string directory, ICollection<string>? problems = null)
     {
         if (!Exists(disk, directory)) return null;
@@ -54,22 +58,22 @@ public static class NodeIdentityFile
         {
             string path = Path.Combine(directory, name);
             NodeIdentity? stored = ReadCopy(disk, path);
-            if (stored is null) problems?.Add($"'{path}' is missing or not a whole identity file");
+            if (stored is null) problems?.Add($"'{path}' is missing or corrupt");
             else if (newest is null || stored.BootCounter > newest.BootCounter) newest = stored;
         }
 
-        return newest ?? throw new StorageDamagedException($"'{Path.Combine(directory, Name)}' and its copy are not whole identity files");
+        return newest ?? throw new StorageDamagedException($"'{Path.Combine(directory, Name)}' and its copy are both missing or corrupt");
     }
 
     private static NodeIdentity Make(IDisk disk, string directory, NodeIdentity configured, IRandomSource random)
     {
         if (disk.ListFiles(WalFormat.WalDirectory(directory)).Any(name => SegmentHeader.SequenceOf(name) is not null))
         {
-            throw new StorageDamagedException($"'{directory}' holds a log and no identity: it cannot be told whose votes it holds");
+            throw new StorageDamagedException($"'{directory}' contains a log but no identity file, so the node that cast its votes is unknown");
         }
 
         Invariant.That(
-            !configured.ClusterId.AsSpan().ContainsAny('\n', '\r') && configured.ClusterId.Length <= 256, "a ClusterId is one short line");
+            !configured.ClusterId.AsSpan().ContainsAny('\n', '\r') && configured.ClusterId.Length <= 256, "a ClusterId is a single line of at most 256 characters");
         HardStateFile.Open(disk, directory, configured.Shards, isNew: true).Dispose();
         ulong drawn;
         do
@@ -84,7 +88,7 @@ public static class NodeIdentityFile
     private static void RequireSame<T>(string setting, T stored, T configured, string directory)
     {
         if (EqualityComparer<T>.Default.Equals(stored, configured)) return;
-        throw new NodeIdentityMismatchException($"{setting} is '{configured}', but '{directory}' was made with '{stored}'");
+        throw new NodeIdentityMismatchException($"{setting} is '{configured}', but '{directory}' was created with '{stored}'");
     }
 
     private static NodeIdentity? ReadCopy(IDisk disk, string path)
@@ -96,14 +100,16 @@ public static class NodeIdentityFile
         return TryParse(content.AsSpan(0, read));
     }
 
-    /// <summary>Both copies hold this when it returns; a crash before leaves one that is whole, of this start or the one before.</summary>
+    /// <summary>
+    /// Writes the identity to both copies. A crash leaves at least one intact copy, from this start or the previous one.
+    /// </summary>
     private static void Store(IDisk disk, string directory, NodeIdentity identity)
     {
         byte[] content = Encode(identity);
         string first = Path.Combine(directory, Name);
         if (!disk.FileExists(first)) Make(disk, directory, content);
 
-        // The one that may be bad goes first: the other may be all that there is.
+        // Overwrite the possibly corrupt copy first, because the other may be the only good one.
         bool firstIsWhole = ReadCopy(disk, first) is not null;
         Overwrite(disk, directory, firstIsWhole ? CopyName : Name, content);
         Overwrite(disk, directory, firstIsWhole ? Name : CopyName, content);
@@ -164,7 +170,7 @@ public static class NodeIdentityFile
 
         if (values.TryGetValue("format", out string? format) && format != Format)
         {
-            throw new NodeIdentityMismatchException($"the data directory was made by a version of this program whose files have the format '{format}'; this one reads and writes '{Format}'");
+            throw new NodeIdentityMismatchException($"the data directory was created by a version of this program that uses the format '{format}'; this version reads and writes '{Format}'");
         }
 
         return format is not null

@@ -1,4 +1,7 @@
 namespace RaftQueue.Storage;
 
-/// <summary>A data directory belongs to another node or cluster, or was made with other fixed settings. The message names the setting.</summary>
+/// <summary>
+/// Thrown if a data directory belongs to another node or cluster, or was created with different immutable settings. The message
+/// names the setting.
+/// </summary>
 public sealed class NodeIdentityMismatchException(string message) : Exception(message);

@@ -1,4 +1,4 @@
 namespace RaftQueue.Storage;
 
-/// <summary>Another process holds the lock of a data directory.</summary>
+/// <summary>Thrown if another process holds the lock on a data directory.</summary>
 public sealed class DirectoryInUseException(string message) : IOException(message);

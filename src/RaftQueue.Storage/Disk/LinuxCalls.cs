@@ -5,8 +5,8 @@ using Microsoft.Win32.SafeHandles;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// System calls of the disk that the runtime does not offer, or whose errors it hides: RandomAccess.FlushToDisk and FileStream.Flush(true)
-/// return normally on EIO, ENOSPC and EDQUOT.
+/// Disk system calls that the runtime does not offer or whose errors it hides. RandomAccess.FlushToDisk and
+/// FileStream.Flush(true) return normally on EIO, ENOSPC and EDQUOT.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal static partial class LinuxCalls
@@ -32,8 +32,8 @@ internal static partial class LinuxCalls
     public const int LockExclusiveNonBlocking = 2 | 4;
 
     /// <summary>
-    /// Symbols come from the process itself, as for a C program, and not from one library file: then a preloaded shim that
-    /// injects faults is in front, and the name of the C library does not matter.
+    /// Resolves symbols from the process itself, as a C program does, instead of from a specific library file. This lets a
+    /// preloaded fault injection shim intercept the calls, and makes the name of the C library irrelevant.
     /// </summary>
     static LinuxCalls() => NativeLibrary.SetDllImportResolver(
         typeof(LinuxCalls).Assembly,

@@ -6,8 +6,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// The disk of a Linux machine: every result of a call is looked at, EINTR is tried again and nothing
-/// else is. Files are made with mode 0600, directories with 0700. Safe from any thread.
+/// The Linux disk implementation. The result of every call is checked, and only EINTR is retried. Files are created with mode
+/// 0600 and directories with 0700. Thread-safe.
 /// </summary>
 [SupportedOSPlatform("linux")]
 public sealed class LinuxDisk : SystemDisk

@@ -12,9 +12,10 @@ internal sealed unsafe class LinuxFile(string path, SafeFileHandle handle) : Sys
     private const int PageBytes = 4096;
 
     /// <summary>
-    /// What one call writes the page cache keeps in one piece (a large folio), all of it as long as any part is used: it would hold a
-    /// fraction of what is read again of a file of scattered pages, and could not be told of a single one that is free. So they are
-    /// written one by one; the disk gets neighbours together all the same.
+    /// Whether the file is read randomly, in which case it is written one page at a time. The page cache keeps the data of one
+    /// write call in a single large folio, and retains all of it while any part is in use. For a file of scattered pages, only a
+    /// fraction of the cache would then be useful, and a single free page could not be dropped. The disk still receives adjacent
+    /// pages together.
     /// </summary>
     private bool _readAtRandom;
 
@@ -56,9 +57,9 @@ internal sealed unsafe class LinuxFile(string path, SafeFileHandle handle) : Sys
         {
             bool reserved = TryReserve(offset, length - offset);
 
-            // Real zeros and not only reserved extents: overwriting a written block needs no change of metadata, so that
-            // the log's fdatasync stays one write of the device. A file of scattered pages is synced seldom and grows much: what is
-            // reserved reads as zeros too.
+            // Write real zeros instead of only reserving extents. Overwriting a written block changes no metadata, so the log's
+            // fdatasync remains a single device write. A randomly read file grows a lot and is rarely synced, so reserved
+            // extents, which also read as zeros, are sufficient for it.
             if (!reserved || !Volatile.Read(ref _readAtRandom)) WriteZeros(offset, length);
         }
 
@@ -75,11 +76,13 @@ internal sealed unsafe class LinuxFile(string path, SafeFileHandle handle) : Sys
         };
 
         if (advice == DiskAdvice.RandomReads) Volatile.Write(ref _readAtRandom, true);
-        // What it returns tells only whether the kernel listened: an error of the disk comes with the read.
+        // The result only indicates whether the kernel accepted the advice. A disk error is reported by the read itself.
         _ = LinuxCalls.Advise(Handle, offset, length, number);
     }
 
-    /// <summary>False where the file system cannot reserve: it gives its blocks to what is written.</summary>
+    /// <summary>
+    /// Reserves disk space. Returns false if the file system does not support this and allocates blocks only on write.
+    /// </summary>
     private bool TryReserve(long offset, long length)
     {
         int errno;

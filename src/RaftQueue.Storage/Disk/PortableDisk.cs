@@ -4,12 +4,15 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// A disk for development on Windows and macOS, of the runtime's own calls. What is synced survives the end of a process, however it comes.
-/// After a power failure a file that was just made or renamed may be missing: the runtime cannot sync directories. Safe from any thread.
+/// A disk implementation for development on Windows and macOS, built on the runtime's file APIs. Synced data survives any process
+/// crash. After a power failure, a newly created or renamed file may be missing, because the runtime cannot sync directories.
+/// Thread-safe.
 /// </summary>
 public sealed class PortableDisk : SystemDisk
 {
-    /// <summary>Windows lets a file be renamed and deleted while it is open only if everybody who opened it agreed.</summary>
+    /// <summary>
+    /// Windows allows an open file to be renamed or deleted only if every handle was opened with these share flags.
+    /// </summary>
     private const FileShare Shared = FileShare.ReadWrite | FileShare.Delete;
 
     public override IDiskFile Open(string path, bool create) => new PortableFile(path, OpenHandle(path, create ? FileMode.OpenOrCreate : FileMode.Open, Shared));
@@ -38,7 +41,7 @@ public sealed class PortableDisk : SystemDisk
         }
     }
 
-    /// <summary>EWOULDBLOCK of Linux and macOS, ERROR_SHARING_VIOLATION of Windows.</summary>
+    /// <summary>EWOULDBLOCK on Linux and macOS, or ERROR_SHARING_VIOLATION on Windows.</summary>
     private static bool IsHeld(int errno) => errno is 11 or 35 or 32;
 
     private static SafeFileHandle OpenHandle(string path, FileMode mode, FileShare share) =>

@@ -6,13 +6,13 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// One open file of <see cref="PortableDisk"/>. It is synced by the system's own call, because RandomAccess.FlushToDisk hides its errors on
-/// every system but Windows.
+/// An open file of <see cref="PortableDisk"/>. It syncs through a direct system call, because RandomAccess.FlushToDisk hides
+/// errors on every system except Windows.
 /// </summary>
 internal sealed partial class PortableFile(string path, SafeFileHandle handle) : SystemFile(path, handle)
 {
     private const int Interrupted = 4;
-    private const int FullSync = 51; // F_FULLFSYNC: fsync of macOS leaves the data in the drive's own cache
+    private const int FullSync = 51; // F_FULLFSYNC, because fsync on macOS leaves the data in the drive's cache
 
     public override void DataSync()
     {

@@ -2,7 +2,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Storage;
 
-/// <summary>The disk of the system that this process runs on, with what the runtime's own calls do well on every system. Safe from any thread.</summary>
+/// <summary>
+/// The base class for the operating system's disk. It implements the operations that the runtime handles well on every platform.
+/// Thread-safe.
+/// </summary>
 public abstract class SystemDisk : IDisk
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
@@ -32,9 +35,10 @@ public abstract class SystemDisk : IDisk
     public long FreeBytes(string path) => new DriveInfo(Path.GetFullPath(path)).AvailableFreeSpace;
 
     /// <summary>
-    /// Makes the directory if there is none, and takes DIR/lock until the result is disposed. Throws <see cref="DirectoryInUseException"/> when
-    /// it is held already, by whatever process. A simulated disk need not have this.
+    /// Creates the directory if necessary and holds DIR/lock until the result is disposed. Simulated disks do not need this
+    /// method.
     /// </summary>
+    /// <exception cref="DirectoryInUseException">This or another process already holds the lock.</exception>
     public abstract IDisposable LockDirectory(string directory);
 
     protected static T Try<T>(string call, string path, Func<T> action)

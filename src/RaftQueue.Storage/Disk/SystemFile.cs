@@ -3,7 +3,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Storage;
 
-/// <summary>An open file, with what the runtime's own calls do well on every system.</summary>
+/// <summary>
+/// The base class for open files. It implements the operations that the runtime handles well on every platform.
+/// </summary>
 internal abstract class SystemFile(string path, SafeFileHandle handle) : IDiskFile
 {
     private const int ZeroBytes = 256 * 1024;
@@ -83,7 +85,7 @@ internal abstract class SystemFile(string path, SafeFileHandle handle) : IDiskFi
 
     public void Dispose() => Handle.Dispose();
 
-    /// <summary>What the runtime makes of an error of a system call.</summary>
+    /// <summary>Returns whether the exception is one that the runtime throws for a failed system call.</summary>
     public static bool IsOfDisk(Exception failure) => failure is IOException or UnauthorizedAccessException;
 
     protected void WriteZeros(long from, long to)

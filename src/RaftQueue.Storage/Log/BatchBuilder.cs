@@ -4,12 +4,12 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// Puts waiting operations into one write batch: the parts of a gather write, the entries' own arrays among them. Reused;
-/// the parts are valid until the next <see cref="Start"/>.
+/// Combines pending operations into one write batch. The result is the buffers of a gather write, which include the entries' own
+/// arrays. The builder is reused, so the buffers are valid only until the next <see cref="Start"/>.
 /// </summary>
 internal sealed class BatchBuilder(int shards)
 {
-    /// <summary>A batch with this much data takes no more, so that one write never takes long.</summary>
+    /// <summary>The data size at which a batch is full. It keeps every write short.</summary>
     private const int FullBytes = 4 * 1024 * 1024;
 
     private const int MaxRecords = 4096;
@@ -23,15 +23,17 @@ internal sealed class BatchBuilder(int shards)
     private long _room;
     private int _dataBytes;
 
-    /// <summary>The entries of the batch with their offset in its data, in order.</summary>
+    /// <summary>Gets the entries of the batch in order, each with its offset in the batch's data.</summary>
     public IReadOnlyList<(LogEntry Entry, int Offset)> Entries => _entries;
 
     public int HeaderBytes => BatchHeader.SizeOf(shards, _records);
 
-    /// <summary>The most bytes a segment must have left for a batch of one entry of <paramref name="entryBytes"/> bytes.</summary>
+    /// <summary>
+    /// Returns the maximum segment space needed for a batch with one entry of <paramref name="entryBytes"/> bytes.
+    /// </summary>
     public long RoomFor(int entryBytes) => WalFormat.RoundUp(BatchHeader.SizeOf(shards, 1) + entryBytes);
 
-    /// <summary>Begins a batch for which the segment has <paramref name="room"/> bytes.</summary>
+    /// <summary>Starts a batch that may use up to <paramref name="room"/> bytes of the segment.</summary>
     public void Start(ReadOnlySpan<ShardRow> rows, long room)
     {
         _parts.Clear();
@@ -48,7 +50,7 @@ internal sealed class BatchBuilder(int shards)
         _parts.Add(default);
     }
 
-    /// <summary>Adds a restart. False when the batch is full.</summary>
+    /// <summary>Adds a restart record. Returns false if the batch is full.</summary>
     public bool TryAddRestart(ShardId shard, LogPosition position)
     {
         if (!HasRoom(0)) return false;
@@ -56,7 +58,7 @@ internal sealed class BatchBuilder(int shards)
         return true;
     }
 
-    /// <summary>Takes as many entries of an append as fit. The record of what was taken, or null when nothing was.</summary>
+    /// <summary>Adds as many entries of an append as fit. Returns the record for them, or null if none fit.</summary>
     public BatchRecord? AddRun(WalOperation append)
     {
         LogPosition before = append.Position;
@@ -81,7 +83,10 @@ internal sealed class BatchBuilder(int shards)
         return record;
     }
 
-    /// <summary>Seals the batch; the parts to write at <paramref name="position"/>, padded to whole blocks so that the kernel need not read any.</summary>
+    /// <summary>
+    /// Seals the batch and returns the buffers to write at <paramref name="position"/>. They are padded to full blocks, so that
+    /// the kernel does not have to read a block first.
+    /// </summary>
     public IReadOnlyList<ReadOnlyMemory<byte>> Finish(WalPosition position, WalPosition syncedTo, byte[]? segmentHeader, out WalPosition end)
     {
         uint dataCrc = BatchHeader.StartDataCrc(position);

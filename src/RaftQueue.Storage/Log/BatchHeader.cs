@@ -3,15 +3,16 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Storage;
 
-/// <summary>
-/// What stands in front of every write batch, local to this disk, little endian, <see cref="FixedSize"/> bytes: magic u32,
-/// shard rows u16, records u16, segment i64, offset i32, data bytes i32, synced-to segment i64 and offset i32, zero u32,
-/// CRC32C of segment, offset and data u32, CRC32C of the whole header u32. Then the <see cref="ShardRow"/>s, the
-/// <see cref="BatchRecord"/>s and the data: whole entries. The segment's sequence number is under both checksums, so what an
-/// earlier life of a recycled file left behind never counts; the offset, so that a misdirected write does not either.
-/// </summary>
-/// <param name="Position">Where it stands.</param>
-/// <param name="SyncedTo">All of the log before this place was synced when the batch was put together.</param>
+/// <summary>The header in front of every write batch. The format is local to this disk.</summary>
+/// <remarks>
+/// The fixed part is <see cref="FixedSize"/> bytes, little-endian: magic u32, shard row count u16, record count u16, segment i64,
+/// offset i32, data bytes i32, synced-to segment i64 and offset i32, zero u32, CRC32C of segment, offset and data u32, and CRC32C
+/// of the entire header u32. It is followed by the <see cref="ShardRow"/>s, the <see cref="BatchRecord"/>s and the data, which
+/// consists of complete entries. Both checksums cover the segment's sequence number, so that old content of a recycled file is
+/// never accepted, and the offset, so that a misdirected write is not accepted either.
+/// </remarks>
+/// <param name="Position">The position of the batch in the log.</param>
+/// <param name="SyncedTo">The log was synced up to this position when the batch was built.</param>
 internal sealed record BatchHeader(
     WalPosition Position, WalPosition SyncedTo, (ShardId Shard, ShardRow Row)[] Rows, BatchRecord[] Records,
     int HeaderBytes, int DataBytes, uint DataCrc)
@@ -22,15 +23,15 @@ internal sealed record BatchHeader(
     private const int DataCrcOffset = 40;
     private const int HeaderCrcOffset = 44;
 
-    /// <summary>Where the next batch starts.</summary>
+    /// <summary>Gets the position at which the next batch starts.</summary>
     public WalPosition End => Position with { Offset = Position.Offset + Size };
 
-    /// <summary>Bytes up to there.</summary>
+    /// <summary>Gets the size of the batch in bytes, including padding.</summary>
     public int Size => (int)WalFormat.RoundUp(HeaderBytes + DataBytes);
 
     public static int SizeOf(int shards, int records) => FixedSize + (shards * ShardRow.Size) + (records * BatchRecord.Size);
 
-    /// <summary>The checksum of the data, begun with where it stands.</summary>
+    /// <summary>Returns the initial value of the data checksum, which is seeded with the batch's position.</summary>
     public static uint StartDataCrc(WalPosition position)
     {
         Span<byte> place = stackalloc byte[12];
@@ -39,7 +40,9 @@ internal sealed record BatchHeader(
         return Crc32C.Compute(place);
     }
 
-    /// <summary>Fills and seals the header; rows and records already stand behind the fixed part.</summary>
+    /// <summary>
+    /// Writes the fixed part of the header and its checksum. The rows and records must already follow the fixed part.
+    /// </summary>
     public static void Seal(
         Span<byte> header, WalPosition position, WalPosition syncedTo, int shards, int records, int dataBytes, uint dataCrc)
     {
@@ -56,7 +59,9 @@ internal sealed record BatchHeader(
         BinaryPrimitives.WriteUInt32LittleEndian(header[HeaderCrcOffset..], HeaderCrc(header));
     }
 
-    /// <summary>The bytes of the header that starts here, or 0 when nothing can start here. Looks only at the fixed part.</summary>
+    /// <summary>
+    /// Returns the size of the header that starts here, or 0 if no header can start here. Inspects only the fixed part.
+    /// </summary>
     public static int PeekSize(ReadOnlySpan<byte> start, WalPosition position, long segmentBytes)
     {
         if (start.Length < FixedSize || BinaryPrimitives.ReadUInt32LittleEndian(start) != Magic) return 0;
@@ -67,7 +72,9 @@ internal sealed record BatchHeader(
         return data >= 0 && position.Offset + (long)size + data <= segmentBytes ? size : 0;
     }
 
-    /// <summary>Reads a whole header of <see cref="PeekSize"/> bytes; null when a checksum or a field is wrong.</summary>
+    /// <summary>
+    /// Parses a complete header of <see cref="PeekSize"/> bytes. Returns null if a checksum or field is invalid.
+    /// </summary>
     public static BatchHeader? TryRead(ReadOnlySpan<byte> header, WalPosition position)
     {
         if (BinaryPrimitives.ReadUInt32LittleEndian(header[HeaderCrcOffset..]) != HeaderCrc(header)) return null;

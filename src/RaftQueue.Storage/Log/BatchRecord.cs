@@ -4,27 +4,31 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// One thing that a batch does to a shard. A run: <see cref="Count"/> entries from <see cref="Index"/> on, <see cref="Bytes"/>
-/// bytes in the batch's data, behind an entry of <see cref="Term"/>; they supersede all of the shard from there on. A restart:
-/// the log begins after <see cref="Index"/> of <see cref="Term"/> (a received checkpoint), and has no data.
+/// One change that a batch makes to a shard. A run is <see cref="Count"/> entries starting at <see cref="Index"/>, which occupy
+/// <see cref="Bytes"/> bytes of the batch's data and follow an entry of <see cref="Term"/>. They supersede all of the shard's
+/// entries from that index on. A restart has no data and means that the log begins after <see cref="Index"/> of
+/// <see cref="Term"/>, because a checkpoint was received.
 /// </summary>
 [StructLayout(LayoutKind.Sequential)]
 internal readonly record struct BatchRecord(
     BatchRecordKind Kind, ShardId Shard, int Count, LogIndex Index, Term Term, Term LastTerm, int Bytes)
 {
-    /// <summary>Kind u8, zero u8, shard u16, count i32, index i64, term i64, last term i64, bytes i32, zero i32: as it stands in memory.</summary>
+    /// <summary>
+    /// The encoded size. The layout matches the one in memory: kind u8, zero u8, shard u16, count i32, index i64, term i64, last
+    /// term i64, bytes i32, zero i32.
+    /// </summary>
     public const int Size = 40;
 
-    /// <summary>Where the shard's log ends after this record.</summary>
+    /// <summary>Gets the end of the shard's log after this record.</summary>
     public LogPosition Last => Kind == BatchRecordKind.Restart ? new(Term, Index) : new(LastTerm, Index + (Count - 1));
 
-    /// <summary>The entry in front of a run.</summary>
+    /// <summary>Gets the entry that precedes a run.</summary>
     public LogPosition Before => new(Term, Index.Previous);
 
     public void Write(Span<byte> into)
     {
         MemoryMarshal.Write(into, in this);
-        into[1] = 0; // memory may hold anything between the fields and behind them
+        into[1] = 0; // the padding between and after the fields may contain garbage
         into[36..Size].Clear();
     }
 

@@ -3,5 +3,5 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Storage;
 
-/// <summary>Where one entry is: in memory, in a segment (<see cref="Place"/>.Segment above zero), or both.</summary>
+/// <summary>The location of one entry: in memory, in a segment (if <see cref="Place"/>.Segment is above zero), or both.</summary>
 internal record struct EntrySlot(Term Term, int Bytes, WalPosition Place, LogEntry? Entry);

@@ -3,7 +3,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Storage;
 
-/// <summary>A shard's entries in order of index, contiguous: a ring that grows and shrinks, cut at both ends in constant time each. Not thread-safe.</summary>
+/// <summary>
+/// A shard's contiguous entries in index order. This is a ring buffer that grows and shrinks, and removes entries from either end
+/// in constant time per entry. Not thread-safe.
+/// </summary>
 internal sealed class EntrySlots
 {
     private const int FirstCapacity = 64;
@@ -13,10 +16,10 @@ internal sealed class EntrySlots
 
     public int Count { get; private set; }
 
-    /// <summary>So many entries it has memory for.</summary>
+    /// <summary>Gets the number of entries for which memory is allocated.</summary>
     public int Capacity => _ring.Length;
 
-    /// <summary>The entry in front of the first.</summary>
+    /// <summary>Gets the position of the entry before the first one.</summary>
     public LogPosition Base { get; private set; }
 
     public LogIndex FirstIndex => Base.Index.Next;
@@ -27,11 +30,11 @@ internal sealed class EntrySlots
 
     public ref EntrySlot At(LogIndex index)
     {
-        Invariant.That(Holds(index), "only held entries are looked up");
+        Invariant.That(Holds(index), "only stored entries are looked up");
         return ref _ring[(_start + (int)(index - Base.Index) - 1) & (_ring.Length - 1)];
     }
 
-    /// <summary>The term of a held entry or of the one in front of the first.</summary>
+    /// <summary>Returns the term of a stored entry or of the base, or null for any other index.</summary>
     public Term? TermAt(LogIndex index) => index == Base.Index ? Base.Term : Holds(index) ? At(index).Term : null;
 
     public bool Contains(LogPosition position) => TermAt(position.Index) == position.Term;
@@ -43,10 +46,10 @@ internal sealed class EntrySlots
         Count++;
     }
 
-    /// <summary>Drops the entries behind <paramref name="index"/>, which is held or the base.</summary>
+    /// <summary>Removes the entries after <paramref name="index"/>, which must be stored or be the base.</summary>
     public void CutAfter(LogIndex index)
     {
-        Invariant.That(index >= Base.Index, "a cut is not before the base");
+        Invariant.That(index >= Base.Index, "the log is not truncated before its base");
         while (Count > 0 && Base.Index + Count > index)
         {
             At(Base.Index + Count) = default;
@@ -54,7 +57,7 @@ internal sealed class EntrySlots
         }
     }
 
-    /// <summary>Drops the entries up to <paramref name="index"/>, which is held or the base.</summary>
+    /// <summary>Removes the entries up to and including <paramref name="index"/>, which must be stored or be the base.</summary>
     public void CutThrough(LogIndex index)
     {
         while (Base.Index < index)

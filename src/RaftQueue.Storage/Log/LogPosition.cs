@@ -2,7 +2,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Storage;
 
-/// <summary>An entry named by term and index. By the log matching property (Raft thesis 3.5) it names all entries before it too.</summary>
+/// <summary>
+/// Identifies an entry by term and index. By the log matching property (Raft thesis 3.5), it also identifies all preceding
+/// entries.
+/// </summary>
 internal readonly record struct LogPosition(Term Term, LogIndex Index)
 {
     public bool IsZero => Index == LogIndex.Zero && Term == Term.Zero;

@@ -11,9 +11,11 @@ internal sealed class Segment(long sequence, string path, IDiskFile file, long b
 
     public IDiskFile File { get; } = file;
 
-    /// <summary>Up to where batches may be written.</summary>
+    /// <summary>Gets the offset up to which batches may be written.</summary>
     public long Bytes { get; } = bytes;
 
-    /// <summary>Readers under way; the file is not recycled while there are any. Under the store's lock.</summary>
+    /// <summary>
+    /// Gets or sets the number of active readers, which prevent the file from being recycled. Guarded by the store's lock.
+    /// </summary>
     public int Readers { get; set; }
 }

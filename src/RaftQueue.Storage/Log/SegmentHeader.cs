@@ -5,15 +5,15 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// The first 4 KiB of a segment: magic u64, sequence i64, segment bytes i64, previous segment i64, end of the log in it i32,
-/// CRC32C u32 of all before. The log is the chain of these links, so a segment's end is known exactly once there is a next
-/// one, and whatever stands behind that end is not part of the log.
-/// The fields stand there as they do in memory.
+/// The first 4 KiB of a segment: magic u64, sequence i64, segment bytes i64, previous segment i64, end of the log in that segment
+/// i32, and a CRC32C u32 of all preceding bytes. The fields have the same layout as in memory. These links chain the segments
+/// into a log, so a segment's exact end is known as soon as it has a successor, and any data after that end is not part of the
+/// log.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
 internal readonly record struct SegmentHeader(long Sequence, long SegmentBytes, WalPosition Previous)
 {
-    /// <summary>The header's room; the first batch starts here.</summary>
+    /// <summary>The space reserved for the header. The first batch starts at this offset.</summary>
     public const int Size = WalFormat.BlockBytes;
 
     private const ulong Magic = 0x3130_4745_5351_5252;
@@ -21,7 +21,7 @@ internal readonly record struct SegmentHeader(long Sequence, long SegmentBytes, 
 
     public static string FileName(long sequence) => $"{sequence:D12}{WalFormat.SegmentSuffix}";
 
-    /// <summary>The sequence number in a file's name, or null when it is not a segment's.</summary>
+    /// <summary>Returns the sequence number in a file name, or null if the file is not a segment.</summary>
     public static long? SequenceOf(string name) =>
         WalFormat.NumberIn(name, WalFormat.SegmentSuffix) is > 0 and var sequence ? sequence : null;
 

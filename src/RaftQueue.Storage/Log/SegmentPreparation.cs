@@ -3,13 +3,13 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// Keeps the log's reserve of zero-filled segments complete, on a loop of its own: whoever waits for the log does not wait for zeros. It
-/// rests between slices, so that the log's fsync has the disk; when it does not keep up the log's loop makes a segment itself. A
-/// <see cref="DiskException"/> that leaves <see cref="RunOnce"/> means the same as one that leaves the log's loop: the process stops.
+/// Refills the log's reserve of zero-filled segments on a separate loop, so that writers do not wait for zero-filling. It pauses
+/// between slices to leave the disk to the log's fsync. If it falls behind, the WAL loop creates a segment itself. A
+/// <see cref="DiskException"/> thrown by <see cref="RunOnce"/> stops the process, as it does on the WAL loop.
 /// </summary>
 internal sealed class SegmentPreparation(SegmentStore segments, IClock clock, Action changed) : ILoopBody
 {
-    /// <summary>Times what a slice took.</summary>
+    /// <summary>The pause after a slice, as a multiple of the time that the slice took.</summary>
     private const int Rest = 2;
 
     private bool _stopped;

@@ -2,7 +2,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Storage;
 
-/// <summary>Reads batches of one segment file through a window. Spans are valid until the next call. Not thread-safe.</summary>
+/// <summary>
+/// Reads the batches of one segment file through a buffer. Returned spans are valid until the next call. Not thread-safe.
+/// </summary>
 internal sealed class SegmentReader(IDiskFile file, long sequence)
 {
     private const int WindowBytes = 256 * 1024;
@@ -13,11 +15,11 @@ internal sealed class SegmentReader(IDiskFile file, long sequence)
 
     public long Length { get; } = file.Length;
 
-    /// <summary>The segment's own header, or null when it is bad or another segment's.</summary>
+    /// <summary>Returns the segment's header, or null if it is corrupt or belongs to another segment.</summary>
     public SegmentHeader? ReadSegmentHeader() =>
         SegmentHeader.TryRead(Get(0, SegmentHeader.Size), out SegmentHeader header) && header.Sequence == sequence ? header : null;
 
-    /// <summary>The batch header that starts at <paramref name="offset"/>, or null when there is no whole one.</summary>
+    /// <summary>Returns the batch header at <paramref name="offset"/>, or null if there is no intact one.</summary>
     public BatchHeader? HeaderAt(int offset)
     {
         var position = new WalPosition(sequence, offset);
@@ -25,7 +27,7 @@ internal sealed class SegmentReader(IDiskFile file, long sequence)
         return size == 0 ? null : BatchHeader.TryRead(Get(offset, size), position);
     }
 
-    /// <summary>Whether the batch's data is what its header says.</summary>
+    /// <summary>Returns whether the batch's data matches the length and checksum in its header.</summary>
     public bool DataHolds(BatchHeader header)
     {
         ReadOnlySpan<byte> data = DataOf(header);
@@ -34,7 +36,10 @@ internal sealed class SegmentReader(IDiskFile file, long sequence)
 
     public ReadOnlySpan<byte> DataOf(BatchHeader header) => Get(header.Position.Offset + header.HeaderBytes, header.DataBytes);
 
-    /// <summary>The first batch header at or behind <paramref name="offset"/> and before <paramref name="limit"/> that <paramref name="accept"/> takes.</summary>
+    /// <summary>
+    /// Returns the first batch header at or after <paramref name="offset"/> and before <paramref name="limit"/> that satisfies
+    /// <paramref name="accept"/>.
+    /// </summary>
     public BatchHeader? NextHeader(int offset, long limit, Func<BatchHeader, bool> accept)
     {
         for (long at = offset; at + BatchHeader.FixedSize <= Math.Min(limit, Length); at += WalFormat.BlockBytes)
@@ -45,7 +50,7 @@ internal sealed class SegmentReader(IDiskFile file, long sequence)
         return null;
     }
 
-    /// <summary>Bytes at an offset; fewer than asked for only at the end of the file.</summary>
+    /// <summary>Returns the bytes at an offset. The result is shorter than requested only at the end of the file.</summary>
     public ReadOnlySpan<byte> Get(long offset, int length)
     {
         if (offset < _start || offset + length > _start + _length)

@@ -4,9 +4,10 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// The segment files: those of the log, and zero-filled spares held ready. Space is taken only here, and ENOSPC here is
-/// not a lost write: the spares carry on. Used by the log's loop, except <see cref="TryAcquire"/> and <see cref="Return"/>, and
-/// <see cref="PrepareSlice"/>, which <see cref="SegmentPreparation"/> calls on a loop of its own and the log's loop when it has no segment left.
+/// Manages the segment files: those in the log, and zero-filled spares. Disk space is allocated only here, so ENOSPC does not
+/// lose a write, and the log continues on the spares. Used only by the WAL loop, except for <see cref="TryAcquire"/>,
+/// <see cref="Return"/> and <see cref="PrepareSlice"/>. <see cref="SegmentPreparation"/> calls the latter on its own loop, and
+/// the WAL loop calls it when no spare is left.
 /// </summary>
 internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions options) : IDisposable
 {
@@ -15,11 +16,11 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
 
     private const long RetryMicroseconds = 1_000_000;
 
-    /// <summary>Zeroed in one slice: so much the log's loop may have to wait for.</summary>
+    /// <summary>The number of bytes zeroed in one slice, which bounds how long the WAL loop may have to wait.</summary>
     private readonly long _sliceBytes = Math.Min(MostSliceBytes, options.SegmentBytes / LeastSlices);
 
-    private readonly Lock _gate = new(); // never held across IO
-    private readonly Lock _preparation = new(); // one slice at a time, whoever makes it
+    private readonly Lock _gate = new(); // never held across I/O
+    private readonly Lock _preparation = new(); // allows one slice at a time, from any loop
     private readonly List<Segment> _live = [];
     private readonly Queue<string> _spares = new();
     private IDiskFile? _preparing;
@@ -28,16 +29,18 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
     private long _retryAt;
     private bool _full;
 
-    /// <summary>No segment could be allocated beside the reserve. Safe from any thread.</summary>
+    /// <summary>Gets whether allocating a segment to refill the reserve has failed. Thread-safe.</summary>
     public bool IsFull => Volatile.Read(ref _full);
 
-    /// <summary>Not one spare is left for the log. Safe from any thread.</summary>
+    /// <summary>Gets whether the running log has no spare left. Thread-safe.</summary>
     public bool IsExhausted => SpareCount <= options.StartSegments;
 
-    /// <summary>Not one spare is left, nor would the next start find any.</summary>
+    /// <summary>Gets whether no spare is left at all, not even for the next start.</summary>
     public bool IsEmpty => SpareCount == 0;
 
-    /// <summary>Called on the log's loop when there is one spare more or fewer. Set before the loops run.</summary>
+    /// <summary>
+    /// Gets or sets a callback that runs on the WAL loop when a spare is added or taken. Set it before the loops start.
+    /// </summary>
     public Action? SparesChanged { get; set; }
 
     public Segment Newest => _live[^1];
@@ -55,7 +58,7 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
         }
     }
 
-    /// <summary>Takes over a segment of the log that recovery found, oldest first.</summary>
+    /// <summary>Takes ownership of a log segment that recovery found. Segments must be added oldest first.</summary>
     public void Adopt(Segment segment)
     {
         lock (_gate)
@@ -65,7 +68,7 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
     }
 
     /// <summary>
-    /// Makes spares of the files that are not part of the log: leftovers of a crash, and the spares of before.
+    /// Turns the files that are not part of the log into spares. These are crash leftovers and the spares of the previous run.
     /// </summary>
     public void CollectSpares(IReadOnlySet<string> inUse)
     {
@@ -91,12 +94,12 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
         }
     }
 
-    /// <summary>Where the segment with this sequence number stands.</summary>
+    /// <summary>Returns the path of the segment with the given sequence number.</summary>
     public string PathOf(long sequence) => Path.Combine(walDirectory, SegmentHeader.FileName(sequence));
 
     /// <summary>
-    /// Gives a spare the name of segment <paramref name="sequence"/>, durably, and adds it to the log. False when there is
-    /// none and no space for one. Its content is not the log's before a header is written.
+    /// Durably renames a spare to segment <paramref name="sequence"/> and adds it to the log. Returns false if there is no spare
+    /// and no space for one. The file's content is not part of the log until a header is written.
     /// </summary>
     public bool TryActivate(long sequence, long now, bool isStart = false)
     {
@@ -115,9 +118,9 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
     }
 
     /// <summary>
-    /// Zero-fills one slice of a missing spare. Returns when it wants to run again: <paramref name="now"/> for at once,
-    /// later after the disk was full, never when the reserve is complete. Safe from any thread; two take turns at one file. What a crash
-    /// leaves of it is shorter than a segment, and deleted by the next start.
+    /// Zero-fills one slice of a missing spare. Returns the time of the next run: <paramref name="now"/> to continue immediately,
+    /// a later time if the disk is full, or never if the reserve is complete. Thread-safe; concurrent callers take turns on the
+    /// same file. A crash leaves a file shorter than a segment, which the next start deletes.
     /// </summary>
     public long PrepareSlice(long now)
     {
@@ -150,7 +153,7 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
         return now;
     }
 
-    /// <summary>Recovery has copied a segment whole into the newest one: its file is free.</summary>
+    /// <summary>Frees the file of a segment that recovery has copied entirely into the newest one.</summary>
     public void DiscardReplaced(long sequence)
     {
         Segment replaced;
@@ -163,7 +166,7 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
         Discard(replaced);
     }
 
-    /// <summary>The newest segment was made larger.</summary>
+    /// <summary>Replaces the newest segment after it has been enlarged.</summary>
     public Segment ReplaceNewest(Segment larger)
     {
         lock (_gate)
@@ -173,7 +176,9 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
         }
     }
 
-    /// <summary>Recycles the oldest segments below <paramref name="sequence"/>, as far as nobody reads them.</summary>
+    /// <summary>
+    /// Recycles the oldest segments before <paramref name="sequence"/>, stopping at the first one that is being read.
+    /// </summary>
     public void TrimBefore(long sequence)
     {
         while (TakeOldest(sequence) is { } segment)
@@ -182,7 +187,10 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
         }
     }
 
-    /// <summary>Recycles a segment that is not (or no more) part of the log. Durable with the next <see cref="TryActivate"/>.</summary>
+    /// <summary>
+    /// Recycles a segment that is not, or no longer, part of the log. The change becomes durable with the next
+    /// <see cref="TryActivate"/>.
+    /// </summary>
     public void Discard(Segment segment)
     {
         segment.File.Dispose();
@@ -196,7 +204,10 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
         }
     }
 
-    /// <summary>A segment for reading, or null when it is recycled. Give it back. Safe from any thread.</summary>
+    /// <summary>
+    /// Acquires a segment for reading, or returns null if it has been recycled. The caller must pass it to <see cref="Return"/>.
+    /// Thread-safe.
+    /// </summary>
     public Segment? TryAcquire(long sequence)
     {
         lock (_gate)
@@ -215,7 +226,7 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
         }
     }
 
-    /// <summary>How many segments of the log are not older than <paramref name="sequence"/>.</summary>
+    /// <summary>Returns the number of log segments whose sequence number is at least <paramref name="sequence"/>.</summary>
     public int CountFrom(long sequence)
     {
         int count = 0;

@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// Which segments one shard's written entries lie in: items (segment, first index), rising in both; an item's entries reach
-/// to the one before the next item's first. Only the log's loop uses it, so it never runs ahead of the disk.
+/// Tracks which segments hold one shard's written entries, as (segment, first index) items that increase in both values. An item
+/// covers the entries up to the next item's first index. Only the WAL loop uses it, so it is never ahead of the disk.
 /// </summary>
 internal sealed class SegmentUse
 {
@@ -22,7 +22,10 @@ internal sealed class SegmentUse
 
     public void Clear() => _items.Clear();
 
-    /// <summary>The oldest segment with an entry behind <paramref name="released"/>, or null when <paramref name="last"/> is released too.</summary>
+    /// <summary>
+    /// Returns the oldest segment with an entry after <paramref name="released"/>, or null if <paramref name="last"/> has been
+    /// released too.
+    /// </summary>
     public long? OldestNeeded(LogIndex released, LogIndex last)
     {
         if (released >= last || _items.Count == 0) return null;

@@ -4,27 +4,33 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// One shard's log as its readers see it: queued entries at once, recent ones from memory, older ones from their segment
-/// with their checksum looked at. Safe from any thread; changes come from the replica loop, places from the log's loop.
+/// One shard's log as seen by its readers. Queued entries are visible immediately, recent entries are served from memory, and
+/// older entries are read from their segment and verified by checksum. Thread-safe. The replica loop changes the entries, and the
+/// WAL loop sets their disk positions.
 /// </summary>
 internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore segments, long cacheBytes) : IStoredLog
 {
-    /// <summary>Neighbours on disk are read together up to this size.</summary>
+    /// <summary>Entries that are adjacent on disk are read in one call of up to this size.</summary>
     private const int ReadTogetherBytes = 256 * 1024;
 
-    /// <summary>What is going to be sent next is asked of the disk together.</summary>
+    /// <summary>The amount of data to prefetch for the entries that will be sent next.</summary>
     private const int ReadAheadBytes = 4 * 1024 * 1024;
 
-    /// <summary>Reads for other nodes that the disk was asked for: one for each of them, as they lag behind at different places.</summary>
+    /// <summary>
+    /// The maximum number of tracked prefetches. Each lagging follower needs its own, because followers read at different
+    /// positions.
+    /// </summary>
     private const int MostAsked = 16;
 
-    /// <summary>So often what was asked for may not be there yet. Then it is waited for, so that an error of the disk is seen.</summary>
+    /// <summary>
+    /// How often a prefetched read may find its data missing. After that the read blocks, so that a disk error is detected.
+    /// </summary>
     private const int MostTries = 100;
 
     private const int ObjectBytes = 160;
 
     private readonly Lock _gate = new();
-    private readonly List<(WalPosition Place, int Tries)> _asked = []; // replica loop
+    private readonly List<(WalPosition Place, int Tries)> _asked = []; // used only by the replica loop
     private LogIndex _cachedFrom = slots.Last.Index.Next;
     private long _cachedBytes;
 
@@ -50,7 +56,7 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
         }
     }
 
-    /// <summary>Bytes of entries held in memory.</summary>
+    /// <summary>Gets the size in bytes of the entries cached in memory.</summary>
     public long CachedBytes
     {
         get
@@ -70,7 +76,7 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
         }
     }
 
-    /// <summary>Null for an entry that is not held.</summary>
+    /// <summary>Returns the slot of an entry, or null if the log does not contain it.</summary>
     public EntrySlot? SlotAt(LogIndex index)
     {
         lock (_gate)
@@ -116,14 +122,17 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
         return into.Count - before;
     }
 
-    /// <summary>Makes the entries visible, dropping all from the first one's index on. Returns the entry in front of them.</summary>
+    /// <summary>
+    /// Makes the entries visible, replacing all entries from the first one's index on. Returns the position of the preceding
+    /// entry.
+    /// </summary>
     public LogPosition Append(LogEntry[] entries)
     {
         lock (_gate)
         {
             LogIndex before = entries[0].Index.Previous;
             Term? term = slots.TermAt(before);
-            Invariant.That(term is not null, "entries follow an entry that is held, or the last released one");
+            Invariant.That(term is not null, "appended entries follow a stored entry or the last released one");
             for (LogIndex dropped = before.Next; slots.Holds(dropped); dropped = dropped.Next)
             {
                 if (slots.At(dropped).Entry is { } cached) _cachedBytes -= CostOf(cached);
@@ -141,7 +150,10 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
         }
     }
 
-    /// <summary>Forgets entries up to <paramref name="upTo"/> or the last one. Returns the last forgotten, null when nothing changed.</summary>
+    /// <summary>
+    /// Discards the entries up to <paramref name="upTo"/>, or all entries if the log is shorter. Returns the last discarded
+    /// position, or null if nothing changed.
+    /// </summary>
     public LogPosition? Release(LogIndex upTo)
     {
         lock (_gate)
@@ -159,7 +171,10 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
         }
     }
 
-    /// <summary>Lets the log begin after <paramref name="position"/>. True when all entries were dropped, false when a matching tail is kept.</summary>
+    /// <summary>
+    /// Makes the log begin after <paramref name="position"/>. Returns true if all entries were dropped, and false if a matching
+    /// tail is kept.
+    /// </summary>
     public bool RestartAt(LogPosition position)
     {
         lock (_gate)
@@ -172,12 +187,12 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
         }
     }
 
-    /// <summary>An entry now stands in a segment, so that its memory may go when the cache is full.</summary>
+    /// <summary>Records that an entry has been written to a segment, so that it can be evicted when the cache is full.</summary>
     public void Placed(LogEntry entry, WalPosition place)
     {
         lock (_gate)
         {
-            // Superseded or released meanwhile: nobody will look for it.
+            // The entry has since been superseded or released, so it will not be read.
             if (!slots.Holds(entry.Index)) return;
             ref EntrySlot slot = ref slots.At(entry.Index);
             if (!ReferenceEquals(slot.Entry, entry)) return;
@@ -193,7 +208,9 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
         }
     }
 
-    /// <summary>What an entry takes of memory: many have hardly more bytes than the objects around them.</summary>
+    /// <summary>
+    /// Returns the memory used by an entry. The object overhead matters, because many entries are barely larger than it.
+    /// </summary>
     private static long CostOf(LogEntry entry) => entry.SizeBytes + ObjectBytes;
 
     private static int CountTogether(List<EntrySlot> slots, int first)
@@ -214,7 +231,10 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
         return count;
     }
 
-    /// <summary>False when the segment was recycled since, because the entries were released, or when the disk has to be waited for.</summary>
+    /// <summary>
+    /// Reads adjacent entries. Returns false if they were released and their segment recycled, or if a non-blocking read would
+    /// have to wait for the disk.
+    /// </summary>
     private bool ReadTogether(List<EntrySlot> neighbours, LogIndex index, List<LogEntry> into, bool waits)
     {
         WalPosition place = neighbours[0].Place;
@@ -234,7 +254,7 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
                     || entry.Index != index || entry.Term != slot.Term || entry.Header.Shard != shard)
                 {
                     throw new StorageDamagedException(
-                        $"'{segment.Path}' offset {place.Offset + at}: entry {index} of shard {shard} is not what was written");
+                        $"'{segment.Path}' offset {place.Offset + at}: entry {index} of shard {shard} is corrupt");
                 }
 
                 into.Add(entry);
@@ -250,7 +270,10 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
         }
     }
 
-    /// <summary>The disk is asked for what stands here and behind it, again each time, as the page cache may have let go of it.</summary>
+    /// <summary>
+    /// Prefetches the data from this position on, and returns true after too many tries. The prefetch is repeated on every try,
+    /// because the page cache may have evicted the data.
+    /// </summary>
     private bool HasWaitedLong(Segment segment, WalPosition place)
     {
         int at = _asked.FindIndex(asked => asked.Place == place);

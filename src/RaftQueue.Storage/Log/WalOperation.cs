@@ -3,26 +3,29 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Storage;
 
-/// <summary>One call that waits for the log's loop.</summary>
+/// <summary>An operation queued for the WAL loop.</summary>
 internal sealed class WalOperation(WalOperationKind kind, ShardId shard, long enqueuedAt)
 {
     public WalOperationKind Kind { get; } = kind;
 
     public ShardId Shard { get; } = shard;
 
-    /// <summary>Monotonic microseconds.</summary>
+    /// <summary>Gets the time at which the operation was queued, in monotonic microseconds.</summary>
     public long EnqueuedAt { get; } = enqueuedAt;
 
-    /// <summary>Append: the entries.</summary>
+    /// <summary>Gets the entries of an append.</summary>
     public LogEntry[] Entries { get; init; } = [];
 
-    /// <summary>Append: how many of them are in a batch already.</summary>
+    /// <summary>Gets or sets how many entries of an append have been added to a batch.</summary>
     public int Taken { get; set; }
 
-    /// <summary>Append: the entry in front of the first that is not taken. Release and restart: the last entry not needed.</summary>
+    /// <summary>
+    /// For an append, the entry before the first one that is not yet in a batch. For a release or restart, the last entry that is
+    /// no longer needed.
+    /// </summary>
     public LogPosition Position { get; set; }
 
-    /// <summary>Restart: the end of a log that is given up; zero when nothing has to be made good.</summary>
+    /// <summary>For a restart, the end of the abandoned log, or zero if no entries have to be recovered.</summary>
     public LogPosition Floor { get; init; }
 
     public HardState HardState { get; init; }

@@ -1,6 +1,6 @@
 namespace RaftQueue.Storage;
 
-/// <summary>A byte in the log: the segment's sequence number and the offset in it.</summary>
+/// <summary>A byte position in the log: a segment's sequence number and an offset in that segment.</summary>
 internal readonly record struct WalPosition(long Segment, int Offset) : IComparable<WalPosition>
 {
     public int CompareTo(WalPosition other) =>

@@ -3,32 +3,33 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// Reads a whole log without changing it. A bad batch is damage when something later was written after it had been synced
-/// (a later batch that says so, or a next segment); else it is the torn tail, and the log ends in front of it.
+/// Reads an entire log without modifying it. An invalid batch counts as corruption if later data proves that it was synced:
+/// either a later batch records this, or there is a next segment. Otherwise it is a torn tail, and the log ends before it.
 /// </summary>
 internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDisposable
 {
     private readonly List<ScannedSegment> _files = [];
 
-    /// <summary>The segments of the log, oldest first.</summary>
+    /// <summary>Gets the segments of the log, oldest first.</summary>
     public List<ScannedSegment> Chain { get; } = [];
 
     public ReplayedShard[] Shards { get; } = [.. Enumerable.Range(0, shards).Select(_ => new ReplayedShard())];
 
     public List<WalDamage> Damages { get; } = [];
 
-    /// <summary>All before this place was synced once.</summary>
+    /// <summary>Gets the position up to which the log is known to have been synced.</summary>
     public WalPosition SyncedTo { get; private set; }
 
-    /// <summary>Where the log ends in its newest segment.</summary>
+    /// <summary>Gets the offset at which the log ends in its newest segment.</summary>
     public int End { get; private set; } = SegmentHeader.Size;
 
-    /// <summary>The whole batches of the newest segment, in order.</summary>
+    /// <summary>Gets the intact batches of the newest segment, in order.</summary>
     public List<BatchHeader> NewestBatches { get; } = [];
 
     /// <summary>
-    /// Set when the newest segment's file is shorter than it was made, or than any is made: synced batches are gone with its end, and nothing
-    /// tells which. Of an older segment the next one tells where it ended.
+    /// Gets a description of the problem if the newest segment's file is shorter than its original size or the minimum segment
+    /// size. Synced batches may then be lost, and there is no way to determine which. For an older segment, the next segment
+    /// records where it ended.
     /// </summary>
     public string? CutShort { get; private set; }
 
@@ -70,7 +71,7 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
         }
     }
 
-    /// <summary>The caller takes over the file of a segment.</summary>
+    /// <summary>Transfers ownership of a segment's file to the caller.</summary>
     public void Keep(ScannedSegment segment) => _files.Remove(segment);
 
     private void OpenFiles()
@@ -89,8 +90,8 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
     }
 
     /// <summary>
-    /// Follows the links back from the newest segment. Where a file is gone it was most likely recycled, but if it is missed
-    /// the ones before it still hold what they held: they are read too, and do no harm when all in them is released.
+    /// Follows the links back from the newest segment. A missing file was most likely recycled, but if it was lost, the earlier
+    /// files still hold valid entries. They are therefore read too, which is harmless if all their entries are released.
     /// </summary>
     private void LinkChain()
     {
@@ -106,7 +107,7 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
         Chain.Reverse();
     }
 
-    /// <summary>Whether a batch says that this segment's header, which cannot be read, was synced.</summary>
+    /// <summary>Returns whether a batch proves that this segment's unreadable header was synced.</summary>
     private static bool WasBegun(ScannedSegment file) =>
         file.Reader.NextHeader(SegmentHeader.Size, file.Reader.Length, header => header.SyncedTo.Segment == file.Sequence) is not null;
 
@@ -140,16 +141,19 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
         End = offset;
         if (segment.Header is { } header && segment.Reader.Length < header.SegmentBytes)
         {
-            CutShort = $"'{segment.Path}' has {segment.Reader.Length} bytes and was made with {header.SegmentBytes}: the end of the log is gone";
+            CutShort = $"'{segment.Path}' has {segment.Reader.Length} bytes but was created with {header.SegmentBytes}: the end of the log is missing";
         }
     }
 
-    /// <summary>A segment behind those of the log whose file lost even its header. A crash does not leave one: spares are whole before they are named.</summary>
+    /// <summary>
+    /// Detects a segment after the end of the log whose file is so truncated that even its header is lost. A crash cannot cause
+    /// this, because spares are fully allocated before they are renamed.
+    /// </summary>
     private void FindStump()
     {
         long newest = Chain.Count == 0 ? 0 : Chain[^1].Sequence;
         if (_files.Find(file => file.Sequence > newest && file.Reader.Length < WalFormat.LeastSegmentBytes) is not { } stump) return;
-        CutShort = $"'{stump.Path}' has {stump.Reader.Length} bytes, fewer than any segment: the end of the log is gone";
+        CutShort = $"'{stump.Path}' has {stump.Reader.Length} bytes, less than the minimum segment size: the end of the log is missing";
     }
 
     private void Advance(WalPosition syncedTo)
@@ -193,7 +197,9 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
         }
     }
 
-    /// <summary>False, with nothing applied, when the data is not the entries that the records tell of.</summary>
+    /// <summary>
+    /// Applies a batch. Returns false and applies nothing if the data does not match the entries that the records describe.
+    /// </summary>
     private bool TryApply(ScannedSegment segment, BatchHeader batch)
     {
         var entries = new Queue<EntrySlot>();

@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// The writing half of the log, used by its loop alone: turns operations into batches, knows what of each shard is written
-/// and what is synced, and gives segments back. Only <see cref="DurableIndex"/> and <see cref="PinnedBy"/> are for any thread.
+/// The write side of the log. It turns operations into batches, tracks how much of each shard is written and synced, and recycles
+/// segments. Used only by the WAL loop, except for <see cref="DurableIndex"/> and <see cref="PinnedBy"/>, which are thread-safe.
 /// </summary>
 internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs, long segmentBytes)
 {
@@ -13,19 +13,20 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     private readonly BatchBuilder _builder = new(logs.Length);
     private readonly Queue<WalOperation> _pending = new();
 
-    // As of the batches written, and what the next one says.
+    // The state of each shard after the batches written so far. The next batch records it.
     private readonly ShardRow[] _rows = [.. log.Shards.Select(shard => shard.Row)];
     private readonly SegmentUse[] _use = [.. log.Shards.Select(shard => UseOf(shard.Slots))];
     private readonly bool[] _touched = new bool[logs.Length];
 
-    // Up to where a written batch says that a shard is released: segments are recycled only by what is durable of it.
+    // The released index of each shard according to the written batches. Segments are recycled only for releases that are also
+    // synced.
     private readonly LogIndex[] _writtenReleases = [.. log.Shards.Select(shard => shard.Row.Released.Index)];
     private readonly LogIndex[] _syncedReleases = [.. log.Shards.Select(shard => shard.Row.Released.Index)];
     private readonly long[] _durable = [.. log.Shards.Select(shard => shard.Row.Last.Index.Value)];
     private readonly int[] _pinned = new int[logs.Length];
 
-    // Kept free at the end of a segment for marks, so that a release can be made durable when everything else is full, also after a start,
-    // which writes two.
+    // Space kept free for sync marks at the end of a segment. It lets a release become durable when the disk is otherwise full,
+    // even after a start, which writes two marks.
     private readonly long _markReserve = Math.Max(
         4 * WalFormat.RoundUp(BatchHeader.SizeOf(logs.Length, 1)), segmentBytes / 32 / WalFormat.BlockBytes * WalFormat.BlockBytes);
 
@@ -33,23 +34,25 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     private WalPosition _syncedTo = log.End;
     private byte[]? _segmentHeader;
 
-    /// <summary>Bytes of the largest entry that an empty segment takes.</summary>
+    /// <summary>Gets the size of the largest entry that fits in an empty segment.</summary>
     public long LargestEntry => segmentBytes - SegmentHeader.Size - _markReserve - _builder.RoomFor(0) - WalFormat.BlockBytes;
 
     public bool HasPending => _pending.Count > 0;
 
     public bool IsSynced => _syncedTo == _end;
 
-    /// <summary>Whether something was written or released that no sync mark covers.</summary>
+    /// <summary>Gets whether there is a write or release that no sync mark covers.</summary>
     public bool MarkWanted { get; private set; }
 
-    /// <summary>The last batch is a sync mark that covers all entries: none of them can be taken for a torn tail.</summary>
+    /// <summary>
+    /// Gets whether the last batch is a sync mark that covers all entries, so that none of them can be mistaken for a torn tail.
+    /// </summary>
     public bool IsMarked { get; private set; }
 
-    /// <summary>When the last batch was written, in monotonic microseconds.</summary>
+    /// <summary>Gets the time at which the last batch was written, in monotonic microseconds.</summary>
     public long LastBatchAt { get; private set; }
 
-    /// <summary>When the oldest operation was queued that is not synced yet; 0 when there is none.</summary>
+    /// <summary>Gets the time at which the oldest unsynced operation was queued, or 0 if there is none.</summary>
     public long UnsyncedSince { get; private set; }
 
     public LogIndex DurableIndex(ShardId shard) => new(Volatile.Read(ref _durable[shard.Value]));
@@ -58,20 +61,23 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
 
     public void Add(WalOperation operation)
     {
-        // A release of what is written waits behind nothing: when there is no room for entries it is what makes room.
+        // A release of written entries bypasses the queue, because it is what frees space when queued entries do not fit.
         if (operation.Kind == WalOperationKind.Release && operation.Position.Index <= _rows[operation.Shard.Value].Last.Index)
         {
             ApplyRelease(operation);
             return;
         }
 
-        // In the rows before the batch of the restart is begun: whoever reads that batch reads the floor with it.
+        // Update the row before the restart's batch is started, so that the floor is stored in the same batch.
         ref ShardRow row = ref _rows[operation.Shard.Value];
         if (!row.Floor.IsUpToDateWith(operation.Floor)) row = row with { Floor = operation.Floor };
         _pending.Enqueue(operation);
     }
 
-    /// <summary>One gather write of what waits, as far as it fits. False when nothing was written: nothing waits, or there is no segment.</summary>
+    /// <summary>
+    /// Writes as many pending operations as fit in one gather write. Returns false if nothing is pending or no segment is
+    /// available.
+    /// </summary>
     public bool WriteBatch()
     {
         if (!TakeReleases()) return false;
@@ -89,7 +95,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         return true;
     }
 
-    /// <summary>Whether a release is known that no batch tells of yet: it is what frees segments.</summary>
+    /// <summary>Gets whether there is a release that no batch has recorded yet. Recording it may free segments.</summary>
     public bool ReleaseWaits
     {
         get
@@ -103,7 +109,10 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         }
     }
 
-    /// <summary>Writes and syncs a batch without records. False when there is no room; the last of it is for releases.</summary>
+    /// <summary>
+    /// Writes and syncs a sync mark, which is a batch without records. Returns false if there is no space. The last of the space
+    /// is reserved for releases.
+    /// </summary>
     public bool WriteMark()
     {
         if (!EnsureRoom(_builder.RoomFor(0) + (ReleaseWaits ? 0 : _markReserve))) return false;
@@ -117,7 +126,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
 
     public void Sync() => Sync(_segments.Newest);
 
-    /// <summary>Tells of the shards that the last batch brought entries of.</summary>
+    /// <summary>Notifies the listener of every shard that had entries in the last batch.</summary>
     public void ReportPersisted(IWalListener? listener)
     {
         for (int shard = 0; shard < _touched.Length; shard++)
@@ -130,7 +139,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         listener?.EndOfBatch();
     }
 
-    /// <summary>Recycles the segments that no shard needs, by what is durable.</summary>
+    /// <summary>Recycles the segments that no shard needs according to the durable releases.</summary>
     public void Trim()
     {
         if (!IsSynced) return;
@@ -145,7 +154,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         _segments.TrimBefore(oldest);
     }
 
-    /// <summary>When the oldest operation was queued that waits or is not synced; 0 when there is none.</summary>
+    /// <summary>Returns the time at which the oldest pending or unsynced operation was queued, or 0 if there is none.</summary>
     public long OldestSince() => UnsyncedSince != 0 ? UnsyncedSince : _pending.TryPeek(out WalOperation? first) ? first.EnqueuedAt : 0;
 
     private long Room => _segments.Newest.Bytes - _end.Offset;
@@ -172,7 +181,10 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         MarkWanted = true;
     }
 
-    /// <summary>Releases at the front only change what the next batch says. False when nothing is left to write.</summary>
+    /// <summary>
+    /// Applies the releases at the front of the queue, which only change the rows of the next batch. Returns false if nothing is
+    /// left to write.
+    /// </summary>
     private bool TakeReleases()
     {
         while (_pending.TryPeek(out WalOperation? operation) && operation.Kind == WalOperationKind.Release)
@@ -193,7 +205,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         }
     }
 
-    /// <summary>Whether all of the operation is in the batch.</summary>
+    /// <summary>Adds as much of the operation as fits. Returns whether all of it is in the batch.</summary>
     private bool AddToBatch(WalOperation operation)
     {
         int shard = operation.Shard.Value;
@@ -219,7 +231,9 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         return operation.Taken == operation.Entries.Length;
     }
 
-    /// <summary>What was synced behind this entry is not the log any more.</summary>
+    /// <summary>
+    /// Lowers the durable index, because the synced entries after <paramref name="last"/> are no longer part of the log.
+    /// </summary>
     private void Supersede(int shard, LogIndex last)
     {
         if (_durable[shard] > last.Value) Volatile.Write(ref _durable[shard], last.Value);
@@ -231,7 +245,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         Segment old = _segments.Newest;
         if (!_segments.TryActivate(old.Sequence + 1, clock.MonotonicMicroseconds)) return false;
 
-        // The new segment's header says where the old one ends, and with that that all of it is synced.
+        // The new segment's header records where the old one ends, which implies that the old one is fully synced.
         if (!IsSynced) Sync(old);
         Segment segment = _segments.Newest;
         _segmentHeader = new SegmentHeader(segment.Sequence, segment.Bytes, _end).Encode();

@@ -4,17 +4,17 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// The one log of a node, for all its shards: whatever is queued while a write is under way becomes the next gather write
-/// and the next fdatasync, without a timer. Appending, releasing and reading are for the shards' replica loops (any thread,
-/// one thread a shard); <see cref="RunOnce"/> is the log's own loop. A <see cref="DiskException"/> that leaves
-/// <see cref="RunOnce"/> means that nothing more may be believed: the process stops.
+/// The write-ahead log that all shards of a node share. It uses group commit without a timer: everything queued during one write
+/// goes into the next gather write and fdatasync. The replica loops append, release and read, from any thread but only one thread
+/// per shard. <see cref="RunOnce"/> is the WAL loop. If it throws a <see cref="DiskException"/>, the disk's state can no longer
+/// be trusted and the process stops.
 /// </summary>
 public sealed class WriteAheadLog : ILoopBody, IDisposable
 {
-    /// <summary>Quorum-memory: written entries are synced after this time at the latest.</summary>
+    /// <summary>In quorum-memory mode, the maximum time before written entries are synced.</summary>
     private const long MemorySyncMicroseconds = 40_000;
 
-    /// <summary>An idle log writes a sync mark after this time.</summary>
+    /// <summary>The idle time after which the log writes a sync mark.</summary>
     internal const long SyncMarkIdleMs = 100;
 
     private const long FullRetryMicroseconds = 100_000;
@@ -53,27 +53,35 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     }
 
     /// <summary>
-    /// The body of another loop, which keeps segments ready: see <see cref="Attach"/>. Without it the log makes them itself, when it needs one.
+    /// Gets the body of a separate loop that prepares segments; see <see cref="Attach"/>. If that loop is not run, the log
+    /// creates segments on demand.
     /// </summary>
     public ILoopBody Preparation { get; }
 
     /// <summary>
-    /// True while a segment beside the reserve cannot be allocated: refuse new work, finish and trim. Safe from any thread.
+    /// Gets whether no segment can be allocated beyond the reserve. While this is true, the node should reject new work but keep
+    /// finishing jobs and trimming. Thread-safe.
     /// </summary>
     public bool IsFull => _segments.IsFull;
 
-    /// <summary>Between slices: damage to any entry that was written is found by the next start, and not taken for a torn tail.</summary>
+    /// <summary>
+    /// Gets whether the next start would detect corruption of any written entry instead of mistaking it for a torn tail. Valid
+    /// only between slices.
+    /// </summary>
     internal bool IsMarked => _writer.IsMarked;
 
     /// <summary>
-    /// Where an entry stands: its segment's path, null before it is written, with offset and bytes there; null for one that the log does
-    /// not hold. Safe from any thread.
+    /// Returns the segment path, offset and size of an entry, or null if the log does not contain it. The path is null until the
+    /// entry is written. Thread-safe.
     /// </summary>
     internal (string? Path, int Offset, int Bytes)? PlaceOf(ShardId shard, LogIndex index) => _logs[shard.Value].SlotAt(index) is not { } slot
         ? null
         : (slot.Place.Segment == 0 ? null : _segments.PathOf(slot.Place.Segment), slot.Place.Offset, slot.Bytes);
 
-    /// <summary>Monotonic time in microseconds at which the oldest call that is not durable yet was made; 0 when there is none.</summary>
+    /// <summary>
+    /// Gets the time at which the oldest operation that is not yet durable was queued, in monotonic microseconds, or 0 if there
+    /// is none.
+    /// </summary>
     public long OldestUnsyncedMicroseconds
     {
         get
@@ -88,16 +96,17 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     }
 
     /// <summary>
-    /// Opens or makes the log of a data directory. When it returns, all that can be read is durable. Throws
-    /// <see cref="StorageDamagedException"/> only for what no peer can repair in place, <see cref="DiskException"/> when the
-    /// disk refuses. No other process may use the directory: see <see cref="SystemDisk.LockDirectory"/>.
+    /// Opens or creates the log of a data directory. On return, everything that can be read is durable. No other process may use
+    /// the directory; see <see cref="SystemDisk.LockDirectory"/>.
     /// </summary>
+    /// <exception cref="StorageDamagedException">The log has corruption that no peer can repair in place.</exception>
+    /// <exception cref="DiskException">A disk operation failed.</exception>
     public static WriteAheadLog Open(IDisk disk, IClock clock, string directory, WalOptions options)
     {
-        Invariant.That(options is { Shards: >= 1 and <= ushort.MaxValue, ReserveSegments: >= 1 }, "a log has shards and a reserve");
+        Invariant.That(options is { Shards: >= 1 and <= ushort.MaxValue, ReserveSegments: >= 1 }, "a log has a valid shard count and at least one reserve segment");
         Invariant.That(
             options.SegmentBytes % WalFormat.BlockBytes == 0 && options.SegmentBytes is >= WalFormat.LeastSegmentBytes and <= 1 << 30,
-            "segments are whole blocks, and offsets in them 32 bits");
+            "the segment size is a multiple of the block size, and its offsets fit in 32 bits");
         RecoveredLog? log = null;
         HardStateFile? hardStates = null;
         try
@@ -120,7 +129,10 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         }
     }
 
-    /// <summary>Before the loops run: who is told, and how the log's loop and that of <see cref="Preparation"/> are woken.</summary>
+    /// <summary>
+    /// Sets the listener and the callbacks that wake the WAL loop and the <see cref="Preparation"/> loop. Call this before the
+    /// loops start.
+    /// </summary>
     public void Attach(IWalListener listener, Action wake, Action wakePreparation)
     {
         _listener = listener;
@@ -128,19 +140,24 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         _segments.SparesChanged = wakePreparation;
     }
 
-    /// <summary>What <see cref="Open"/> found of a shard.</summary>
+    /// <summary>Returns the state of a shard that <see cref="Open"/> recovered.</summary>
     public RecoveredShard Recovered(ShardId shard) => _recovered[shard.Value];
 
-    /// <summary>Reads of a shard's entries; queued ones are visible at once. Safe from any thread.</summary>
+    /// <summary>Returns a reader for a shard's entries. Queued entries are visible immediately. Thread-safe.</summary>
     public IStoredLog Log(ShardId shard) => _logs[shard.Value];
 
-    /// <summary>The last entry of a shard that is certainly on the medium. Safe from any thread.</summary>
+    /// <summary>Returns the index of the shard's last entry that is known to be on stable storage. Thread-safe.</summary>
     public LogIndex DurableIndex(ShardId shard) => _writer.DurableIndex(shard);
 
-    /// <summary>Segments that cannot be recycled because of this shard; above 4 it should take a checkpoint. Safe from any thread.</summary>
+    /// <summary>
+    /// Returns the number of segments that this shard prevents from being recycled. Above 4, the shard should take a checkpoint.
+    /// Thread-safe.
+    /// </summary>
     public int SegmentsPinnedBy(ShardId shard) => _writer.PinnedBy(shard);
 
-    /// <summary>Queues contiguous entries; they supersede all of the shard from the first one's index on. The list is copied.</summary>
+    /// <summary>
+    /// Queues contiguous entries, which supersede all of the shard's entries from the first one's index on. The list is copied.
+    /// </summary>
     public void Append(ShardId shard, IReadOnlyList<LogEntry> entries)
     {
         if (entries.Count == 0) return;
@@ -158,13 +175,13 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         Enqueue(new WalOperation(WalOperationKind.Append, shard, _clock.MonotonicMicroseconds) { Entries = copy, Position = before });
     }
 
-    /// <summary>Queues a hard state: written to both copies, each synced, and reported in the order of the calls.</summary>
+    /// <summary>Queues a hard state. It is written and synced to both copies, and then reported in call order.</summary>
     public void SaveHardState(ShardId shard, HardState state) =>
         Enqueue(new WalOperation(WalOperationKind.HardState, shard, _clock.MonotonicMicroseconds) { HardState = state });
 
     /// <summary>
-    /// Entries up to <paramref name="upTo"/> are covered by a durable checkpoint: they cannot be read any more and their
-    /// segments may be recycled. More than the log holds releases all it holds.
+    /// Releases the entries up to <paramref name="upTo"/>, which a durable checkpoint covers. They can no longer be read, and
+    /// their segments may be recycled. An index past the end of the log releases all entries.
     /// </summary>
     public void Release(ShardId shard, LogIndex upTo)
     {
@@ -173,16 +190,19 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     }
 
     /// <summary>
-    /// A received checkpoint is durable: the log begins after <paramref name="index"/>. Entries behind it stay when the log
-    /// holds that very entry, else all go. <paramref name="floor"/>: where a log ended whose entries are given up; it is as durable as the
-    /// restart, and told at every start as the vote floor, until the log ends there again.
+    /// Makes the log begin after <paramref name="index"/>, once a received checkpoint is durable. Later entries are kept if the
+    /// log contains that exact entry. Otherwise all entries are dropped.
     /// </summary>
+    /// <param name="floor">
+    /// The end of a log whose entries are being abandoned. It becomes durable with the restart, and every start reports it as the
+    /// vote floor until the log reaches it again.
+    /// </param>
     public void RestartAt(ShardId shard, LogIndex index, Term term, (Term Term, LogIndex Index)? floor = null)
     {
         var position = new LogPosition(term, index);
         if (!_logs[shard.Value].RestartAt(position))
         {
-            Invariant.That(floor is null, "a log that is given up does not hold what it restarts behind");
+            Invariant.That(floor is null, "an abandoned log does not contain the entry after which it restarts");
             Release(shard, index);
             return;
         }
@@ -203,7 +223,7 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         return next;
     }
 
-    /// <summary>Closes the files. What is queued and not written is lost, as by a crash.</summary>
+    /// <summary>Closes the files. Queued operations that have not been written are lost, as in a crash.</summary>
     public void Dispose()
     {
         _segments.Dispose();
@@ -219,7 +239,7 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         report.AddRange(log.Damages.Select(found => found.ToString()));
         if (shard.IsDamaged)
         {
-            report.Add($"shard {number}: the log ended at {shard.Said.Last}, whole entries end at {shard.Slots.Last}");
+            report.Add($"shard {number}: the log ended at {shard.Said.Last}, but intact entries end at {shard.Slots.Last}");
         }
 
         (Term, LogIndex)? floor = shard.Floor.IsZero ? null : (shard.Floor.Term, shard.Floor.Index);
@@ -252,7 +272,7 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         long now = _clock.MonotonicMicroseconds;
         long next = _writer.IsSynced ? ILoopBody.Never : SyncWhenDue(now);
 
-        // No segment for what waits: a mark with the newest releases may free one.
+        // If there is no segment for the pending operations, a mark that records the latest releases may free one.
         bool again = wrote || (_writer.HasPending && _writer.ReleaseWaits && _writer.WriteMark());
         _writer.Trim();
         if (_writer.HasPending) next = again ? now : now + FullRetryMicroseconds;
@@ -296,8 +316,8 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     }
 
     /// <summary>
-    /// Hard states go first, also before entries queued earlier: a newer term beside an older log is what a lost message
-    /// leaves too, while entries of a term that the node does not know of must never be.
+    /// Saves hard states before all entries, even those queued earlier. A newer term with an older log is safe, because a lost
+    /// message has the same effect. But the log must never contain entries of a term that the node has not persisted.
     /// </summary>
     private void SaveHardStates()
     {

@@ -1,9 +1,11 @@
 namespace RaftQueue.Storage;
 
-/// <summary>What <see cref="StorageCheck"/> found.</summary>
-/// <param name="Problems">What is wrong and where: file, offset, shard, index. Empty when all is well.</param>
-/// <param name="Notes">What is there.</param>
-/// <param name="Logs">The log of each shard, as far as it could be read.</param>
+/// <summary>The result of a <see cref="StorageCheck"/>.</summary>
+/// <param name="Problems">
+/// Each problem with its location: file, offset, shard and index. Empty if the directory is healthy.
+/// </param>
+/// <param name="Notes">A summary of the directory's contents.</param>
+/// <param name="Logs">The readable part of each shard's log.</param>
 public sealed record CheckReport(IReadOnlyList<string> Problems, IReadOnlyList<string> Notes, IReadOnlyList<CheckedLog> Logs)
 {
     public bool IsSound => Problems.Count == 0;

@@ -2,8 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Storage;
 
-/// <summary>What <see cref="StorageCheck"/> found of one shard's log.</summary>
-/// <param name="Shard">Which.</param>
-/// <param name="FirstIndex">The first entry held, or the one after the last released.</param>
-/// <param name="LastIndex">The last entry held, or the last released.</param>
+/// <summary>The range of one shard's log that <see cref="StorageCheck"/> found.</summary>
+/// <param name="FirstIndex">The first stored entry, or the one after the last released entry.</param>
+/// <param name="LastIndex">The last stored entry, or the last released entry.</param>
 public sealed record CheckedLog(ShardId Shard, LogIndex FirstIndex, LogIndex LastIndex);

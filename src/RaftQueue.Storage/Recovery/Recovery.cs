@@ -3,22 +3,21 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// Makes a log that was left behind by any end of its process usable again. Records may be readable that are not durable (a
-/// killed process, a failed fsync), so everything behind the newest sync mark is written again into a fresh segment and
-/// synced before anybody hears of it. The fresh segment's header, written last, puts it in the chain and with that cuts off
-/// what followed the mark in the old one; before it is durable the old log stands as it was.
+/// Makes a log usable again, however its process exited. After a killed process or a failed fsync, records may be readable
+/// without being durable. Everything after the newest sync mark is therefore copied into a fresh segment and synced before it is
+/// used. The fresh segment's header is written last. It links the segment into the chain, which also cuts off what followed the
+/// mark in the old segment. Until that header is durable, the old log is unchanged.
 /// </summary>
 internal static class Recovery
 {
-    /// <summary>
-    /// Scans, copies and opens for appending. Throws <see cref="DiskException"/> when there is neither spare nor space for one segment, and
-    /// <see cref="StorageDamagedException"/> when the newest one was cut short.
-    /// </summary>
+    /// <summary>Scans the log, copies its tail, and opens it for appending.</summary>
+    /// <exception cref="DiskException">There is neither a spare nor space for one segment.</exception>
+    /// <exception cref="StorageDamagedException">The newest segment is truncated.</exception>
     public static RecoveredLog Run(IDisk disk, IClock clock, string walDirectory, WalOptions options)
     {
         disk.CreateDirectory(walDirectory);
         using WalScan scan = WalScan.Run(disk, walDirectory, options.Shards);
-        if (scan.CutShort is { } cut) throw new StorageDamagedException($"{cut}; what this node promised is unknown: replace its directory by an empty one");
+        if (scan.CutShort is { } cut) throw new StorageDamagedException($"{cut}; what this node has acknowledged is unknown, so replace its data directory with an empty one");
         var store = new SegmentStore(disk, walDirectory, options);
         try
         {
@@ -46,8 +45,9 @@ internal static class Recovery
     }
 
     /// <summary>
-    /// A process that died may have written the newest segment's header and not synced it: what it replaces is out of the chain then, and is
-    /// used again below, as if that were durable. What the header stands for was synced before it was written.
+    /// Rewrites and syncs the newest segment's header, which a crashed process may have written without syncing. The segment that
+    /// it replaces is no longer in the chain and is about to be reused, which is safe only if the header is durable. The data
+    /// that the header covers was synced before the header was written.
     /// </summary>
     private static void HoldInChain(WalScan scan)
     {
@@ -84,21 +84,24 @@ internal static class Recovery
     }
 
     /// <summary>
-    /// Whether the newest segment is copied whole and leaves the chain. It must when the mark is not inside it: its header may
-    /// be readable only. It may when it holds little, or when no spare is left: so that restarts one after the other do not eat the
-    /// reserve of a full disk; but not when something is damaged: it is evidence then.
+    /// Returns whether the newest segment is copied entirely and removed from the chain. This is required if the sync mark is not
+    /// inside it, because its header may be readable without being durable. It is also done if the segment holds little data or
+    /// no spare is left, so that repeated restarts do not consume the reserve of a full disk. In that case, a log with corruption
+    /// is left in place as evidence.
     /// </summary>
     private static bool Replaces(WalScan scan, ScannedSegment old, int mark, bool isLarge) =>
         old.Header is not null && (mark == SegmentHeader.Size || (scan.Damages.Count == 0 && !isLarge));
 
-    /// <summary>What is copied. Marks are left out: the one that follows says all that they said.</summary>
+    /// <summary>
+    /// Returns the batches to copy. Sync marks are skipped, because the mark that follows the copy supersedes them.
+    /// </summary>
     private static IEnumerable<BatchHeader> TailFrom(WalScan scan, WalPosition copyFrom) =>
         scan.NewestBatches.Where(batch => batch.Position >= copyFrom && batch.Records.Length > 0);
 
     private static int MarkIn(WalScan scan, ScannedSegment old) =>
         scan.SyncedTo.Segment == old.Sequence ? Math.Min(scan.SyncedTo.Offset, scan.End) : SegmentHeader.Size;
 
-    /// <summary>Enlarges the fresh segment when the tail comes from a larger one.</summary>
+    /// <summary>Enlarges the fresh segment if the tail comes from a larger segment.</summary>
     private static Segment MakeRoom(SegmentStore store, Segment fresh, int tailBytes, WalOptions options)
     {
         long markBytes = WalFormat.RoundUp(BatchHeader.SizeOf(options.Shards, 0));

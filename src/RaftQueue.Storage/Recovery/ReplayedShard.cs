@@ -3,9 +3,10 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// One shard's log put together again from its records. While everything can be read there is one run of entries; behind
-/// an unreadable batch the records that do not join on to what is known begin an island, and the rows of later batches tell
-/// which of the islands the log went on from. What the batches say the log ended at is kept beside what was found.
+/// Rebuilds one shard's log from its records. While all batches are readable, there is a single run of entries. After an
+/// unreadable batch, records that do not connect to the known entries start an island (a disconnected run), and the rows of later
+/// batches determine which island the log continued from. The end of the log according to the batches is tracked separately from
+/// the entries that were found.
 /// </summary>
 internal sealed class ReplayedShard
 {
@@ -13,22 +14,25 @@ internal sealed class ReplayedShard
     private bool _seen;
     private LogIndex _relocateNext;
 
-    /// <summary>The newest that the batches say.</summary>
+    /// <summary>Gets the latest state of the shard that the batches record.</summary>
     public ShardRow Said { get; private set; }
 
-    /// <summary>The entries the node may use, set by <see cref="Finish"/>.</summary>
+    /// <summary>Gets the entries that the node may use. Set by <see cref="Finish"/>.</summary>
     public EntrySlots Slots { get; private set; } = new();
 
-    /// <summary>Entries that the batches tell of and that are not there, or a damage of before that is not made good yet.</summary>
+    /// <summary>
+    /// Gets the vote floor: the end of the entries that the batches record but that are missing, or an earlier floor that the log
+    /// has not reached yet.
+    /// </summary>
     public LogPosition Floor { get; private set; }
 
-    /// <summary>Whether needed entries were lost in this scan.</summary>
+    /// <summary>Gets whether this scan found that required entries are lost.</summary>
     public bool IsDamaged { get; private set; }
 
-    /// <summary>What the next batch says the shard is like.</summary>
+    /// <summary>Gets the row that the next batch will record for the shard.</summary>
     public ShardRow Row => new(Slots.Base, Slots.Last, Floor);
 
-    /// <summary>What a batch says of the shard as of before it.</summary>
+    /// <summary>Applies a batch's row, which describes the shard before that batch.</summary>
     public void Before(ShardRow row)
     {
         if (!_seen)
@@ -44,7 +48,7 @@ internal sealed class ReplayedShard
         Said = row;
     }
 
-    /// <summary>A run whose entries follow through <see cref="Add"/>.</summary>
+    /// <summary>Starts a run, whose entries are then passed to <see cref="Add"/>.</summary>
     public void BeginRun(BatchRecord run)
     {
         GoOnFrom(run.Before);
@@ -61,7 +65,7 @@ internal sealed class ReplayedShard
         Said = new ShardRow(record.Last, record.Last, Said.Floor).EndingAt(record.Last);
     }
 
-    /// <summary>A record whose entries cannot be read.</summary>
+    /// <summary>Applies a record whose entries cannot be read.</summary>
     public void Lost(BatchRecord record)
     {
         if (record.Kind == BatchRecordKind.Restart)
@@ -74,7 +78,7 @@ internal sealed class ReplayedShard
         }
     }
 
-    /// <summary>Decides which entries the node has, and what it lacks.</summary>
+    /// <summary>Determines which entries the node has and which are missing.</summary>
     public void Finish()
     {
         LogPosition released = Said.Released;
@@ -95,7 +99,10 @@ internal sealed class ReplayedShard
         _relocateNext = Slots.Last.Index;
     }
 
-    /// <summary>A batch was copied: its entries now stand behind <paramref name="to"/>. Called for the newest batch first.</summary>
+    /// <summary>
+    /// Updates the positions of a batch's entries after the batch was copied to <paramref name="to"/>. Must be called for the
+    /// newest batch first.
+    /// </summary>
     public void Relocate(WalPosition from, WalPosition to)
     {
         for (; Slots.Holds(_relocateNext); _relocateNext = _relocateNext.Previous)
@@ -106,7 +113,9 @@ internal sealed class ReplayedShard
         }
     }
 
-    /// <summary>Cuts the newest run of entries that contains the position behind it; when none does, begins an island there.</summary>
+    /// <summary>
+    /// Truncates the newest run that contains the position after that position. If no run contains it, starts an island there.
+    /// </summary>
     private void GoOnFrom(LogPosition position)
     {
         if (!Slots.Contains(position))

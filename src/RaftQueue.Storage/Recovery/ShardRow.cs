@@ -5,14 +5,17 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// What every batch says of every shard, as of before its own records: entries up to <see cref="Released"/> are not needed,
-/// the log ends at <see cref="Last"/>, and <see cref="Floor"/> is the end of a log that was damaged (zero when there is
-/// nothing to make good). With it a reader notices what an unreadable batch has taken from which shard.
+/// The state of one shard before a batch's own records. Every batch stores a row for every shard. Entries up to
+/// <see cref="Released"/> are no longer needed, the log ends at <see cref="Last"/>, and <see cref="Floor"/> is the former end of
+/// a corrupted log (zero if no entries have to be recovered). The rows let a reader determine which entries of which shard were
+/// lost with an unreadable batch.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
 internal readonly record struct ShardRow(LogPosition Released, LogPosition Last, LogPosition Floor)
 {
-    /// <summary>Shard u16, then term and index (i64 each) of the three, as they stand in memory.</summary>
+    /// <summary>
+    /// The encoded size: shard u16, then term i64 and index i64 of each of the three positions, in their in-memory layout.
+    /// </summary>
     public const int Size = 2 + (3 * 16);
 
     public void Write(Span<byte> into, ShardId shard)
@@ -27,7 +30,9 @@ internal readonly record struct ShardRow(LogPosition Released, LogPosition Last,
         return MemoryMarshal.Read<ShardRow>(from[2..]);
     }
 
-    /// <summary>The row after the log came to end at <paramref name="last"/>: a floor that is reached is made good.</summary>
+    /// <summary>
+    /// Returns the row for a log that now ends at <paramref name="last"/>. The floor is cleared if the log has reached it.
+    /// </summary>
     public ShardRow EndingAt(LogPosition last) =>
         this with { Last = last, Floor = last.IsUpToDateWith(Floor) ? default : Floor };
 }

@@ -3,10 +3,15 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Storage;
 
-/// <summary>The part of `raftqueue check DIR` that reads identity, hard state and log. Changes nothing; the node must be stopped.</summary>
+/// <summary>
+/// The part of <c>raftqueue check DIR</c> that verifies the identity, the hard state and the log. It modifies nothing. The node
+/// must be stopped.
+/// </summary>
 public static class StorageCheck
 {
-    /// <summary>Reads everything and every entry. <paramref name="progress"/> is told each file before it is read.</summary>
+    /// <summary>
+    /// Verifies every file and every entry. <paramref name="progress"/> is called with each file's path before the file is read.
+    /// </summary>
     public static CheckReport Check(IDisk disk, string directory, Action<string> progress)
     {
         var problems = new List<string>();
@@ -30,7 +35,7 @@ public static class StorageCheck
         }
         catch (NodeIdentityMismatchException otherFormat)
         {
-            problems.Add(otherFormat.Message); // nothing here is what it would be taken for
+            problems.Add(otherFormat.Message); // files in another format cannot be interpreted
         }
 
         return new CheckReport(problems, notes, logs);
@@ -61,7 +66,7 @@ public static class StorageCheck
         IDisk disk, string directory, int shards, List<string> problems, List<string> notes, List<CheckedLog> logs, Action<string> progress)
     {
         using WalScan scan = WalScan.Run(disk, WalFormat.WalDirectory(directory), shards, progress);
-        if (scan.Chain.Count == 0) problems.Add($"'{WalFormat.WalDirectory(directory)}' holds no segment of a log");
+        if (scan.Chain.Count == 0) problems.Add($"'{WalFormat.WalDirectory(directory)}' contains no log segments");
         problems.AddRange(scan.Damages.Select(damage => damage.ToString()));
         if (scan.CutShort is { } cut) problems.Add(cut);
         var files = scan.Chain.ToDictionary(segment => segment.Sequence);
@@ -73,14 +78,16 @@ public static class StorageCheck
             logs.Add(new CheckedLog(new ShardId((ushort)number), shard.Slots.FirstIndex, last.Index));
             if (!shard.Floor.IsZero)
             {
-                problems.Add($"shard {number}: whole entries end at {last}, the log ended at {shard.Floor}");
+                problems.Add($"shard {number}: intact entries end at {last}, but the log ended at {shard.Floor}");
             }
 
             CheckEntries(new ShardId((ushort)number), shard.Slots, files, problems);
         }
     }
 
-    /// <summary>The batches' checksums hold where the scan came by; here each entry is held against its own, and its frames are read.</summary>
+    /// <summary>
+    /// Verifies each entry's own checksum and parses its frames. The scan has already verified the batch checksums.
+    /// </summary>
     private static void CheckEntries(
         ShardId shard, EntrySlots slots, Dictionary<long, ScannedSegment> files, List<string> problems)
     {
@@ -91,7 +98,7 @@ public static class StorageCheck
             byte[] bytes = file.Reader.Get(slot.Place.Offset, slot.Bytes).ToArray();
             if (!LogEntry.TryParse(bytes, out _))
             {
-                problems.Add($"'{file.Path}' offset {slot.Place.Offset}: shard {shard}, index {index}: not a whole entry");
+                problems.Add($"'{file.Path}' offset {slot.Place.Offset}: shard {shard}, index {index}: the entry is corrupt");
             }
         }
     }

@@ -1,7 +1,7 @@
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// What the disk gives back is not what was written, in a way that no peer can repair in place; or an entry that was
-/// whole at the start is not any more. The node stops; the message names the file and the place.
+/// Thrown if the disk returns data that differs from what was written and no peer can repair it in place, or if an entry that was
+/// intact at startup has become corrupt. The node stops. The message names the file and the position.
 /// </summary>
 public sealed class StorageDamagedException(string message) : IOException(message);

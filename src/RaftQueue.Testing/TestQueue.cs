@@ -6,8 +6,8 @@ using RaftQueue.Extensions.Hosting;
 namespace RaftQueue.Testing;
 
 /// <summary>
-/// A queue in the test's own process: remembers what the program enqueues, and runs the program's handlers when the test says so, one job after
-/// the other. Nothing happens by itself, and the time is the test's.
+/// An in-process queue for tests. It records the jobs that the application enqueues and runs the application's handlers, one job
+/// at a time, when the test requests it. Nothing runs in the background, and the test controls the clock.
 /// </summary>
 public sealed class TestQueue : IDisposable
 {
@@ -28,17 +28,21 @@ public sealed class TestQueue : IDisposable
         });
     }
 
-    /// <summary>What the program has in the place of a client of a cluster. It enqueues and reads jobs, and sets up and runs schedules; other calls are errors that say so.</summary>
+    /// <summary>
+    /// Gets the client that the application uses instead of a real cluster client. It supports enqueuing and reading jobs, and
+    /// creating and running schedules. Other calls fail with an error that says they are unsupported.
+    /// </summary>
     public RaftQueueClient Client { get; }
 
     /// <summary>
-    /// All jobs as they are now, in the order in which they were enqueued. They have progress while their handler runs; a finished one has none, as
-    /// after a short run in a cluster.
+    /// Gets the current state of all jobs, in enqueue order. A job has progress only while its handler runs. A finished job has
+    /// none, like a short-running job in a real cluster.
     /// </summary>
     public IReadOnlyList<Job> Jobs => _server.Jobs;
 
     /// <summary>
-    /// The schedules that the program has set up, by name. They make no jobs by themselves: <see cref="RaftQueueClient.RunScheduleAsync"/> makes one.
+    /// Gets the schedules that the application has created, by name. They do not create jobs automatically; call
+    /// <see cref="RaftQueueClient.RunScheduleAsync"/> to create one.
     /// </summary>
     public IReadOnlyDictionary<string, NewSchedule> Schedules => _server.Schedules;
 
@@ -48,24 +52,24 @@ public sealed class TestQueue : IDisposable
         _server.Dispose();
     }
 
-    /// <summary>The payloads of all jobs of a queue, without those of another type than <typeparamref name="T"/>.</summary>
+    /// <summary>Returns the payloads of a queue's jobs, excluding jobs of a type other than <typeparamref name="T"/>.</summary>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
     public IReadOnlyList<T> Payloads<T>(string queue) =>
         [.. Jobs.Where(job => job.Queue == queue && HasType(job, typeof(T))).Select(Client.ReadPayload<T>)];
 
     /// <summary>
-    /// Runs the handlers of all jobs that are due, also of those that the handlers enqueue, until none is left. A job that failed is due again after
-    /// its back-off, so a test that wants to see the next attempt moves the clock first. Named limits hold nothing back.
+    /// Runs the handlers of all due jobs, including jobs that those handlers enqueue, until no due job is left. A failed job is
+    /// due again only after its backoff, so advance the clock to run the next attempt. Named limits are not enforced.
     /// </summary>
-    /// <returns>How many attempts ran.</returns>
-    /// <exception cref="InvalidOperationException">There is no handler for a due job.</exception>
+    /// <returns>The number of attempts that ran.</returns>
+    /// <exception cref="InvalidOperationException">No handler is registered for a due job.</exception>
     public async Task<int> RunDueJobsAsync(CancellationToken cancel = default)
     {
         int runs = 0;
         for (; _server.Lease() is { } run; runs++)
         {
             JobHandlers.Registration handler = _queues.FirstOrDefault(queue => queue.Queue == run.Job.Queue)?.Find(run.Job.Type)
-                ?? throw new InvalidOperationException($"There is no handler for jobs of type {run.Job.Type ?? "null"} of queue {run.Job.Queue}.");
+                ?? throw new InvalidOperationException($"No handler is registered for jobs of type {run.Job.Type ?? "null"} in queue {run.Job.Queue}.");
             JobOutcome outcome = await HandleAsync(handler, run, cancel).ConfigureAwait(false);
             while (_server.TryFinish(run, outcome) is { } refusal)
                 outcome = await Client.WithRefusedFollowUpsAsync(run, outcome, refusal).ConfigureAwait(false);

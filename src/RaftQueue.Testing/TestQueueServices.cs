@@ -6,12 +6,13 @@ using RaftQueue.Testing;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Puts a <see cref="TestQueue"/> in the place of a cluster.</summary>
+/// <summary>Provides the extension method that replaces the cluster with a <see cref="TestQueue"/>.</summary>
 public static class TestQueueServices
 {
     /// <summary>
-    /// Call it after everything that the program itself registers, as in <c>ConfigureTestServices</c>. No server is needed then, and jobs run
-    /// when the test says so. The clock is the registered <see cref="TimeProvider"/>.
+    /// Replaces the client with a <see cref="TestQueue"/> and removes the background workers, so that no server is needed and
+    /// jobs run only when the test requests it. Call this after the application's own registrations, for example in
+    /// <c>ConfigureTestServices</c>. The queue uses the registered <see cref="TimeProvider"/> as its clock.
     /// </summary>
     public static IServiceCollection AddTestQueue(this IServiceCollection services)
     {

@@ -8,7 +8,9 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Testing;
 
-/// <summary>Answers a client's requests from memory, with the rules for due times, retries and unique keys that the cluster has.</summary>
+/// <summary>
+/// Serves a client's requests from memory, with the same rules for due times, retries and unique keys as a cluster.
+/// </summary>
 internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
 {
     private const int DefaultMaxAttempts = 25;
@@ -29,15 +31,17 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
             set => _job = value;
         }
 
-        /// <summary>While its handler runs.</summary>
+        /// <summary>Gets or sets the current run, which is null unless the handler is running.</summary>
         public JobRun? Run { get; set; }
 
-        /// <summary>It has begun and is not finished: others of its group wait for it.</summary>
+        /// <summary>
+        /// Gets or sets whether the job has started and not finished, which blocks the other jobs in its group.
+        /// </summary>
         public bool HoldsGroup { get; set; }
 
         public NewJob Asked => asked;
 
-        /// <summary>The jobs that it waits or waited for.</summary>
+        /// <summary>Gets the jobs that this job depends on.</summary>
         public IReadOnlyList<Entry> DependsOn { get; init; } = [];
     }
 
@@ -57,7 +61,7 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
         }
     }
 
-    /// <summary>The next job that is due, by priority and then by time; null when there is none.</summary>
+    /// <summary>Leases the next due job, by priority and then by due time. Returns null if there is none.</summary>
     public JobRun? Lease()
     {
         DateTimeOffset now = time.GetUtcNow();
@@ -81,7 +85,9 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
         }
     }
 
-    /// <summary>Ends a run and returns null. If a follow-up job is refused, changes nothing and returns the error code.</summary>
+    /// <summary>
+    /// Finishes a run and returns null. If a follow-up job is rejected, changes nothing and returns the error code.
+    /// </summary>
     public string? TryFinish(JobRun run, JobOutcome outcome)
     {
         DateTimeOffset now = time.GetUtcNow();
@@ -111,7 +117,7 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
                     job with { State = JobState.Dead, FinishedAt = now, Error = failure.Error },
                 JobOutcome.Failure failure =>
                     job with { State = JobState.Scheduled, Error = failure.Error, RunAt = now + (failure.Delay ?? Backoff(entry.Asked.Retry, job.Attempt)) },
-                _ => throw new InvalidOperationException($"No such outcome: {outcome}."),
+                _ => throw new InvalidOperationException($"Unknown outcome: {outcome}."),
             };
             if (entry.Job.IsFinished) entry.HoldsGroup = false;
             foreach (NewJob next in outcome.FollowUps ?? [])
@@ -119,14 +125,14 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
                 if (Holder(next.Queue!, next.Unique) is null) Add(next.Queue!, next);
             }
 
-            // Who waits was enqueued after those that it waits for, so one pass also tells those that wait for one that dies here.
+            // A job is always enqueued after its dependencies, so a single pass also propagates failures transitively.
             foreach (Entry waiting in _entries.Where(entry => entry.Job.State == JobState.Blocked)) LookAtDependencies(waiting);
         }
 
         return null;
     }
 
-    /// <summary>A job that waits for others goes on when they have finished, or dies with one of them.</summary>
+    /// <summary>Unblocks a job when all its dependencies have finished, or fails it when one of them has failed.</summary>
     private void LookAtDependencies(Entry entry)
     {
         DateTimeOffset now = time.GetUtcNow();
@@ -142,11 +148,11 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
 
     private bool AreDependenciesKnown(NewJob job) => job.DependsOn?.All(id => _entries.Exists(entry => entry.Job.Id == id)) != false;
 
-    /// <summary>A job that succeeds frees its own key.</summary>
+    /// <summary>Returns whether another job holds the follow-up's unique key. A job that succeeds releases its own key.</summary>
     private bool IsHeldByAnother(NewJob next, Job job, JobOutcome outcome) =>
         Holder(next.Queue!, next.Unique) is { } holder && !(outcome is JobOutcome.Success && holder.Id == job.Id);
 
-    /// <summary>A job without a group is one by itself.</summary>
+    /// <summary>Returns the job's group key. A job without a group forms a group of its own.</summary>
     private static (string Queue, string Group, string? Job) GroupOf(Entry entry) =>
         (entry.Job.Queue, entry.Job.Group ?? "", entry.Job.Group is null ? entry.Job.Id : null);
 
@@ -166,12 +172,12 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
                 ("POST", ["v1", "schedules", var name, "run"]) => _schedules.TryGetValue(name, out NewSchedule? schedule)
                     ? Json(HttpStatusCode.Created, Told(Add(schedule.Queue, schedule.Job ?? new NewJob(), name).Job), ClientJson.Relaxed.EnqueuedJob)
                     : Problem(HttpStatusCode.NotFound, "schedule_not_found"),
-                _ => throw new NotSupportedException($"A test queue enqueues and reads jobs, and sets up and runs schedules; it does not know {request.Method} {request.RequestUri.AbsolutePath}."),
+                _ => throw new NotSupportedException($"The test queue does not support {request.Method} {request.RequestUri.AbsolutePath}. It can only enqueue and read jobs, and create and run schedules."),
             };
         }
     }
 
-    /// <summary>All jobs of a request or none, as the cluster does it.</summary>
+    /// <summary>Enqueues the jobs of a request atomically, as a cluster does.</summary>
     private HttpResponseMessage Enqueue(string queue, byte[] body)
     {
         bool isBatch = JsonDocument.Parse(body, new JsonDocumentOptions { MaxDepth = ClientJson.MaxDepth }).RootElement.TryGetProperty("jobs", out _);
@@ -214,7 +220,7 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
     {
         if (unique is null) return null;
         if (unique.Until is not (null or UniqueUntil.Finished) || unique.OnConflict == UniqueConflict.Replace)
-            throw new NotSupportedException("A test queue holds unique keys until a job has finished, and returns or rejects the next one.");
+            throw new NotSupportedException("The test queue only supports unique keys that are held until the job finishes, and that return or reject duplicates.");
         return _entries.Find(entry => entry.Job.Queue == queue && entry.Job.UniqueKey == unique.Key && !entry.Job.IsFinished)?.Job;
     }
 
@@ -223,7 +229,8 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
         DateTimeOffset now = time.GetUtcNow();
         DateTimeOffset due = asked.RunAt ?? now + (asked.Delay ?? TimeSpan.Zero);
 
-        // What a job is given and what it has are called the same; a payload stays as it was written.
+        // NewJob and Job use the same JSON field names, so convert through JSON. The payload is copied separately to keep it
+        // unchanged.
         JsonObject json = JsonSerializer.SerializeToNode(asked with { Payload = null }, ClientJson.Default.NewJob)!.AsObject();
         json["id"] = $"test-{_entries.Count + 1}";
         json["queue"] = queue;
@@ -245,7 +252,7 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
         return entry;
     }
 
-    /// <summary>Without the random part, so that a test knows when the next attempt is due.</summary>
+    /// <summary>Returns the backoff without jitter, so that a test knows when the next attempt is due.</summary>
     private static TimeSpan Backoff(RetryOptions? retry, int attempt)
     {
         TimeSpan first = retry?.Base ?? DefaultRetryBase;

@@ -2,55 +2,65 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>Who this node is on the peer network, where it listens, and the bounds.</summary>
+/// <summary>Configures this node's identity on the peer network, its listen address, and the timeouts and limits.</summary>
 public sealed record TransportOptions
 {
     public required NodeId Self { get; init; }
 
-    /// <summary>"host:port"; port 0 takes any free one, host * all addresses of this machine.</summary>
+    /// <summary>
+    /// Gets the "host:port" to listen on. Port 0 selects any free port, and host * selects all local addresses.
+    /// </summary>
     public required string ListenAddress { get; init; }
 
-    /// <summary>Gives the certificates as they are now, for each new connection. Null: nodes speak in clear text.</summary>
+    /// <summary>
+    /// Gets a function that returns the current certificates for each new connection. If null, nodes communicate in clear text.
+    /// </summary>
     public Func<PeerTls>? Tls { get; init; }
 
-    /// <summary>Null: without <see cref="Tls"/> whoever reaches <see cref="ListenAddress"/> may say that it is a node.</summary>
+    /// <summary>
+    /// Gets the secret that authenticates peers. If both this and <see cref="Tls"/> are null, any client that can reach
+    /// <see cref="ListenAddress"/> can claim to be a node.
+    /// </summary>
     public ClusterSecret? Secret { get; init; }
 
-    /// <summary>From accept or dial to the complete handshake.</summary>
+    /// <summary>Gets the time allowed from accepting or dialing a connection until its handshake is complete.</summary>
     public int HandshakeTimeoutMs { get; init; } = 5_000;
 
-    /// <summary>From the first packet of a dial to the connection, all addresses of the name together.</summary>
+    /// <summary>Gets the time allowed for establishing a TCP connection, across all addresses of the host name.</summary>
     public int ConnectTimeoutMs { get; init; } = 1_000;
 
-    /// <summary>When another process of its node dials, a connection in use is dead if its end does not answer for so long.</summary>
+    /// <summary>
+    /// Gets how long to wait for a ping response when another process dials in as an already connected node. After that, the
+    /// existing connection is considered dead.
+    /// </summary>
     public int AnswerTimeoutMs { get; init; } = 2_000;
 
-    /// <summary>A connection whose other end's kernel has not acknowledged for so long what was sent is closed.</summary>
+    /// <summary>Gets how long sent data may remain unacknowledged by the remote kernel before the connection is closed.</summary>
     public int UnacknowledgedMs { get; init; } = 2_000;
 
-    /// <summary>Pause after the first failed dial; doubles up to <see cref="MaxRetryMs"/>.</summary>
+    /// <summary>Gets the delay after the first failed dial. It doubles up to <see cref="MaxRetryMs"/>.</summary>
     public int MinRetryMs { get; init; } = 50;
 
     public int MaxRetryMs { get; init; } = 500;
 
-    /// <summary>Pause after a dial that was refused because the two nodes' settings differ.</summary>
+    /// <summary>Gets the delay after a dial that was rejected because the two nodes' settings differ.</summary>
     public int RefusedRetryMs { get; init; } = 2_000;
 
-    /// <summary>How long what is queued may take to leave when a connection is closed in order.</summary>
+    /// <summary>Gets the time allowed for sending queued data when a connection is closed gracefully.</summary>
     public int CloseTimeoutMs { get; init; } = 1_000;
 
-    /// <summary>A transfer connection on which nothing moves for so long is closed.</summary>
+    /// <summary>Gets the idle time after which a transfer connection is closed.</summary>
     public int TransferIdleMs { get; init; } = 10_000;
 
-    /// <summary>Bound on what waits in the bulk lane of one connection.</summary>
+    /// <summary>Gets the maximum number of bytes queued in the bulk lane of one connection.</summary>
     public long MaxBulkBytes { get; init; } = 32 * 1024 * 1024;
 
-    /// <summary>Bound on what waits in the urgent lane of one connection.</summary>
+    /// <summary>Gets the maximum number of bytes queued in the urgent lane of one connection.</summary>
     public long MaxUrgentBytes { get; init; } = 4 * 1024 * 1024;
 
     /// <summary>
-    /// Where an exception goes that is a bug (of this room or of a handler). By default it is thrown on a pool thread, which
-    /// ends the process.
+    /// Gets the callback for exceptions that indicate a bug in the transport or in a handler. By default, the exception is thrown
+    /// on a thread pool thread, which terminates the process.
     /// </summary>
     public Action<Exception> OnBug { get; init; } =
         static exception => ThreadPool.QueueUserWorkItem(static bug => throw new InvariantViolationException("The peer network failed.", bug), exception, preferLocal: false);

@@ -8,16 +8,18 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>A message that <see cref="ControlMessageCodec"/> carries.</summary>
+/// <summary>A message that <see cref="ControlMessageCodec"/> can encode.</summary>
 internal interface IControlMessage
 {
-    /// <summary>Whether the fields, all there and of the right types, are within their bounds.</summary>
+    /// <summary>
+    /// Returns whether the field values are within their bounds. The codec has already checked their presence and types.
+    /// </summary>
     bool IsPossible();
 }
 
 /// <summary>
-/// Messages that open and close connections, and those of transfers, as MessagePack arrays of their keyed properties. Later versions append
-/// fields, which earlier ones skip.
+/// Encodes the messages that open and close connections, and transfer messages, as MessagePack arrays of their keyed properties.
+/// Later versions may append fields, which earlier versions skip.
 /// </summary>
 internal static class ControlMessageCodec
 {
@@ -42,7 +44,10 @@ internal static class ControlMessageCodec
     public static void Encode<T>(T message, IBufferWriter<byte> output)
         where T : IControlMessage => MessagePackSerializer.Serialize(output, message, s_options);
 
-    /// <summary>False for anything but one array that begins with all fields of the message, of the right types and within their bounds.</summary>
+    /// <summary>
+    /// Decodes a message. Returns false unless the input is exactly one array that starts with all of the message's fields, with
+    /// the right types and within their bounds.
+    /// </summary>
     public static bool TryDecode<T>(ReadOnlyMemory<byte> bytes, [NotNullWhen(true)] out T? message)
         where T : class, IControlMessage
     {
@@ -73,7 +78,7 @@ internal static class ControlMessageCodec
             read(options.Resolver.GetFormatterWithVerify<TWire>().Deserialize(ref reader, options));
     }
 
-    /// <summary>Text from peers may end in a log: bounded, valid UTF-8 and without control characters.</summary>
+    /// <summary>Strings from peers may be logged, so they must be bounded, valid UTF-8, and free of control characters.</summary>
     private sealed class TextFormatter : IMessagePackFormatter<string>
     {
         public void Serialize(ref MessagePackWriter writer, string value, MessagePackSerializerOptions options) => writer.Write(value);
@@ -86,7 +91,7 @@ internal static class ControlMessageCodec
                 if (!text.Any(char.IsControl)) return text;
             }
 
-            throw new MessagePackSerializationException("text that a log cannot take");
+            throw new MessagePackSerializationException("the string is too long or contains control characters");
         }
     }
 }

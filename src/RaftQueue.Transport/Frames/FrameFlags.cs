@@ -1,6 +1,6 @@
 namespace RaftQueue.Transport;
 
-/// <summary>Fragmenting and lanes. A message that fits one frame has neither fragment bit.</summary>
+/// <summary>The fragmentation and lane flags of a frame. A message that fits in one frame has neither fragment bit set.</summary>
 [Flags]
 public enum FrameFlags : byte
 {
@@ -9,9 +9,9 @@ public enum FrameFlags : byte
     /// <summary>More fragments of this message follow in this lane.</summary>
     MoreFollows = 1,
 
-    /// <summary>Not the first fragment of its message.</summary>
+    /// <summary>This is not the first fragment of its message.</summary>
     Continues = 2,
 
-    /// <summary>Sent in the urgent lane, which overtakes the bulk lane between frames.</summary>
+    /// <summary>The frame is sent in the urgent lane, which overtakes the bulk lane at frame boundaries.</summary>
     Urgent = 4,
 }

@@ -4,38 +4,38 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// What every frame starts with, little endian, <see cref="Size"/> bytes: magic and format u16, kind u8, flags u8, shard u16,
-/// reserved u16 (zero), payload length u32, sender incarnation u64, target incarnation u64, CRC32C u32 (of the 28 bytes before
-/// it and of the payload).
+/// The header of every frame. It is <see cref="Size"/> bytes, little-endian: magic and format u16, kind u8, flags u8, shard u16,
+/// reserved u16 (zero), payload length u32, sender incarnation u64, target incarnation u64, and a CRC32C u32 of the preceding 28
+/// bytes and the payload.
 /// </summary>
 public readonly record struct FrameHeader(
     FrameKind Kind, FrameFlags Flags, ShardId Shard, int Length, Incarnation Sender, Incarnation Target)
 {
-    /// <summary>Bytes of the header.</summary>
+    /// <summary>The size of the header in bytes.</summary>
     public const int Size = 32;
 
-    /// <summary>No frame is longer, header included.</summary>
+    /// <summary>The maximum size of a frame, including the header.</summary>
     public const int MaxFrameBytes = 256 * 1024;
 
-    /// <summary>No payload of one frame is longer.</summary>
+    /// <summary>The maximum size of one frame's payload.</summary>
     public const int MaxPayloadBytes = MaxFrameBytes - Size;
 
-    /// <summary>No payload is longer before the handshake is complete.</summary>
+    /// <summary>The maximum payload size until the handshake is complete.</summary>
     public const int MaxPayloadBytesBeforeHandshake = 4 * 1024;
 
-    /// <summary>No message, joined from its fragments, is longer: one entry of the largest size and what goes with it.</summary>
+    /// <summary>The maximum size of a reassembled message: one entry of the maximum size plus its envelope.</summary>
     public const int MaxMessageBytes = EntryHeader.MaxEntryBytes + (64 * 1024);
 
-    private const ushort Magic = 0x5172; // "rQ"; another format gets another number
+    private const ushort Magic = 0x5172; // "rQ"; a new format must use a new value
     private const int CrcOffset = 28;
 
     /// <summary>
-    /// Writes this header in front of <paramref name="frame"/>, whose payload of <see cref="Length"/> bytes already stands
-    /// behind the first <see cref="Size"/> bytes, checksum included.
+    /// Writes this header and its checksum to the start of <paramref name="frame"/>. The payload of <see cref="Length"/> bytes
+    /// must already follow the first <see cref="Size"/> bytes.
     /// </summary>
     public void Seal(Span<byte> frame)
     {
-        Invariant.That(frame.Length == Size + Length && Length <= MaxPayloadBytes, "a frame's length field tells its size");
+        Invariant.That(frame.Length == Size + Length && Length <= MaxPayloadBytes, "a frame's length field matches its size");
         BinaryPrimitives.WriteUInt16LittleEndian(frame, Magic);
         frame[2] = (byte)Kind;
         frame[3] = (byte)Flags;
@@ -48,8 +48,8 @@ public readonly record struct FrameHeader(
     }
 
     /// <summary>
-    /// Reads the header in front of <paramref name="data"/> without looking at the checksum. False for too few bytes and for
-    /// what no header can be; a length up to <see cref="MaxPayloadBytes"/> passes.
+    /// Parses the header at the start of <paramref name="data"/> without verifying the checksum. Returns false if there are too
+    /// few bytes or a field is invalid. Any length up to <see cref="MaxPayloadBytes"/> is accepted.
     /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> data, out FrameHeader header)
     {
@@ -70,7 +70,9 @@ public readonly record struct FrameHeader(
         return true;
     }
 
-    /// <summary>Whether the checksum in <paramref name="header"/> is that of the header and <paramref name="payload"/>.</summary>
+    /// <summary>
+    /// Returns whether the checksum in <paramref name="header"/> matches the header and <paramref name="payload"/>.
+    /// </summary>
     public static bool ChecksumHolds(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload) =>
         BinaryPrimitives.ReadUInt32LittleEndian(header[CrcOffset..]) == Checksum(header, payload);
 

@@ -1,44 +1,46 @@
 namespace RaftQueue.Transport;
 
-/// <summary>What a frame carries. The numbers are the wire's.</summary>
+/// <summary>The type of a frame's content. The numeric values are part of the wire format.</summary>
 public enum FrameKind : byte
 {
-    /// <summary>First frame of whoever dialled: its <see cref="Handshake"/>.</summary>
+    /// <summary>The dialer's first frame, which carries its <see cref="Handshake"/>.</summary>
     Hello = 1,
 
-    /// <summary>The answer to Hello: the listener's <see cref="Handshake"/>, also when it refuses.</summary>
+    /// <summary>
+    /// The response to Hello. It carries the listener's <see cref="Handshake"/>, even if the listener rejects the connection.
+    /// </summary>
     HelloReply,
 
-    /// <summary>Asks for a <see cref="Transport.BootstrapAnswer"/>; no payload.</summary>
+    /// <summary>Requests a <see cref="Transport.BootstrapAnswer"/>. It has no payload.</summary>
     BootstrapAsk,
 
     /// <summary>A <see cref="Transport.BootstrapAnswer"/>.</summary>
     BootstrapAnswer,
 
-    /// <summary>Asks whether the process at the other end is there; no payload.</summary>
+    /// <summary>Checks whether the remote process is alive. It has no payload.</summary>
     Ping,
 
-    /// <summary>The answer to Ping; no payload.</summary>
+    /// <summary>The response to Ping. It has no payload.</summary>
     Pong,
 
-    /// <summary>Consensus messages as <see cref="MessageCodec"/> writes them.</summary>
+    /// <summary>Consensus messages encoded by <see cref="MessageCodec"/>.</summary>
     Raft = 10,
 
-    /// <summary>The runtime's own payloads, opaque here.</summary>
+    /// <summary>A runtime payload, which is opaque to the transport.</summary>
     Forward = 20,
 
-    /// <summary>On a transfer connection: opens the newest checkpoint of a shard.</summary>
+    /// <summary>Opens the newest checkpoint of a shard. Transfer connections only.</summary>
     TransferRequest = 30,
 
-    /// <summary>On a transfer connection: the answer to a request.</summary>
+    /// <summary>The response to a transfer request. Transfer connections only.</summary>
     TransferHead = 31,
 
-    /// <summary>On a transfer connection: asks for pages of the open checkpoint.</summary>
+    /// <summary>Requests pages of the open checkpoint. Transfer connections only.</summary>
     PageQuestion = 32,
 
-    /// <summary>On a transfer connection: the pages.</summary>
+    /// <summary>Carries the requested pages. Transfer connections only.</summary>
     PageAnswer = 33,
 
-    /// <summary>The last frame: the sender closes on purpose and says why.</summary>
+    /// <summary>The last frame before a deliberate close. It carries the reason.</summary>
     Goodbye = 40,
 }

@@ -4,9 +4,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// Cuts a stream of bytes into frames without doing the reading: the owner fills <see cref="NextBuffer"/>, says how much with
-/// <see cref="Advance"/> and takes frames with <see cref="Take"/> until it wants more. Holds at most one small buffer and one
-/// payload. Large payloads are read straight into their own array. Once damaged it stays damaged. Not thread-safe.
+/// Splits a byte stream into frames without doing any I/O. The owner fills <see cref="NextBuffer"/>, reports the byte count with
+/// <see cref="Advance"/>, and calls <see cref="Take"/> until more data is needed. The parser holds at most one small buffer and
+/// one payload, and large payloads are read directly into their own array. It never recovers from corrupt input. Not thread-safe.
 /// </summary>
 public sealed class FrameParser : IDisposable
 {
@@ -21,26 +21,30 @@ public sealed class FrameParser : IDisposable
     private byte[]? _spare;
     private int _filled;
 
-    /// <summary>What <see cref="Take"/> found.</summary>
+    /// <summary>The result of <see cref="Take"/>.</summary>
     public enum Found
     {
-        /// <summary>A whole frame with the right checksum.</summary>
+        /// <summary>A complete frame with a valid checksum.</summary>
         Frame,
 
-        /// <summary>The start of one, or nothing.</summary>
+        /// <summary>No complete frame is available yet.</summary>
         NeedsMore,
 
-        /// <summary>Bytes that are no frame: see <see cref="Damage"/>. Nothing that follows can be trusted.</summary>
+        /// <summary>
+        /// The bytes are not a valid frame; see <see cref="Damage"/>. The rest of the stream cannot be trusted.
+        /// </summary>
         Damaged,
     }
 
-    /// <summary>Why the stream is damaged, for a log line; null while it is not.</summary>
+    /// <summary>Gets a description of the corruption for logging, or null if the stream is valid so far.</summary>
     public string? Damage { get; private set; }
 
-    /// <summary>From now on payloads up to <see cref="FrameHeader.MaxPayloadBytes"/> are taken.</summary>
+    /// <summary>Raises the payload limit to <see cref="FrameHeader.MaxPayloadBytes"/>.</summary>
     public void HandshakeIsComplete() => _maxPayload = FrameHeader.MaxPayloadBytes;
 
-    /// <summary>Where the next bytes of the stream go; never empty after <see cref="Take"/> wanted more.</summary>
+    /// <summary>
+    /// Returns the buffer for the next bytes of the stream. It is never empty after <see cref="Take"/> has requested more data.
+    /// </summary>
     public Memory<byte> NextBuffer()
     {
         if (_payload is not null) return _payload.AsMemory(_filled);
@@ -54,15 +58,15 @@ public sealed class FrameParser : IDisposable
         return _buffer.AsMemory(_end);
     }
 
-    /// <summary><paramref name="count"/> bytes were put into <see cref="NextBuffer"/>.</summary>
+    /// <summary>Reports that <paramref name="count"/> bytes were written to <see cref="NextBuffer"/>.</summary>
     public void Advance(int count)
     {
         if (_payload is not null) _filled += count;
         else _end += count;
-        Invariant.That(_end <= _buffer.Length && (_payload is null || _filled <= _payload.Length), "no more is read than there is room for");
+        Invariant.That(_end <= _buffer.Length && (_payload is null || _filled <= _payload.Length), "a read does not exceed the buffer");
     }
 
-    /// <summary>Takes the next frame. <paramref name="payload"/> is an array that the caller owns.</summary>
+    /// <summary>Takes the next frame. The caller owns the <paramref name="payload"/> array.</summary>
     public Found Take(out FrameHeader header, out byte[] payload)
     {
         header = default;
@@ -72,7 +76,7 @@ public sealed class FrameParser : IDisposable
         if (_filled < _payload!.Length) return Found.NeedsMore;
         if (!FrameHeader.ChecksumHolds(_headerBytes, _payload))
         {
-            Damage = "a frame's checksum does not hold";
+            Damage = "frame checksum mismatch";
             return Found.Damaged;
         }
 
@@ -82,10 +86,13 @@ public sealed class FrameParser : IDisposable
         return Found.Frame;
     }
 
-    /// <summary>A payload that nobody keeps: the next frame goes there if it is as long, as those of a long message are.</summary>
+    /// <summary>
+    /// Returns a payload array that is no longer referenced. The next frame reuses it if it has the same length, as the fragments
+    /// of a long message do.
+    /// </summary>
     public void TakeBack(byte[] payload) => _spare = payload;
 
-    /// <summary>Gives the buffer back. Idempotent.</summary>
+    /// <summary>Returns the buffer to the pool. Idempotent.</summary>
     public void Dispose()
     {
         byte[] buffer = _buffer;
@@ -101,13 +108,13 @@ public sealed class FrameParser : IDisposable
         if (bytes.Length < FrameHeader.Size) return false;
         if (!FrameHeader.TryRead(bytes, out _header))
         {
-            Damage = "bytes that are no frame";
+            Damage = "invalid frame header";
             return false;
         }
 
         if (_header.Length > _maxPayload)
         {
-            Damage = $"a frame of {_header.Length} bytes where {_maxPayload} are allowed";
+            Damage = $"a frame of {_header.Length} bytes exceeds the limit of {_maxPayload}";
             return false;
         }
 

@@ -1,18 +1,18 @@
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// A message that is longer than a frame and whose bytes nobody changes: it is cut into fragments only when they are sent, so that it is
-/// not in memory a second time for every peer. <paramref name="start"/> is the length prefix (see <see cref="MessageJoiner"/>) and the
-/// message's first bytes, <paramref name="rest"/> all others. Not thread-safe.
+/// An immutable message that is longer than a frame. It is split into fragments only as they are sent, so that it is not copied
+/// in memory for every peer. <paramref name="start"/> holds the length prefix (see <see cref="MessageJoiner"/>) and the first
+/// bytes of the message, and <paramref name="rest"/> holds the remainder. Not thread-safe.
 /// </summary>
 internal sealed class LongMessage(FrameHeader header, byte[] start, ReadOnlyMemory<byte> rest)
 {
     private int _cut;
 
-    /// <summary>There are no more fragments.</summary>
+    /// <summary>Gets whether all fragments have been written.</summary>
     public bool IsAllCut => _cut == start.Length + rest.Length;
 
-    /// <summary>Puts the next fragment into <paramref name="chunk"/>, which is empty.</summary>
+    /// <summary>Writes the next fragment into <paramref name="chunk"/>, which must be empty.</summary>
     public void CutInto(SendChunk chunk)
     {
         int size = Math.Min(start.Length + rest.Length - _cut, FrameHeader.MaxPayloadBytes);

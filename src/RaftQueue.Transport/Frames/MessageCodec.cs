@@ -5,15 +5,17 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>
-/// Consensus messages as the payload of one frame, little endian: format u16, count u16, then each message in
-/// <see cref="FixedBytes"/> bytes followed by its entries as they stand on disk (an entry tells its own length):
-/// kind u8, flags u8 (1 reject, 2 force, 4 unfit), shard u16, from i32, to i32, entry count i32, term, index, log term, commit, hint index
-/// (of a HeartbeatReply 1 + <see cref="Message.ApplyStuckMs"/>, 0 not said), hint term i64, context u64, wall clock i64. <see cref="Message.FromIncarnation"/> is not sent: frames carry it.
-/// </summary>
+/// <summary>Encodes consensus messages as the payload of a frame.</summary>
+/// <remarks>
+/// The layout is little-endian: format u16, count u16, and then each message as <see cref="FixedBytes"/> bytes followed by its
+/// entries in their on-disk format, which includes their length. The fixed part is: kind u8, flags u8 (1 reject, 2 force, 4
+/// unfit), shard u16, from i32, to i32, entry count i32, then term, index, log term, commit, hint index and hint term as i64,
+/// context u64, and wall clock i64. In a HeartbeatReply, the hint index holds 1 + <see cref="Message.ApplyStuckMs"/>, or 0 if
+/// that is not reported. <see cref="Message.FromIncarnation"/> is not encoded, because the frame header carries it.
+/// </remarks>
 public static class MessageCodec
 {
-    /// <summary>Messages in one payload at most.</summary>
+    /// <summary>The maximum number of messages in one payload.</summary>
     public const int MaxMessages = ushort.MaxValue;
 
     private const ushort Format = 1;
@@ -23,7 +25,9 @@ public static class MessageCodec
     private const byte ForceFlag = 2;
     private const byte UnfitFlag = 4;
 
-    /// <summary>Bytes that <paramref name="message"/> takes in a payload; the payload itself takes a few more.</summary>
+    /// <summary>
+    /// Returns the encoded size of <paramref name="message"/>, excluding the few bytes of the payload's prefix.
+    /// </summary>
     public static long EncodedBytes(Message message)
     {
         long bytes = FixedBytes;
@@ -31,10 +35,13 @@ public static class MessageCodec
         return bytes;
     }
 
-    /// <summary>Appends the payload to <paramref name="output"/>. A payload that is to be sent must fit <see cref="FrameHeader.MaxMessageBytes"/>.</summary>
+    /// <summary>
+    /// Appends the encoded payload to <paramref name="output"/>. To be sent, a payload must not exceed
+    /// <see cref="FrameHeader.MaxMessageBytes"/>.
+    /// </summary>
     public static void Encode(IReadOnlyList<Message> messages, PooledBuffer output)
     {
-        Invariant.That(messages.Count <= MaxMessages, "messages are sent in bounded groups");
+        Invariant.That(messages.Count <= MaxMessages, "the number of messages in a payload is within the limit");
         WritePrefix(messages.Count, output);
         for (int i = 0; i < messages.Count; i++)
         {
@@ -45,20 +52,21 @@ public static class MessageCodec
     }
 
     /// <summary>
-    /// Appends the payload of this one message without the bytes of its one entry, which go behind it: where they are long they need not be
-    /// copied.
+    /// Appends the payload of a single message, without the bytes of its single entry. The caller sends those after it, which
+    /// avoids copying a large entry.
     /// </summary>
     public static void EncodeStart(Message message, PooledBuffer output)
     {
-        Invariant.That(message.Entries.Count == 1, "one entry goes behind the start");
+        Invariant.That(message.Entries.Count == 1, "a message encoded without its entry has exactly one entry");
         WritePrefix(1, output);
         WriteFixed(message, output);
     }
 
     /// <summary>
-    /// Appends the messages to <paramref name="into"/>. Entries are slices of <paramref name="payload"/>, which must not be changed
-    /// afterwards and stays in memory as long as one of them. False, with nothing appended, for anything but such a payload:
-    /// every entry's checksum and frames are checked, and that entries only stand in an Append, behind its Index, without a gap.
+    /// Decodes the messages and appends them to <paramref name="into"/>. Entries are slices of <paramref name="payload"/>, which
+    /// must not be modified afterwards and stays in memory as long as any of them does. Returns false and appends nothing if the
+    /// payload is invalid. Every entry's checksum and frames are verified, and entries may appear only in an Append, contiguously
+    /// after its Index.
     /// </summary>
     public static bool TryDecode(ReadOnlyMemory<byte> payload, List<Message> into)
     {

@@ -4,17 +4,16 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// Joins the fragments of one lane of one connection. The first fragment of several starts with the whole message's length
-/// (u32, little endian), so that the array is made once; it is at most <see cref="FrameHeader.MaxMessageBytes"/> long.
-/// Not thread-safe.
+/// Reassembles the fragments of one lane of one connection. The first fragment starts with the total message length (u32,
+/// little-endian, at most <see cref="FrameHeader.MaxMessageBytes"/>), so that the array is allocated only once. Not thread-safe.
 /// </summary>
 public sealed class MessageJoiner
 {
-    /// <summary>Bytes in front of the first of several fragments.</summary>
+    /// <summary>The size of the length prefix in the first fragment.</summary>
     public const int LengthPrefix = sizeof(uint);
 
     /// <summary>
-    /// Bytes in the array in front of a message that was joined: a long command that comes with one becomes an entry of the log where it stands.
+    /// The space left in the array before a reassembled message, so that a large command can be turned into a log entry in place.
     /// </summary>
     public const int RoomInFront = EntryHeader.Size;
 
@@ -24,8 +23,9 @@ public sealed class MessageJoiner
     private ShardId _shard;
 
     /// <summary>
-    /// Takes one frame. False when the fragments do not belong together: the connection is to be closed.
-    /// <paramref name="message"/> is null while fragments are missing; it is <paramref name="payload"/> itself where <see cref="IsWhole"/>.
+    /// Adds one frame. Returns false if the fragments are inconsistent, in which case the connection must be closed.
+    /// <paramref name="message"/> is null while fragments are missing, and is <paramref name="payload"/> itself if
+    /// <see cref="IsWhole"/> is true.
     /// </summary>
     public bool TryAdd(in FrameHeader header, byte[] payload, out ReadOnlyMemory<byte>? message)
     {
@@ -38,7 +38,7 @@ public sealed class MessageJoiner
         return true;
     }
 
-    /// <summary>Whether the frame is a message, and not a fragment of one.</summary>
+    /// <summary>Returns whether the frame is a complete message rather than a fragment.</summary>
     public static bool IsWhole(in FrameHeader header) => (header.Flags & (FrameFlags.MoreFollows | FrameFlags.Continues)) == FrameFlags.None;
 
     private bool TryStart(in FrameHeader header, byte[] payload)

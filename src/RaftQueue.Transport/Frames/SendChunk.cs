@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace RaftQueue.Transport;
 
-/// <summary>Whole frames one behind the other, as many as fit the size of the largest frame: what one send takes.</summary>
+/// <summary>The unit of one send: consecutive complete frames, up to the maximum size of a frame in total.</summary>
 internal sealed class SendChunk
 {
     private byte[] _array = ArrayPool<byte>.Shared.Rent(FrameHeader.MaxFrameBytes);

@@ -1,22 +1,25 @@
 namespace RaftQueue.Transport;
 
-/// <summary>What waits in one lane of a <see cref="SendQueue"/>, which locks for it: chunks of frames, and long messages that are not cut yet.</summary>
+/// <summary>
+/// The queued data in one lane of a <see cref="SendQueue"/>: chunks of frames, and long messages that are not yet fragmented.
+/// Guarded by the queue's lock.
+/// </summary>
 internal sealed class SendLane(long maxBytes)
 {
     private readonly Queue<(SendChunk? Chunk, LongMessage? Message)> _waiting = new();
 
-    /// <summary>Bound on <see cref="Bytes"/>.</summary>
+    /// <summary>Gets the limit for <see cref="Bytes"/>.</summary>
     public long MaxBytes { get; } = maxBytes;
 
-    /// <summary>Of frames that were added and not yet sent.</summary>
+    /// <summary>Gets or sets the size of the frames that have been added but not yet sent.</summary>
     public long Bytes { get; set; }
 
     public bool IsEmpty => _waiting.Count == 0;
 
-    /// <summary>The last chunk, where nothing waits behind it: it may still have room.</summary>
+    /// <summary>Gets the last chunk, which may still have space, or null if the lane does not end with a chunk.</summary>
     public SendChunk? Tail { get; private set; }
 
-    /// <summary>A chunk that is going to be filled; <see cref="Bytes"/> is the caller's to count.</summary>
+    /// <summary>Adds a chunk that the caller will fill. The caller must update <see cref="Bytes"/>.</summary>
     public void Add(SendChunk chunk)
     {
         _waiting.Enqueue((chunk, null));
@@ -30,7 +33,7 @@ internal sealed class SendLane(long maxBytes)
         Bytes += framedBytes;
     }
 
-    /// <summary>The next chunk; null when a long message is next.</summary>
+    /// <summary>Dequeues the next chunk, or returns null if a long message is next.</summary>
     public SendChunk? TakeChunk()
     {
         if (_waiting.Peek().Chunk is not { } chunk) return null;
@@ -39,7 +42,7 @@ internal sealed class SendLane(long maxBytes)
         return chunk;
     }
 
-    /// <summary>Fills <paramref name="chunk"/> with the next fragment of the long message that is next, and returns it.</summary>
+    /// <summary>Fills <paramref name="chunk"/> with the next fragment of the long message at the front, and returns it.</summary>
     public SendChunk CutChunk(SendChunk chunk)
     {
         LongMessage message = _waiting.Peek().Message!;
@@ -48,7 +51,7 @@ internal sealed class SendLane(long maxBytes)
         return chunk;
     }
 
-    /// <summary>Drops all that waits.</summary>
+    /// <summary>Drops all queued data.</summary>
     public void Empty()
     {
         foreach ((SendChunk? chunk, _) in _waiting) chunk?.Release();

@@ -4,9 +4,10 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// What waits to be sent on one connection, in two lanes, encoded as frames but for the rest of a long message: adding copies a payload once, and one
-/// send takes all frames that wait in a lane, up to 256 KiB. The urgent lane goes first, so that an urgent message waits for
-/// one chunk of bulk at most. Bounded in bytes; any number of threads add and take, one at a time sends what it took.
+/// The outgoing queue of one connection, with two lanes and a limit in bytes. Messages are stored as encoded frames, except for
+/// the remainder of a long message. Adding copies a payload once, and one send takes all queued frames of a lane, up to 256 KiB.
+/// The urgent lane has priority, so an urgent message waits for at most one bulk chunk. Any thread may add and take, but only one
+/// sends at a time.
 /// </summary>
 public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposable
 {
@@ -22,7 +23,7 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
     private bool _closed;
     private bool _disposed;
 
-    /// <summary>Bytes of frames that were added and not yet sent.</summary>
+    /// <summary>Gets the size of the frames that have been added but not yet sent.</summary>
     public long QueuedBytes
     {
         get
@@ -31,7 +32,7 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
         }
     }
 
-    /// <summary>Nothing waits and nobody is sending.</summary>
+    /// <summary>Gets whether the queue is empty and no send is in progress.</summary>
     public bool IsIdle
     {
         get
@@ -43,9 +44,9 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
     private bool HasMore => _taken is not null || !_urgent.IsEmpty || !_bulk.IsEmpty;
 
     /// <summary>
-    /// Adds a message, as several fragments if it is longer than a frame: a copy of <paramref name="payload"/> and behind it
-    /// <paramref name="rest"/>, which is kept and must not be changed any more. False when both are longer than
-    /// <see cref="FrameHeader.MaxMessageBytes"/>, when the lane is full and after <see cref="Close"/>.
+    /// Adds a message, fragmenting it if it exceeds one frame. The message is a copy of <paramref name="payload"/> followed by
+    /// <paramref name="rest"/>, which is retained and must not be modified afterwards. Returns false if the total exceeds
+    /// <see cref="FrameHeader.MaxMessageBytes"/>, if the lane is full, or after <see cref="Close"/>.
     /// </summary>
     public bool TryAdd(
         FrameKind kind,
@@ -62,7 +63,7 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
         lock (_lock)
         {
             SendLane lane = urgent ? _urgent : _bulk;
-            // The last word is always taken: it is small and there is one.
+            // Goodbye is accepted even if the lane is full, because it is small and is sent only once.
             bool full = lane.Bytes + FramedBytes(length) > lane.MaxBytes && kind != FrameKind.Goodbye;
             if (_closed || full) return false;
             if (length <= FrameHeader.MaxPayloadBytes)
@@ -81,8 +82,8 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
     }
 
     /// <summary>
-    /// The next bytes to send, urgent ones first; empty when nothing waits, and while somebody else sends. They stay valid until
-    /// <see cref="Sent(int)"/>, which whoever got some must call.
+    /// Returns the next bytes to send, urgent ones first. The result is empty if nothing is queued or another thread is sending.
+    /// A caller that receives bytes must call <see cref="Sent(int)"/>, and the bytes are valid until then.
     /// </summary>
     public ReadOnlyMemory<byte> Take()
     {
@@ -103,12 +104,15 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
         }
     }
 
-    /// <summary>The first <paramref name="bytes"/> of what <see cref="Take"/> gave are sent, the rest is the next to go. True when more waits.</summary>
+    /// <summary>
+    /// Reports that the first <paramref name="bytes"/> bytes returned by <see cref="Take"/> were sent. The remainder is sent
+    /// next. Returns true if more data is queued.
+    /// </summary>
     public bool Sent(int bytes)
     {
         lock (_lock)
         {
-            Invariant.That(_sending && _taken is not null && _takenFrom is not null, "only what was taken is sent");
+            Invariant.That(_sending && _taken is not null && _takenFrom is not null, "only data that was taken is reported as sent");
             _sending = false;
             _takenSent += bytes;
             Invariant.That(_takenSent <= _taken.Length, "no more is sent than was taken");
@@ -124,13 +128,13 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
         }
     }
 
-    /// <summary>Nothing more is added; what waits can still be taken.</summary>
+    /// <summary>Rejects further messages. Queued data can still be taken.</summary>
     public void Close()
     {
         lock (_lock) _closed = true;
     }
 
-    /// <summary>Drops what waits; what is being sent stays valid until that is over.</summary>
+    /// <summary>Drops the queued data. Bytes that are being sent stay valid until that send completes.</summary>
     public void Dispose()
     {
         lock (_lock)

@@ -7,8 +7,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// What a node says about its first start (DESIGN 3, bootstrap): only when all configured members answer blank, with the same
-/// ClusterId, Shards and members, may a node vote without a log.
+/// A node's report on its first start (DESIGN 3, bootstrap). A node without a log may vote only if all configured members report
+/// that they are blank, with the same ClusterId, Shards and members.
 /// </summary>
 [MessagePackObject]
 public sealed record BootstrapAnswer : IControlMessage
@@ -19,37 +19,39 @@ public sealed record BootstrapAnswer : IControlMessage
     [Key(1)]
     public required string ClusterId { get; init; }
 
-    /// <summary>1 to 65,536.</summary>
+    /// <summary>Gets the number of shards, from 1 to 65,536.</summary>
     [Key(2)]
     public required int Shards { get; init; }
 
-    /// <summary>What <see cref="DigestOf"/> makes of the configured members; equal when they are.</summary>
+    /// <summary>
+    /// Gets the digest of the configured members, as computed by <see cref="DigestOf"/>. Equal member lists have equal digests.
+    /// </summary>
     [Key(3)]
     public required ulong MembersDigest { get; init; }
 
-    /// <summary>For each shard whether nothing was ever stored; <see cref="Shards"/> long.</summary>
+    /// <summary>Gets, for each of the <see cref="Shards"/> shards, whether it has never stored anything.</summary>
     [Key(4)]
     public required IReadOnlyList<bool> BlankShards { get; init; }
 
     /// <summary>
-    /// Of each blank shard the root hash of the state that it begins with, which comes from a backup, and 0 for an empty one; <see cref="Shards"/> long,
-    /// or empty when there is no such state.
+    /// Gets, for each of the <see cref="Shards"/> shards, the root hash of the backup state that a blank shard starts from, or 0
+    /// for an empty state. The list is empty if no shard starts from a backup.
     /// </summary>
     [Key(5)]
     public IReadOnlyList<ulong> States { get; init; } = [];
 
-    /// <summary>Nothing was ever stored in any shard.</summary>
+    /// <summary>Gets whether no shard has ever stored anything.</summary>
     [IgnoreMember]
     public bool IsBlank => BlankShards.All(blank => blank);
 
-    /// <summary>A digest of ids and addresses that does not depend on their order.</summary>
+    /// <summary>Returns an order-independent digest of the members' ids and addresses.</summary>
     public static ulong DigestOf(IEnumerable<PeerAddress> members)
     {
         string text = string.Join('\n', members.OrderBy(member => member.Id).Select(member => $"{member.Id}={member.Address}"));
         return System.Buffers.Binary.BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
     }
 
-    /// <summary>False for anything but an answer within its bounds.</summary>
+    /// <summary>Decodes a response. Returns false if it is malformed or out of bounds.</summary>
     public static bool TryDecode(ReadOnlyMemory<byte> bytes, [NotNullWhen(true)] out BootstrapAnswer? answer) =>
         ControlMessageCodec.TryDecode(bytes, out answer);
 

@@ -4,21 +4,23 @@ using System.Text;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// What the nodes of a cluster know and nobody else does. It is never sent: a node proves that it knows it by an HMAC-SHA256 over what was said before.
+/// The secret shared by the nodes of a cluster. It is never sent. A node proves that it knows the secret with an HMAC-SHA256 over
+/// the preceding exchange.
 /// </summary>
-/// <param name="secret">Any text that cannot be guessed.</param>
-/// <param name="previous">Another one that counts as well, while the secret is changed node by node; null for none.</param>
+/// <param name="secret">Any string that cannot be guessed.</param>
+/// <param name="previous">A second secret that is also accepted during a rolling rotation, or null.</param>
 public sealed class ClusterSecret(string secret, string? previous = null)
 {
-    /// <summary>A proof has two parts: by the secret, and by the previous one.</summary>
+    /// <summary>The size of a proof, which has one HMAC for the current secret and one for the previous secret.</summary>
     internal const int ProofBytes = 2 * HMACSHA256.HashSizeInBytes;
 
     private readonly byte[][] _keys = [Encoding.UTF8.GetBytes(secret), Encoding.UTF8.GetBytes(previous ?? secret)];
 
-    /// <param name="statement">What is proved: it differs for each connection and for its two ends.</param>
+    /// <summary>Returns a proof for a statement.</summary>
+    /// <param name="statement">The data to authenticate. It differs for each connection and for each of its two ends.</param>
     internal byte[] Prove(ReadOnlySpan<byte> statement) => [.. HMACSHA256.HashData(_keys[0], statement), .. HMACSHA256.HashData(_keys[1], statement)];
 
-    /// <summary>Whether the two nodes have a secret in common.</summary>
+    /// <summary>Returns whether the proof was made with a secret that this node accepts.</summary>
     internal bool IsProved(ReadOnlySpan<byte> statement, ReadOnlySpan<byte> proof)
     {
         bool isProved = false;

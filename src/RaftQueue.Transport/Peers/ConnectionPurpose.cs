@@ -1,11 +1,11 @@
 namespace RaftQueue.Transport;
 
-/// <summary>What a connection is for.</summary>
+/// <summary>The purpose of a connection.</summary>
 internal enum ConnectionPurpose : byte
 {
-    /// <summary>Messages between two nodes: one connection a pair.</summary>
+    /// <summary>Carries messages between two nodes. There is one such connection per pair.</summary>
     Peer = 0,
 
-    /// <summary>One checkpoint: any number, short-lived.</summary>
+    /// <summary>Transfers one checkpoint. These connections are short-lived, and there may be any number.</summary>
     Transfer = 1,
 }

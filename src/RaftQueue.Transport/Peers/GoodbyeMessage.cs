@@ -2,27 +2,27 @@ using MessagePack;
 
 namespace RaftQueue.Transport;
 
-/// <summary>The payload of Goodbye.</summary>
+/// <summary>The payload of a Goodbye frame.</summary>
 [MessagePackObject]
 internal sealed record GoodbyeMessage([property: Key(0)] GoodbyeMessage.Cause Why, [property: Key(1)] string Reason) : IControlMessage
 {
     public enum Cause : byte
     {
-        /// <summary>The node stops or no longer counts the other as a member.</summary>
+        /// <summary>The node is stopping, or no longer considers the other node a member.</summary>
         Closing = 0,
 
-        /// <summary>The other side may not connect; <see cref="Reason"/> says why.</summary>
+        /// <summary>The other side is not allowed to connect. <see cref="Reason"/> explains why.</summary>
         Refused = 1,
 
-        /// <summary>There is a connection between the two already.</summary>
+        /// <summary>The two nodes already have a connection.</summary>
         Duplicate = 2,
 
-        /// <summary>Another process runs as the caller's node; <see cref="Reason"/> says where.</summary>
+        /// <summary>Another process is already running as the dialer's node. <see cref="Reason"/> gives its address.</summary>
         RunsAlready = 3,
     }
 
-    /// <summary>With a reason for a log line of the other side.</summary>
-    public static GoodbyeMessage Closing { get; } = new(Cause.Closing, "the other side closes");
+    /// <summary>Gets the message for a graceful close, with a reason for the other side's log.</summary>
+    public static GoodbyeMessage Closing { get; } = new(Cause.Closing, "the peer is closing the connection");
 
     public bool IsPossible() => Why <= Cause.RunsAlready;
 }

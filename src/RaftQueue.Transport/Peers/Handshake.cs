@@ -4,16 +4,16 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// What both sides of a connection say first. Text is UTF-8 without control characters, at most
-/// <see cref="MaxTextBytes"/> bytes a field.
+/// The first message from each side of a connection. String fields are UTF-8 without control characters, and at most
+/// <see cref="MaxTextBytes"/> bytes each.
 /// </summary>
 [MessagePackObject]
 public sealed record Handshake : IControlMessage
 {
-    /// <summary>The protocol that this program speaks.</summary>
+    /// <summary>The protocol version of this build.</summary>
     public const ushort CurrentProtocolVersion = 2;
 
-    /// <summary>Bound on each text field.</summary>
+    /// <summary>The maximum size of each string field.</summary>
     public const int MaxTextBytes = 1_000;
 
     [Key(1)]
@@ -43,23 +43,26 @@ public sealed record Handshake : IControlMessage
     [Key(8)]
     public byte CheckpointFormat { get; init; } = 1;
 
-    /// <summary>Who speaks.</summary>
+    /// <summary>Gets the sender's node id.</summary>
     [Key(9)]
     public required NodeId Node { get; init; }
 
-    /// <summary>The incarnation of who speaks.</summary>
+    /// <summary>Gets the sender's incarnation.</summary>
     [Key(10)]
     public required Incarnation Incarnation { get; init; }
 
-    /// <summary>Whom the speaker wants to reach.</summary>
+    /// <summary>Gets the node that the sender wants to reach.</summary>
     [Key(11)]
     public required NodeId Target { get; init; }
 
-    /// <summary>No membership that the speaker holds names it: a first start, or a wiped node that was not swapped in yet.</summary>
+    /// <summary>
+    /// Gets whether the sender is absent from every membership that it holds. This is the case at a first start, and for a wiped
+    /// node that has not yet been swapped in.
+    /// </summary>
     [Key(12)]
     public bool Blank { get; init; }
 
-    /// <summary>Drawn anew at every start: two processes that run as one node differ in it.</summary>
+    /// <summary>Gets a random value generated at every start. It distinguishes two processes that run as the same node.</summary>
     [Key(15)]
     public ulong Process { get; init; }
 
@@ -70,8 +73,8 @@ public sealed record Handshake : IControlMessage
     public string PeerAddress { get; init; } = "";
 
     /// <summary>
-    /// Null when the two may work together, else a sentence that names the first difference as seen from
-    /// <paramref name="mine"/>: "ElectionTimeoutMs is 300 here and 500 on node 2".
+    /// Returns null if the two handshakes are compatible. Otherwise describes the first difference from the viewpoint of
+    /// <paramref name="mine"/>, such as "ElectionTimeoutMs is 300 here and 500 on node 2".
     /// </summary>
     public static string? Compare(Handshake mine, Handshake theirs)
     {
@@ -96,8 +99,8 @@ public sealed record Handshake : IControlMessage
 
     private static string? Address(Handshake mine, Handshake theirs)
     {
-        if (theirs.Node == mine.Node) return $"NodeId is {mine.Node} here and on the other side";
-        if (theirs.Node != mine.Target) return $"node {theirs.Node} answers where node {mine.Target} was looked for";
-        return theirs.Target == mine.Node ? null : $"node {theirs.Node} looks for node {theirs.Target} where this node {mine.Node} is";
+        if (theirs.Node == mine.Node) return $"NodeId is {mine.Node} on both sides of the connection";
+        if (theirs.Node != mine.Target) return $"expected node {mine.Target}, but node {theirs.Node} responded";
+        return theirs.Target == mine.Node ? null : $"node {theirs.Node} expected node {theirs.Target} at this address, but this is node {mine.Node}";
     }
 }

@@ -1,7 +1,7 @@
 namespace RaftQueue.Transport;
 
-/// <summary>How a dialled connection was answered.</summary>
-/// <param name="Theirs">A handshake that agrees; null when there is no connection.</param>
-/// <param name="Refusal">Then why.</param>
-/// <param name="Cause">What the other side said; null when its settings differ.</param>
+/// <summary>The outcome of the handshake on an outbound connection.</summary>
+/// <param name="Theirs">The peer's compatible handshake, or null if the connection was rejected.</param>
+/// <param name="Refusal">The reason for the rejection.</param>
+/// <param name="Cause">The cause that the peer gave, or null if its settings differ.</param>
 internal readonly record struct HelloAnswer(Handshake? Theirs, string Refusal = "", GoodbyeMessage.Cause? Cause = null);

@@ -2,10 +2,11 @@ using MessagePack;
 
 namespace RaftQueue.Transport;
 
-/// <summary>The payload of Hello: what the connection is for, and the caller's handshake.</summary>
-/// <param name="Purpose">Which protocol follows.</param>
+/// <summary>The payload of a Hello frame: the connection's purpose and the dialer's handshake.</summary>
+/// <param name="Purpose">The protocol that follows.</param>
 /// <param name="Insists">
-/// The caller was told that a connection exists already and still has none: the one that the other side holds is dead.
+/// Set if the dialer was rejected as a duplicate and still has no connection, which means that the listener's existing connection
+/// is dead.
 /// </param>
 [MessagePackObject]
 internal sealed record HelloMessage(

@@ -3,7 +3,7 @@ using System.Net;
 
 namespace RaftQueue.Transport;
 
-/// <summary>"host:port", with an IPv6 address in brackets.</summary>
+/// <summary>An address in the form "host:port". An IPv6 address is written in brackets.</summary>
 public readonly record struct HostAndPort(string Host, int Port)
 {
     public static bool TryParse(string text, out HostAndPort parsed)
@@ -19,10 +19,12 @@ public readonly record struct HostAndPort(string Host, int Port)
         return true;
     }
 
-    /// <summary>The endpoint to listen on; the name is resolved now. Throws <see cref="ArgumentException"/> and SocketException.</summary>
+    /// <summary>
+    /// Resolves an address to the endpoint to listen on. Throws <see cref="ArgumentException"/> or <c>SocketException</c>.
+    /// </summary>
     internal static IPEndPoint ToListen(string address)
     {
-        if (!TryParse(address, out HostAndPort parsed)) throw new ArgumentException($"'{address}' is not host:port.", nameof(address));
+        if (!TryParse(address, out HostAndPort parsed)) throw new ArgumentException($"'{address}' is not in the form host:port.", nameof(address));
         if (parsed.Host == "*") return new IPEndPoint(IPAddress.Any, parsed.Port);
         IPAddress ip = IPAddress.TryParse(parsed.Host, out IPAddress? literal) ? literal : Dns.GetHostAddresses(parsed.Host)[0];
         return new IPEndPoint(ip, parsed.Port);

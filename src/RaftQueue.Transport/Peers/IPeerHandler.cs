@@ -3,53 +3,62 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// What a network tells. Called on its threads, must not block. For one peer the calls never overlap: Connected, any number of
-/// Received, Disconnected, and again; nothing of an old connection comes after Connected of a new one. Calls for
-/// different peers do overlap.
+/// Receives the events of a peer network. Methods are called on the network's threads and must not block. For one peer, calls
+/// never overlap and repeat the sequence Connected, any number of Received, Disconnected. No event of an old connection follows
+/// the Connected of a new one. Calls for different peers may overlap.
 /// </summary>
 public interface IPeerHandler
 {
-    /// <summary>The handshake is complete; <see cref="Handshake.Incarnation"/> may be one that nobody knows yet (a wiped node).</summary>
+    /// <summary>
+    /// Called when the handshake is complete. <see cref="Handshake.Incarnation"/> may be unknown to the cluster if the node was
+    /// wiped.
+    /// </summary>
     void Connected(NodeId peer, Handshake theirs);
 
-    /// <summary>The connection is gone. <paramref name="orderly"/> when one side said so first.</summary>
+    /// <summary>
+    /// Called when the connection is closed. <paramref name="orderly"/> is true if one side sent Goodbye first.
+    /// </summary>
     void Disconnected(NodeId peer, bool orderly);
 
     /// <summary>
-    /// A connection was refused by either side. The reason names the setting and both values. A peer whose settings differ is
-    /// tried again every two seconds, so this repeats. <paramref name="peer"/> is null while it is not known who called.
+    /// Called when either side rejects a connection. The reason names the setting and both values. A peer with different settings
+    /// is retried every two seconds, so this call repeats. <paramref name="peer"/> is null if the dialer is not yet identified.
     /// </summary>
     void Refused(NodeId? peer, string reason);
 
     /// <summary>
-    /// Two processes run as <paramref name="node"/>, perhaps one of them on a copy of the other's data directory. The second was refused, because the
-    /// first answers. When it is this node, this process is the second and has to end.
+    /// Called when two processes run as <paramref name="node"/>, perhaps because one uses a copy of the other's data directory.
+    /// The second process was rejected, because the first still responds. If the node is this node, this process is the second
+    /// one and must exit.
     /// </summary>
     void RunsAlready(NodeId node, string reason);
 
     /// <summary>
-    /// A node of this cluster that is no peer called, and was refused. It calls again soon, and is let in when
-    /// <see cref="IPeerNetwork.UpdatePeers"/> has made it one.
+    /// Called when a node of this cluster that is not a peer dialed in and was rejected. It retries soon, and is admitted once
+    /// <see cref="IPeerNetwork.UpdatePeers"/> has added it.
     /// </summary>
     void Called(Handshake theirs);
 
-    /// <summary>A whole message. <paramref name="payload"/> is on the managed heap and the handler may keep it.</summary>
+    /// <summary>
+    /// Called with a complete message. <paramref name="payload"/> is on the managed heap, and the handler may retain it.
+    /// </summary>
     void Received(NodeId peer, FrameKind kind, ShardId shard, ReadOnlyMemory<byte> payload);
 
     /// <summary>
-    /// Follows the last <see cref="Received"/> of what has arrived from a peer, on the same thread. The network holds no lock, so the handler may
-    /// do short work here, and send. It may come without a message before it, and beside any other call.
+    /// Called after the last <see cref="Received"/> for the data that has arrived from a peer, on the same thread. The network
+    /// holds no lock, so the handler may do short work here and may send. It may be called without a preceding message, and
+    /// concurrently with any other call.
     /// </summary>
     void EndOfBatch()
     {
     }
 
-    /// <summary>What this node answers to a <see cref="FrameKind.BootstrapAsk"/>; the network sends it.</summary>
+    /// <summary>Returns this node's response to a <see cref="FrameKind.BootstrapAsk"/>, which the network then sends.</summary>
     BootstrapAnswer AnswerBootstrap();
 
     /// <summary>
-    /// What this node says first to <paramref name="target"/>. Called without any order to the other methods, also for a
-    /// node that turns out not to be a member.
+    /// Returns this node's handshake for <paramref name="target"/>. It is called in no particular order relative to the other
+    /// methods, and also for nodes that turn out not to be members.
     /// </summary>
     Handshake OurHandshake(NodeId target);
 }

@@ -2,20 +2,28 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>The peers as the runtime sees them. All members are safe from any thread, also inside a handler's callback, and never block.</summary>
+/// <summary>
+/// The runtime's interface to its peers. All members are thread-safe, may be called from a handler's callback, and never block.
+/// </summary>
 public interface IPeerNetwork : IAsyncDisposable
 {
-    /// <summary>Begins to listen and dial. Once.</summary>
+    /// <summary>Starts listening and dialing. May be called only once.</summary>
     void Start(IPeerHandler handler);
 
     /// <summary>
-    /// Queues a copy of <paramref name="payload"/> and, behind it, <paramref name="rest"/>, which is kept and must not be changed any more:
-    /// so a long entry is not copied for every peer. Messages of one lane arrive in order or, when the connection breaks, not at
-    /// all from some point on. False, and dropped, when there is no connection, when the lane's queue is full (32 MiB bulk, 4 MiB urgent) or both together are
-    /// longer than <see cref="FrameHeader.MaxMessageBytes"/>.
+    /// Queues a message consisting of a copy of <paramref name="payload"/> followed by <paramref name="rest"/>. The latter is
+    /// retained and must not be modified afterwards, which avoids copying a large entry for every peer. Messages in one lane
+    /// arrive in order. If the connection breaks, all messages from some point on are lost.
     /// </summary>
+    /// <returns>
+    /// False, and the message is dropped, if there is no connection, the lane is full (32 MiB bulk, 4 MiB urgent), or the message
+    /// exceeds <see cref="FrameHeader.MaxMessageBytes"/>.
+    /// </returns>
     bool Send(NodeId to, FrameKind kind, ShardId shard, bool urgent, ReadOnlySpan<byte> payload, ReadOnlyMemory<byte> rest = default);
 
-    /// <summary>The other members from now on (this node itself is ignored): new ones are dialled, those missing are dropped.</summary>
+    /// <summary>
+    /// Replaces the set of peers. New peers are dialed, and peers that are no longer listed are disconnected. An entry for this
+    /// node is ignored.
+    /// </summary>
     void UpdatePeers(IReadOnlyList<PeerAddress> peers);
 }

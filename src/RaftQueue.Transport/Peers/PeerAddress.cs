@@ -2,5 +2,5 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>Where a member's peer port is: "host:port", resolved anew at each dial.</summary>
+/// <summary>The address of a member's peer port, as "host:port". It is resolved again for each dial.</summary>
 public sealed record PeerAddress(NodeId Id, string Address);

@@ -8,15 +8,16 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// One socket between two nodes. First frame by frame (<see cref="WriteAsync"/>, <see cref="ReadAsync"/>: handshake and
-/// transfers), then <see cref="RunAsync"/> until it breaks or is closed. Then it has two threads, so that heartbeats come through
-/// however busy the thread pool is: one reads, one writes what the socket did not take at once and what is large. Small messages
-/// leave on the thread that sends them. In steady state only the payloads handed to the link are allocated.
+/// One socket between two nodes. It is first used frame by frame with <see cref="WriteAsync"/> and <see cref="ReadAsync"/>, for
+/// the handshake and for transfers. <see cref="RunAsync"/> then runs it until it breaks or is closed, on two dedicated threads,
+/// so that heartbeats get through however busy the thread pool is. One thread reads. The other writes large messages and whatever
+/// the socket did not accept immediately. Small messages are written by the sending thread. In steady state, only the payloads
+/// passed to the link are allocated.
 /// </summary>
 /// <remarks>
-/// The runtime's asynchronous operations are kept away from the socket until then: one that had to wait registers it with the
-/// runtime's engine for good, which wakes two more threads whenever something arrives. With TLS that is not to be had, and all messages leave on the
-/// writing thread.
+/// Until then, the runtime's asynchronous socket operations are never allowed to wait. One that waits registers the socket
+/// permanently with the runtime's event engine, which wakes two more threads whenever data arrives. With TLS this cannot be
+/// avoided, and the writer thread sends all messages.
 /// </remarks>
 internal sealed class PeerConnection(Socket socket, TransportOptions options) : IDisposable
 {
@@ -39,29 +40,34 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     private volatile bool _direct;
     private int _disposed;
 
-    /// <summary>What the other side said first; set when the handshake is complete.</summary>
+    /// <summary>Gets the peer's handshake. It is set when the handshake is complete.</summary>
     public Handshake? Theirs { get; private set; }
 
-    /// <summary>What this side said first.</summary>
+    /// <summary>Gets this side's handshake.</summary>
     public Handshake? Mine { get; private set; }
 
-    /// <summary>The node at the other end, proved where there is a <see cref="ClusterSecret"/>; after <see cref="AuthenticateAsync"/>.</summary>
+    /// <summary>
+    /// Gets the remote node's id, which is authenticated if there is a <see cref="ClusterSecret"/>. Set by
+    /// <see cref="AuthenticateAsync"/>.
+    /// </summary>
     internal NodeId OtherNode { get; private set; }
 
-    /// <summary>The socket is connected.</summary>
+    /// <summary>Prepares the socket after it has connected.</summary>
     internal void Open()
     {
         socket.NoDelay = true;
-        // Keeps what is not yet sent in our queue, where urgent frames overtake, instead of in the kernel's buffer.
+        // Keep unsent data in our queue, where urgent frames can overtake it, instead of in the kernel's buffer.
         if (Platform.IsLinux) socket.SetRawSocketOption((int)ProtocolType.Tcp, TcpNotSentLowWaterMark, BitConverter.GetBytes(FrameHeader.MaxFrameBytes));
         _stream = new NetworkStream(socket);
         socket.Blocking = false;
     }
 
-    /// <summary>Before anything else is said: both sides show their certificates and prove that they know the cluster's secret, where the options have them.</summary>
-    /// <param name="called">The node that this side called, and at which host; null when it was called itself.</param>
-    /// <param name="cancel">Ends the wait.</param>
-    /// <exception cref="AuthenticationException">The other side cannot.</exception>
+    /// <summary>
+    /// Authenticates both sides with their certificates and the cluster secret, if those are configured. This precedes all other
+    /// traffic.
+    /// </summary>
+    /// <param name="called">The node and host that this side dialed, or null for an inbound connection.</param>
+    /// <exception cref="AuthenticationException">The other side failed to authenticate.</exception>
     internal async Task AuthenticateAsync((NodeId Node, string Host)? called, CancellationToken cancel)
     {
         if (options.Tls?.Invoke() is { } tls)
@@ -73,11 +79,13 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         OtherNode = await PeerGreeting.ExchangeAsync(this, options.Self, called?.Node, options.Secret, cancel);
     }
 
-    /// <summary>Whether the other node's certificate is made out for <paramref name="host"/>; true where there are none.</summary>
+    /// <summary>
+    /// Returns whether the remote certificate is valid for <paramref name="host"/>. Returns true if TLS is not used.
+    /// </summary>
     internal bool HasCertificateFor(string host) =>
         _tls is null || (_tls.RemoteCertificate is X509Certificate2 certificate && certificate.MatchesHostname(host));
 
-    /// <summary>Both handshakes are known and agree: larger frames may come.</summary>
+    /// <summary>Records the two compatible handshakes and allows larger frames.</summary>
     internal void HandshakeIsComplete(Handshake mine, Handshake theirs)
     {
         Mine = mine;
@@ -85,7 +93,7 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         _parser.HandshakeIsComplete();
     }
 
-    /// <summary>Sends one message past the queue; only before <see cref="RunAsync"/>.</summary>
+    /// <summary>Sends one message, bypassing the queue. Allowed only before <see cref="RunAsync"/>.</summary>
     internal async ValueTask WriteAsync<T>(FrameKind kind, T message, CancellationToken cancel)
         where T : IControlMessage
     {
@@ -101,13 +109,18 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
 
     internal ValueTask WriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancel) => _stream!.WriteAsync(bytes, cancel);
 
-    /// <summary>Reads past the frames; only before the first one. Throws <see cref="IOException"/> for an end.</summary>
+    /// <summary>
+    /// Reads raw bytes. Allowed only before the first frame. Throws <see cref="IOException"/> at the end of the stream.
+    /// </summary>
     internal async ValueTask ReadExactlyAsync(Memory<byte> into, CancellationToken cancel)
     {
         while (into.Length > 0) into = into[await ReadSomeAsync(into, cancel)..];
     }
 
-    /// <summary>Reads one frame; only before <see cref="RunAsync"/>. Throws <see cref="IOException"/> for an end and for garbage.</summary>
+    /// <summary>
+    /// Reads one frame. Allowed only before <see cref="RunAsync"/>. Throws <see cref="IOException"/> at the end of the stream and
+    /// for invalid data.
+    /// </summary>
     internal async ValueTask<(FrameHeader Header, byte[] Payload)> ReadAsync(CancellationToken cancel)
     {
         while (true)
@@ -122,14 +135,17 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         }
     }
 
-    /// <summary>Says why and closes, so that what was said arrives; only before <see cref="RunAsync"/>.</summary>
+    /// <summary>
+    /// Sends Goodbye and shuts down the sending side, so that the message is delivered. Allowed only before
+    /// <see cref="RunAsync"/>.
+    /// </summary>
     internal async ValueTask SayGoodbyeAsync(GoodbyeMessage goodbye, CancellationToken cancel)
     {
         await WriteAsync(FrameKind.Goodbye, goodbye, cancel);
         socket.Shutdown(SocketShutdown.Send);
     }
 
-    /// <summary>Queues a message; see <see cref="IPeerNetwork.Send"/>. Any thread.</summary>
+    /// <summary>Queues a message; see <see cref="IPeerNetwork.Send"/>. Thread-safe.</summary>
     internal bool TrySend(FrameKind kind, ShardId shard, bool urgent, ReadOnlySpan<byte> payload, ReadOnlyMemory<byte> rest)
     {
         if (!_queue.TryAdd(kind, shard, urgent, Mine!.Incarnation, Theirs!.Incarnation, payload, rest)) return false;
@@ -138,7 +154,9 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         return true;
     }
 
-    /// <summary>Sends what is queued, then Goodbye, then closes; all within the close timeout. Any thread; does not wait.</summary>
+    /// <summary>
+    /// Sends the queued messages and Goodbye, and then closes, all within the close timeout. Thread-safe and non-blocking.
+    /// </summary>
     internal void CloseInOrder()
     {
         using var payload = new PooledBuffer();
@@ -155,12 +173,12 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         _wake.Set();
     }
 
-    /// <summary>Closes the socket now; the loops end. Any thread.</summary>
+    /// <summary>Closes the socket immediately, which ends both loops. Thread-safe.</summary>
     internal void Abort() => socket.Dispose();
 
     /// <summary>
-    /// Runs both loops; completes when both have ended. The link hears of the end as soon as the read loop sees it.
-    /// Exceptions that are no IO errors come out: they are bugs.
+    /// Runs the read and write loops until both have ended. The link is notified as soon as the read loop sees the connection
+    /// end. Exceptions other than I/O errors are bugs and are propagated.
     /// </summary>
     internal async Task RunAsync(PeerLink link)
     {
@@ -191,7 +209,7 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         _queue.Dispose();
     }
 
-    /// <summary>What sockets and streams throw when a connection ends, whoever ended it.</summary>
+    /// <summary>Returns whether the exception is one that sockets and streams throw when either side ends a connection.</summary>
     internal static bool IsConnectionError(Exception exception) =>
         exception is IOException or SocketException or ObjectDisposedException or OperationCanceledException or AuthenticationException;
 
@@ -215,15 +233,15 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         }
     }
 
-    /// <summary>At least one byte.</summary>
+    /// <summary>Reads at least one byte.</summary>
     private async ValueTask<int> ReadSomeAsync(Memory<byte> into, CancellationToken cancel)
     {
         if (Theirs is null && _tls is null) await UntilReadableAsync(cancel);
         int count = await _stream!.ReadAsync(into, cancel);
-        return count > 0 ? count : throw new EndOfStreamException("the other side closed");
+        return count > 0 ? count : throw new EndOfStreamException("connection closed by the peer");
     }
 
-    /// <summary>Looks again and again, with growing pauses: see the remarks of the class.</summary>
+    /// <summary>Polls the socket with increasing delays. The class remarks explain why.</summary>
     private async ValueTask UntilReadableAsync(CancellationToken cancel)
     {
         for (int pauseMs = 1; !socket.Poll(TimeSpan.Zero, SelectMode.SelectRead); pauseMs = Math.Min(pauseMs + 1, LongestPauseMs))
@@ -240,8 +258,8 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
             if (found == FrameParser.Found.Damaged) return (false, _parser.Damage!);
             if (found == FrameParser.Found.Frame)
             {
-                if (header.Kind == FrameKind.Goodbye) return (ControlMessageCodec.TryDecode(payload, out GoodbyeMessage? _), "the other side said goodbye");
-                if (!TryDeliver(link, header, payload)) return (false, "frames that do not belong together");
+                if (header.Kind == FrameKind.Goodbye) return (ControlMessageCodec.TryDecode(payload, out GoodbyeMessage? _), "the peer sent Goodbye");
+                if (!TryDeliver(link, header, payload)) return (false, "unexpected frame or inconsistent fragments");
                 continue;
             }
 
@@ -256,12 +274,14 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
                 return (false, exception.Message);
             }
 
-            if (count == 0) return (false, "the other side closed");
+            if (count == 0) return (false, "connection closed by the peer");
             _parser.Advance(count);
         }
     }
 
-    /// <summary>Waits in the kernel for the next bytes; 0 at the end. <see cref="Abort"/> ends the wait.</summary>
+    /// <summary>
+    /// Blocks until data arrives, and returns 0 at the end of the stream. <see cref="Abort"/> interrupts the wait.
+    /// </summary>
     private int Receive(Span<byte> into)
     {
         if (_tls is not null) return _tls.Read(into);
@@ -286,7 +306,9 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         return true;
     }
 
-    /// <summary>Sends what waits as far as the socket takes it, unless somebody is sending: then that one sees what was added.</summary>
+    /// <summary>
+    /// Sends as much queued data as the socket accepts. If another thread is already sending, that thread picks up the new data.
+    /// </summary>
     private void SendDirectly()
     {
         ReadOnlyMemory<byte> bytes = _queue.Take();
@@ -298,26 +320,27 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     {
         try
         {
-            // An error is for the write loop to meet: it sends the rest.
+            // Errors are ignored here. The write loop encounters them when it sends the remainder.
             return socket.Send(bytes, SocketFlags.None, out _);
         }
         catch (ObjectDisposedException)
         {
-            // Closed meanwhile; both loops find out.
+            // The socket was closed concurrently. Both loops will detect this.
             return 0;
         }
     }
 
-    /// <summary>True when all was sent and the socket's end was told.</summary>
+    /// <summary>Returns true if all data was sent and the socket was shut down.</summary>
     private bool WriteLoop()
     {
         try
         {
-            // After a cut TCP tries again as late as the cut was long, up to two minutes; a new connection is there at once.
+            // After a partition, TCP's retransmission backoff can be as long as the partition was, up to two minutes.
+            // Reconnecting is much faster.
             if (Platform.IsLinux) socket.SetRawSocketOption((int)ProtocolType.Tcp, TcpUserTimeout, BitConverter.GetBytes(options.UnacknowledgedMs));
             while (true)
             {
-                // Before the queue is looked at: what is added afterwards comes with a wake.
+                // Read the flag before checking the queue. Anything added later also sets the wake event.
                 bool completing = _completing;
                 ReadOnlyMemory<byte> bytes = _queue.Take();
                 if (!bytes.IsEmpty)
@@ -332,19 +355,19 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
                 else
                 {
                     _wake.Wait();
-                    _wake.Reset(); // what came until now is found when the queue is looked at again
+                    _wake.Reset(); // anything added so far is found when the queue is checked again
                 }
             }
         }
         catch (Exception exception) when (IsConnectionError(exception))
         {
-            // The read loop reports the end; this makes sure that it sees one.
+            // The read loop reports the disconnect. Aborting makes sure that it sees one.
             Abort();
             return false;
         }
     }
 
-    /// <summary>Sends what the socket takes of it and waits until it takes more.</summary>
+    /// <summary>Sends as much as the socket accepts, and waits until it is writable again if it is full.</summary>
     private void Write(ReadOnlySpan<byte> bytes)
     {
         int sent = 0;

@@ -4,15 +4,18 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>The caller's side of a connection up to the complete handshake. Throws what sockets throw.</summary>
+/// <summary>The dialer's side of a connection, up to the end of the handshake. Socket exceptions are propagated.</summary>
 internal static class PeerConnector
 {
     private const int LongestPauseMs = 10;
 
-    /// <summary>Resolves the name, connects, and makes sure that <paramref name="peer"/> is there. <paramref name="limit"/> also gets the timeouts.</summary>
+    /// <summary>
+    /// Resolves the address, connects, and authenticates <paramref name="peer"/>. The timeouts are applied to
+    /// <paramref name="limit"/>.
+    /// </summary>
     public static async Task<PeerConnection> ConnectAsync(NodeId peer, string address, TransportOptions options, CancellationTokenSource limit)
     {
-        if (!HostAndPort.TryParse(address, out HostAndPort target)) throw new IOException($"'{address}' is not host:port");
+        if (!HostAndPort.TryParse(address, out HostAndPort target)) throw new IOException($"'{address}' is not in the form host:port");
         PeerConnection connection = await ConnectAsync(target, options, limit);
         try
         {
@@ -47,7 +50,7 @@ internal static class PeerConnector
         throw failure ?? new SocketException((int)SocketError.HostNotFound);
     }
 
-    /// <summary>Says hello and judges the answer.</summary>
+    /// <summary>Sends Hello and validates the response.</summary>
     public static async Task<HelloAnswer> ShakeHandsAsync(PeerConnection connection, HelloMessage hello, CancellationToken limit)
     {
         await connection.WriteAsync(FrameKind.Hello, hello, limit);
@@ -55,12 +58,15 @@ internal static class PeerConnector
         if (header.Kind == FrameKind.Goodbye && ControlMessageCodec.TryDecode(bytes, out GoodbyeMessage? goodbye))
             return new HelloAnswer(null, goodbye.Reason, goodbye.Why);
         if (header.Kind != FrameKind.HelloReply || !ControlMessageCodec.TryDecode(bytes, out Handshake? theirs))
-            throw new IOException("the other side does not answer as a peer does");
+            throw new IOException("invalid handshake response");
         string? difference = Handshake.Compare(hello.Handshake, theirs);
         return difference is null ? new HelloAnswer(theirs) : new HelloAnswer(null, difference);
     }
 
-    /// <summary>Without the runtime's asynchronous connect, which would register the socket: see <see cref="PeerConnection"/>.</summary>
+    /// <summary>
+    /// Connects without the runtime's asynchronous connect, which would register the socket with the event engine. See
+    /// <see cref="PeerConnection"/>.
+    /// </summary>
     private static async Task<PeerConnection> ConnectAsync(IPEndPoint target, TransportOptions options, CancellationToken limit)
     {
         var socket = new Socket(target.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { Blocking = false };
@@ -86,7 +92,9 @@ internal static class PeerConnector
         }
     }
 
-    /// <summary>Connected or refused; Windows tells of the second only as an error.</summary>
+    /// <summary>
+    /// Returns whether the connect has succeeded or failed. Windows reports a failure only through the error set.
+    /// </summary>
     private static bool IsDecided(Socket socket) =>
         socket.Poll(TimeSpan.Zero, SelectMode.SelectWrite) || (OperatingSystem.IsWindows() && socket.Poll(TimeSpan.Zero, SelectMode.SelectError));
 
@@ -98,7 +106,7 @@ internal static class PeerConnector
         }
         catch (SocketException exception) when (exception.SocketErrorCode is SocketError.WouldBlock or SocketError.InProgress)
         {
-            // As usual: it goes on by itself.
+            // This is expected: the connect continues in the background.
         }
     }
 }

@@ -5,12 +5,15 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// What this node knows of one other: the connection in use and the one being dialled. Callbacks for the peer are made under
-/// one lock, which keeps them in order and drops frames of connections that are no longer in use.
-/// Which of several connections survives: while both sides dial, the one that the higher id dialled; against one in use, none,
-/// unless its caller insists, because it was told so before and still has none (the one in use is dead). Where another process of the same node
-/// calls, the one in use is asked: as long as it answers the caller is refused.
+/// The connection state for one peer: the active connection and the one being dialed. Callbacks for the peer are made under one
+/// lock, which keeps them in order and drops frames from connections that are no longer active.
 /// </summary>
+/// <remarks>
+/// If both sides dial at once, the connection dialed by the higher node id wins. An active connection wins over a new one, unless
+/// the dialer insists because it was rejected as a duplicate before and still has no connection, which means that the active one
+/// is dead. If a different process dials in as the same node, the active connection is pinged, and the new process is rejected as
+/// long as the old one responds.
+/// </remarks>
 internal sealed class PeerLink(NodeId peer, string address, TransportOptions options, IPeerHandler handler) : IDisposable
 {
     private readonly Lock _gate = new();
@@ -27,17 +30,17 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
 
     private enum DialResult
     {
-        /// <summary>A connection that lasted is gone: dialled again at once.</summary>
+        /// <summary>An established connection was lost. The peer is redialed immediately.</summary>
         Lost,
         Failed,
 
-        /// <summary>The settings differ.</summary>
+        /// <summary>The two nodes' settings differ.</summary>
         Refused,
     }
 
     public NodeId Peer { get; } = peer;
 
-    /// <summary>"host:port", as it is configured now.</summary>
+    /// <summary>The peer's currently configured "host:port".</summary>
     public volatile string Address = address;
 
     public void Start() => _dialLoop = Task.Run(DialUntilStoppedAsync);
@@ -48,7 +51,10 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         return connection is not null && connection.TrySend(kind, shard, urgent, payload, rest);
     }
 
-    /// <summary>Takes an inbound connection whose handshake agrees, or says goodbye to it. Completes when it has ended.</summary>
+    /// <summary>
+    /// Adopts an inbound connection with a compatible handshake, or rejects it with Goodbye. Completes when the connection has
+    /// ended.
+    /// </summary>
     public async Task AcceptAsync(PeerConnection connection, HelloMessage hello, Handshake mine, CancellationToken handshakeLimit)
     {
         PeerConnection? rival = _current is { } inUse && !IsOfSameProcess(inUse, hello) ? inUse : null;
@@ -72,7 +78,7 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         await connection.RunAsync(this);
     }
 
-    /// <summary>A whole message. Called on the connection's read loop, one call at a time.</summary>
+    /// <summary>Handles a complete message. Called on the connection's read loop, one call at a time.</summary>
     public void Received(PeerConnection connection, in FrameHeader header, ReadOnlyMemory<byte> payload)
     {
         lock (_gate)
@@ -88,10 +94,9 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
     /// <inheritdoc cref="IPeerHandler.EndOfBatch"/>
     public void EndOfBatch() => handler.EndOfBatch();
 
-    /// <summary>The connection's last call.</summary>
-    /// <param name="connection">Which has ended.</param>
-    /// <param name="orderly">The other side said Goodbye.</param>
-    /// <param name="reason">For a log line.</param>
+    /// <summary>Handles the end of a connection. This is the connection's last callback.</summary>
+    /// <param name="orderly">Whether the other side sent Goodbye.</param>
+    /// <param name="reason">A description for logging.</param>
     public void Closed(PeerConnection connection, bool orderly, string reason)
     {
         lock (_gate)
@@ -104,7 +109,9 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         }
     }
 
-    /// <summary>Says goodbye; completes when nothing runs any more and no callback will come.</summary>
+    /// <summary>
+    /// Closes the link gracefully. Completes when all its work has stopped and no further callback will be made.
+    /// </summary>
     public async Task StopAsync()
     {
         lock (_gate)
@@ -137,8 +144,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         connection.TrySend(kind, default, urgent: true, payload: default, rest: default);
 
     /// <summary>
-    /// Asks the process at the other end of the connection in use. One question at a time: an answer that came to an earlier one would say
-    /// nothing about a process that has ended since.
+    /// Pings the process at the other end of the active connection and returns whether it responds. Only one ping is outstanding
+    /// at a time, because a response to an earlier ping would not prove that the process is still alive.
     /// </summary>
     private async Task<bool> AnswersAsync(PeerConnection connection)
     {
@@ -168,8 +175,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
 
     private GoodbyeMessage RunsAlready(PeerConnection inUse)
     {
-        string reason = $"node {Peer} runs already, at {inUse.Theirs!.PeerAddress}: node {options.Self} refuses another process with the same NodeId."
-            + " A copy of a data directory is no backup and must not be started";
+        string reason = $"node {Peer} is already running at {inUse.Theirs!.PeerAddress}: node {options.Self} rejects a second process with the same NodeId."
+            + " A copy of a data directory is not a backup and must not be started";
         handler.RunsAlready(Peer, reason);
         return new GoodbyeMessage(GoodbyeMessage.Cause.RunsAlready, reason);
     }
@@ -181,8 +188,10 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         connection.TrySend(FrameKind.BootstrapAnswer, default, urgent: true, payload.WrittenSpan, rest: default);
     }
 
-    /// <summary>Decides about an inbound connection; null when it is now the one in use.</summary>
-    /// <param name="silent">The other process's that was in use and did not answer.</param>
+    /// <summary>
+    /// Decides whether an inbound connection becomes the active one. Returns null if it does, or else the Goodbye to send.
+    /// </summary>
+    /// <param name="silent">The active connection of another process that did not respond to a ping, if any.</param>
     private GoodbyeMessage? TryAdopt(PeerConnection connection, HelloMessage hello, Handshake mine, PeerConnection? silent)
     {
         lock (_gate)
@@ -245,7 +254,7 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         }
     }
 
-    /// <summary>Dials, shakes hands and stays with the connection until it ends.</summary>
+    /// <summary>Dials, performs the handshake, and runs the connection until it ends.</summary>
     private async Task<DialResult> DialOnceAsync()
     {
         PeerConnection? connection = null;
@@ -279,7 +288,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         catch (AuthenticationException exception)
         {
             handler.Refused(Peer, $"{Address}: {exception.Message}");
-            return exception.InnerException is IOException ? DialResult.Failed : DialResult.Refused; // it may just have ended
+            // the peer may simply have exited
+            return exception.InnerException is IOException ? DialResult.Failed : DialResult.Refused;
         }
         catch (Exception exception) when (PeerConnection.IsConnectionError(exception))
         {
@@ -301,7 +311,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         switch (answer.Cause)
         {
             case GoodbyeMessage.Cause.RunsAlready:
-                // Who was connected before leaves the other process the time to be refused elsewhere, so that they do not both end.
+                // A process that was connected before ignores the first rejection. That leaves time for the other process to be
+                // rejected elsewhere, so that they do not both exit.
                 bool waits;
                 lock (_gate) (waits, _waitsForRival) = (_waitsForRival, false);
                 if (!waits) handler.RunsAlready(options.Self, answer.Refusal);

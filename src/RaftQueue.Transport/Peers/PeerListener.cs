@@ -5,11 +5,14 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>Listens, bounds the number of inbound connections, shakes hands and passes each connection to who it is for.</summary>
+/// <summary>
+/// Accepts inbound connections up to a limit, performs the handshake, and passes each connection to its peer link or to the
+/// transfer server.
+/// </summary>
 internal sealed class PeerListener(TransportOptions options) : IDisposable
 {
     private const int PauseAfterAcceptErrorMs = 100;
-    private const int MaxConnections = 64; // inbound, in whatever state
+    private const int MaxConnections = 64; // inbound connections in any state
     private readonly Socket _listener = Listen(options.ListenAddress);
     private readonly TransferBudget _budget = new(TransferLimits.BytesPerSecond);
     private readonly CancellationTokenSource _stopping = new();
@@ -30,7 +33,9 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
     public void Start(IPeerHandler handler, Func<NodeId, PeerLink?> find, Func<ITransferSource?> source) =>
         _accepting = Task.Run(() => AcceptAsync(handler, find, source));
 
-    /// <summary>No more connections; those inside that belong to no peer link end. Completes when nothing runs any more.</summary>
+    /// <summary>
+    /// Stops accepting connections and ends those that do not belong to a peer link. Completes when all connections have ended.
+    /// </summary>
     public async Task StopAsync()
     {
         await _stopping.CancelAsync();
@@ -47,7 +52,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         _stopping.Dispose();
     }
 
-    /// <summary>Binds at once; throws <see cref="SocketException"/> when the address cannot be had.</summary>
+    /// <summary>Binds the socket. Throws <see cref="SocketException"/> if the address is unavailable.</summary>
     private static Socket Listen(string address)
     {
         IPEndPoint endPoint = HostAndPort.ToListen(address);
@@ -93,7 +98,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         if (!full) return;
         string caller = NameOf(socket);
         connection.Dispose();
-        handler.Refused(null, $"{caller}: {MaxConnections} inbound connections are open already");
+        handler.Refused(null, $"{caller}: the limit of {MaxConnections} inbound connections has been reached");
     }
 
     private async Task HandleAsync(
@@ -115,7 +120,8 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         }
         catch (Exception exception) when (PeerConnection.IsConnectionError(exception))
         {
-            // It ended before anybody had heard of it, or a transfer that its receiver resumes.
+            // Either the connection ended before it was reported to the handler, or it was a transfer, which the receiver will
+            // resume.
         }
         catch (Exception exception)
         {
@@ -136,7 +142,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
             await connection.AuthenticateAsync(called: null, limit);
             (FrameHeader header, byte[] payload) = await connection.ReadAsync(limit);
             if (header.Kind == FrameKind.Hello && ControlMessageCodec.TryDecode(payload, out HelloMessage? hello) && hello.Handshake.Node == connection.OtherNode) return hello;
-            handler.Refused(null, $"{caller}: not a hello");
+            handler.Refused(null, $"{caller}: invalid hello message");
         }
         catch (OperationCanceledException) when (!_stopping.IsCancellationRequested)
         {
@@ -144,7 +150,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         }
         catch (Exception exception) when (exception is EndOfStreamException || exception.InnerException is SocketException)
         {
-            // It thought better of it, as a node does that is called itself meanwhile.
+            // The dialer abandoned the connection, as a node does when it accepts an inbound one in the meantime.
         }
         catch (Exception exception) when (exception is IOException or AuthenticationException)
         {
@@ -154,7 +160,10 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         return null;
     }
 
-    /// <summary>Refuses a peer whose settings differ: it gets our handshake, so that it can name the difference as well.</summary>
+    /// <summary>
+    /// Returns whether the handshakes are compatible. A peer with different settings still receives our handshake, so that it can
+    /// report the difference too.
+    /// </summary>
     private static async Task<bool> JudgeAsync(
         PeerConnection connection, Handshake theirs, Handshake mine, IPeerHandler handler, CancellationToken limit)
     {
@@ -172,13 +181,13 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
     }
 
     /// <summary>
-    /// A certificate speaks for the node at the host that it names, and for no other: null, or what is wrong. Of a node that is about to be added the
-    /// address may not be known.
+    /// Checks that the peer's certificate names the peer's host, because a certificate authenticates only the node at that host.
+    /// Returns the error, or null. The address of a node that is about to be added may not be known yet.
     /// </summary>
     private static string? JudgeCertificate(PeerConnection connection, PeerLink link, IPeerHandler handler)
     {
         if (!HostAndPort.TryParse(link.Address, out HostAndPort address) || connection.HasCertificateFor(address.Host)) return null;
-        string reason = $"node {link.Peer} shows a certificate that is not for its address {link.Address} (see PeerTls)";
+        string reason = $"node {link.Peer} presented a certificate that is not valid for its address {link.Address} (see PeerTls)";
         handler.Refused(link.Peer, reason);
         return reason;
     }
@@ -195,7 +204,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
     {
         try
         {
-            // Without the port, so that one who calls again and again is told of as one.
+            // Omit the port, so that repeated attempts from one host are reported as the same caller.
             return (socket.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "unknown";
         }
         catch (SocketException)

@@ -6,20 +6,20 @@ using System.Security.Cryptography.X509Certificates;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// TLS between nodes: each shows a certificate of the cluster's own authority before anything else is said. The caller also looks whether the other's is
-/// made out for the host that it called.
+/// Mutual TLS between nodes. Each node presents a certificate issued by the cluster's own certificate authority before any other
+/// traffic. The dialer also verifies that the remote certificate is valid for the host that it dialed.
 /// </summary>
-/// <param name="certificate">This node's, with its key.</param>
-/// <param name="intermediates">Of authorities between it and the cluster's, if there are any.</param>
-/// <param name="authorities">Whose certificates are believed.</param>
+/// <param name="certificate">This node's certificate, with its private key.</param>
+/// <param name="intermediates">Any intermediate certificates between it and the cluster's authority.</param>
+/// <param name="authorities">The trusted root certificates.</param>
 public sealed class PeerTls(X509Certificate2 certificate, X509Certificate2Collection intermediates, X509Certificate2Collection authorities)
 {
     private readonly SslStreamCertificateContext _certificate = SslStreamCertificateContext.Create(certificate, intermediates, offline: true);
 
-    /// <summary>When the node's certificate ends.</summary>
+    /// <summary>Gets the expiry time of the node's certificate.</summary>
     public DateTimeOffset ExpiresAt { get; } = certificate.NotAfter;
 
-    /// <summary>Why the certificate is none that the other nodes would believe; null when it is.</summary>
+    /// <summary>Returns the reason why other nodes would not trust this node's certificate, or null if they would.</summary>
     public string? FindFault()
     {
         using var chain = new X509Chain { ChainPolicy = Policy() };
@@ -28,10 +28,10 @@ public sealed class PeerTls(X509Certificate2 certificate, X509Certificate2Collec
         return chain.Build(certificate) ? null : string.Join(" ", chain.ChainStatus.Select(status => status.StatusInformation.Trim())).ReplaceLineEndings(" ");
     }
 
-    /// <param name="stream">Of a connection on which nothing was said.</param>
-    /// <param name="host">Whom this side called; null when it was called.</param>
-    /// <param name="cancel">Ends the wait.</param>
-    /// <exception cref="AuthenticationException">The other side has no such certificate, or does not speak TLS.</exception>
+    /// <summary>Performs the TLS handshake.</summary>
+    /// <param name="stream">A connection on which nothing has been sent yet.</param>
+    /// <param name="host">The host that this side dialed, or null for an inbound connection.</param>
+    /// <exception cref="AuthenticationException">The other side has no trusted certificate, or does not use TLS.</exception>
     internal async Task<SslStream> AuthenticateAsync(Stream stream, string? host, CancellationToken cancel)
     {
         var secure = new SslStream(stream);
@@ -41,7 +41,7 @@ public sealed class PeerTls(X509Certificate2 certificate, X509Certificate2Collec
             {
                 ServerCertificateContext = _certificate,
                 ClientCertificateRequired = true,
-                AllowTlsResume = false, // a session that goes on carries no intermediates
+                AllowTlsResume = false, // a resumed session does not carry the intermediate certificates
                 CertificateChainPolicy = Policy(),
             }, cancel);
             else await secure.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
@@ -57,7 +57,7 @@ public sealed class PeerTls(X509Certificate2 certificate, X509Certificate2Collec
         {
             await secure.DisposeAsync();
             if (exception is OperationCanceledException) throw;
-            throw new AuthenticationException($"no TLS with both certificates of this cluster's authority (see PeerTls): {exception.GetBaseException().Message}", exception);
+            throw new AuthenticationException($"TLS handshake failed; both nodes need a certificate from this cluster's authority (see PeerTls): {exception.GetBaseException().Message}", exception);
         }
     }
 

@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// The peers over TCP: one connection for each pair of nodes, dialled by either, and short ones for transfers. Binds its port when
-/// made, so that <see cref="LocalEndPoint"/> is known before <see cref="Start"/>.
+/// The TCP peer network. Each pair of nodes shares one connection, which either may dial, and transfers use additional
+/// short-lived connections. The constructor binds the port, so <see cref="LocalEndPoint"/> is known before <see cref="Start"/>.
 /// </summary>
 public sealed class TcpPeerNetwork : IPeerNetwork
 {
@@ -18,7 +18,7 @@ public sealed class TcpPeerNetwork : IPeerNetwork
     private IPeerHandler? _handler;
     private bool _disposed;
 
-    /// <summary>Throws <see cref="System.Net.Sockets.SocketException"/> when the address cannot be had.</summary>
+    /// <summary>Binds the listen address. Throws <see cref="System.Net.Sockets.SocketException"/> if it is unavailable.</summary>
     public TcpPeerNetwork(TransportOptions options)
     {
         _options = options;
@@ -27,24 +27,26 @@ public sealed class TcpPeerNetwork : IPeerNetwork
         Transfers = new TransferClient(options, FindAddress, OurHandshake);
     }
 
-    /// <summary>Where it listens, with the port that it got.</summary>
+    /// <summary>Gets the listen endpoint, including the port that was assigned.</summary>
     public IPEndPoint LocalEndPoint { get; }
 
-    /// <summary>Fetches checkpoints from peers; after <see cref="Start"/>.</summary>
+    /// <summary>Gets the client that fetches checkpoints from peers. It can be used after <see cref="Start"/>.</summary>
     public ITransferClient Transfers { get; }
 
-    /// <summary>Serves checkpoints to peers; none is served while it is null.</summary>
+    /// <summary>Gets or sets the source of the checkpoints served to peers. While it is null, none are served.</summary>
     public ITransferSource? TransferSource { get; set; }
 
-    /// <summary>Connections that others dialled and that are open, in whatever state.</summary>
+    /// <summary>Gets the number of open inbound connections in any state.</summary>
     public int InboundConnections => _door.OpenConnections;
 
-    /// <summary>Begins to listen and dial. Callers that are no peer by then are refused, so <see cref="UpdatePeers"/> comes first.</summary>
+    /// <summary>
+    /// Starts listening and dialing. Nodes that are not peers are rejected, so call <see cref="UpdatePeers"/> first.
+    /// </summary>
     public void Start(IPeerHandler handler)
     {
         lock (_lock)
         {
-            Invariant.That(_handler is null && !_disposed, "a network is started once");
+            Invariant.That(_handler is null && !_disposed, "a network is started only once");
             _handler = handler;
             Reconcile();
             _door.Start(handler, Find, () => TransferSource);
@@ -55,7 +57,7 @@ public sealed class TcpPeerNetwork : IPeerNetwork
     {
         Invariant.That(
             kind is FrameKind.Raft or FrameKind.Forward or FrameKind.BootstrapAsk or FrameKind.BootstrapAnswer,
-            "other kinds of frames are the network's own");
+            "callers do not send frame kinds that are internal to the network");
         return Find(to)?.Send(kind, shard, urgent, payload, rest) ?? false;
     }
 
@@ -74,7 +76,9 @@ public sealed class TcpPeerNetwork : IPeerNetwork
         }
     }
 
-    /// <summary>Says goodbye to all peers; completes when everything is closed and no callback will come.</summary>
+    /// <summary>
+    /// Closes all connections gracefully. Completes when everything is closed and no further callback will be made.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         Task[] stopping;
@@ -100,11 +104,14 @@ public sealed class TcpPeerNetwork : IPeerNetwork
 
     private Handshake OurHandshake(NodeId target)
     {
-        Invariant.That(_handler is not null, "transfers begin after the start");
+        Invariant.That(_handler is not null, "transfers begin only after the network has started");
         return _handler.OurHandshake(target);
     }
 
-    /// <summary>Makes the links be those wanted. A peer that comes back while its old link still closes waits for that.</summary>
+    /// <summary>
+    /// Starts and stops links to match the wanted peers. A peer that is added again while its old link is still closing gets a
+    /// new link after that has closed.
+    /// </summary>
     private void Reconcile()
     {
         if (_handler is null) return;

@@ -2,12 +2,12 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>Where checkpoints come from. Called on pool threads, several at a time.</summary>
+/// <summary>Provides checkpoints to serve. Called concurrently on thread pool threads.</summary>
 public interface ITransferSource
 {
     /// <summary>
-    /// The newest checkpoint of <paramref name="shard"/> when it is at or above <paramref name="atLeast"/>; null when there is none,
-    /// or when as many are open as may be. The network disposes it.
+    /// Opens the newest checkpoint of <paramref name="shard"/> if it is at or above <paramref name="atLeast"/>. Returns null if
+    /// there is none or the limit of open readers has been reached. The network disposes the reader.
     /// </summary>
     ITransferReader? Open(ShardId shard, LogIndex atLeast);
 }

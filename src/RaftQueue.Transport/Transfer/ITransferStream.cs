@@ -3,26 +3,29 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// One checkpoint of a peer, asked for its pages: questions may be sent ahead of answers, which come in the same order. Used by
-/// one thread at a time. After a break the stream is finished. Only cancellation throws.
+/// A stream for requesting the pages of a peer's checkpoint. Requests may be pipelined, and responses arrive in the same order.
+/// Used by one thread at a time. The stream cannot be used after the connection breaks. Only cancellation throws.
 /// </summary>
 public interface ITransferStream : IAsyncDisposable
 {
-    /// <summary>What the sender says about the checkpoint that was opened last.</summary>
+    /// <summary>Gets the sender's metadata for the most recently opened checkpoint.</summary>
     ReadOnlyMemory<byte> Info { get; }
 
-    /// <summary>Questions without an answer; at most <see cref="TransferLimits.MaxUnanswered"/>.</summary>
+    /// <summary>Gets the number of outstanding requests, at most <see cref="TransferLimits.MaxUnanswered"/>.</summary>
     int Unanswered { get; }
 
-    /// <summary>Asks for at most <see cref="TransferLimits.MaxNames"/> pages or nodes. Null, or why it cannot be asked any more.</summary>
+    /// <summary>
+    /// Requests up to <see cref="TransferLimits.MaxNames"/> pages or tree nodes. Returns null on success, or the reason why the
+    /// stream is broken.
+    /// </summary>
     ValueTask<string?> AskAsync(ReadOnlyMemory<PageName> names, CancellationToken cancellation);
 
-    /// <summary>The answer to the oldest question.</summary>
+    /// <summary>Reads the response to the oldest outstanding request.</summary>
     ValueTask<TransferAnswer> ReadAsync(CancellationToken cancellation);
 
     /// <summary>
-    /// Opens the sender's newest checkpoint in place of the one before; every question was answered. Opened,
-    /// <see cref="TransferOutcome.NotAvailable"/>, or <see cref="TransferOutcome.Unreachable"/> when the connection broke.
+    /// Replaces the open checkpoint with the sender's newest one. No request may be outstanding. Returns <c>Opened</c>,
+    /// <see cref="TransferOutcome.NotAvailable"/>, or <see cref="TransferOutcome.Unreachable"/> if the connection broke.
     /// </summary>
     ValueTask<TransferOutcome> OpenAgainAsync(LogIndex atLeast, CancellationToken cancellation);
 }

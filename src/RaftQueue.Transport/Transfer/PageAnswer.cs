@@ -3,13 +3,13 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>The answer to a <see cref="PageQuestion"/>.</summary>
-/// <param name="Found">For each name whether it is there; empty when the checkpoint is gone.</param>
-/// <param name="Contents">What was found, one behind the other.</param>
+/// <summary>The response to a <see cref="PageQuestion"/>.</summary>
+/// <param name="Found">Whether each name was found. Empty if the checkpoint is no longer retained.</param>
+/// <param name="Contents">The pages that were found, concatenated.</param>
 [MessagePackObject]
 internal sealed record PageAnswer([property: Key(0)] IReadOnlyList<bool> Found, [property: Key(1)] ReadOnlyMemory<byte> Contents) : IControlMessage
 {
-    /// <summary>Reads what is asked for into <paramref name="room"/>, of which the answer is a part.</summary>
+    /// <summary>Reads the requested pages into <paramref name="room"/>. The response refers to that buffer.</summary>
     public static PageAnswer Read(ITransferReader reader, PageName[] names, Memory<byte> room)
     {
         bool[] found = new bool[names.Length];
@@ -18,7 +18,7 @@ internal sealed record PageAnswer([property: Key(0)] IReadOnlyList<bool> Found, 
 
     public bool IsPossible() => Contents.Length <= TransferLimits.MaxContentBytes;
 
-    /// <summary>Null when this is no answer to the question for these names.</summary>
+    /// <summary>Converts this response, or returns null if it does not match a request for these names.</summary>
     public TransferAnswer? To(PageName[] names)
     {
         if (Found.Count == 0) return TransferAnswer.Gone;

@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>Asks for pages and nodes of the open checkpoint.</summary>
+/// <summary>A request for pages and tree nodes of the open checkpoint.</summary>
 [MessagePackObject]
 internal sealed record PageQuestion([property: Key(0)] PageName[] Names) : IControlMessage
 {

@@ -2,12 +2,14 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>What <see cref="ITransferStream.ReadAsync"/> gave: pages, or the word that the checkpoint is gone, or a break.</summary>
-/// <param name="Names">What was asked for.</param>
-/// <param name="Found">For each name whether the sender has it.</param>
-/// <param name="Contents">What was found, one behind the other.</param>
-/// <param name="IsGone">The sender does not keep this checkpoint any more.</param>
-/// <param name="Broken">Why the connection broke; null when it did not.</param>
+/// <summary>
+/// The result of <see cref="ITransferStream.ReadAsync"/>: pages, a notice that the checkpoint is gone, or a broken connection.
+/// </summary>
+/// <param name="Names">The requested names.</param>
+/// <param name="Found">Whether the sender has each name.</param>
+/// <param name="Contents">The pages that were found, concatenated.</param>
+/// <param name="IsGone">Whether the sender no longer retains this checkpoint.</param>
+/// <param name="Broken">The reason why the connection broke, or null if it did not.</param>
 public sealed record TransferAnswer(
     IReadOnlyList<PageName> Names, IReadOnlyList<bool> Found, ReadOnlyMemory<byte> Contents, bool IsGone, string? Broken)
 {

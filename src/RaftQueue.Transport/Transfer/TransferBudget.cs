@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// How fast this node gives pages to others, all of them together: a bucket that fills evenly and holds a tenth of a second's
-/// worth, so that what the node does for clients always has most of the disk, the network and the processor. Any thread.
+/// Limits the total rate at which this node sends pages to other nodes. It is a token bucket that holds a tenth of a second's
+/// worth of bytes, so that client traffic always keeps most of the disk, network and CPU. Thread-safe.
 /// </summary>
 public sealed class TransferBudget(long bytesPerSecond)
 {
@@ -13,7 +13,7 @@ public sealed class TransferBudget(long bytesPerSecond)
     private double _bytes = bytesPerSecond / 10.0;
     private long _filledAt = Stopwatch.GetTimestamp();
 
-    /// <summary>Takes what was just sent; waits while more was taken than has come in.</summary>
+    /// <summary>Charges the bytes that were just sent, and waits until the balance is no longer negative.</summary>
     public ValueTask TakeAsync(int bytes, CancellationToken cancellation)
     {
         TimeSpan wait;

@@ -2,8 +2,8 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>Dials a peer's port for one transfer, with the same handshake as any connection.</summary>
-/// <param name="find">The address of a member, null when it is none.</param>
+/// <summary>Dials a peer for one transfer, with the same handshake as any other connection.</summary>
+/// <param name="find">Returns the address of a member, or null for a node that is not a member.</param>
 internal sealed class TransferClient(TransportOptions options, Func<NodeId, string?> find, Func<NodeId, Handshake> ourHandshake) : ITransferClient
 {
     public async Task<TransferOpening> OpenAsync(NodeId from, ShardId shard, LogIndex atLeast, CancellationToken cancellation)

@@ -3,14 +3,16 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>The answer to a <see cref="TransferRequest"/>: <c>[ outcome, info bin ]</c>.</summary>
+/// <summary>The response to a <see cref="TransferRequest"/>: <c>[ outcome, info bin ]</c>.</summary>
 [MessagePackObject]
 internal sealed record TransferHead([property: Key(0)] TransferOutcome Outcome, [property: Key(1)] ReadOnlyMemory<byte> Info) : IControlMessage
 {
-    /// <summary>What is said about the checkpoint that a request opened, null for none.</summary>
+    /// <summary>
+    /// Creates the response for the checkpoint that a request opened. <paramref name="reader"/> is null if none is available.
+    /// </summary>
     public static TransferHead Of(ITransferReader? reader)
     {
-        Invariant.That(reader is null || reader.InfoBytes.Length <= TransferLimits.MaxInfoBytes, "a checkpoint's info is bounded");
+        Invariant.That(reader is null || reader.InfoBytes.Length <= TransferLimits.MaxInfoBytes, "a checkpoint's info is within the size limit");
         return reader is null
             ? new TransferHead(TransferOutcome.NotAvailable, default)
             : new TransferHead(TransferOutcome.Opened, reader.InfoBytes);

@@ -2,21 +2,26 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>Bounds of a transfer.</summary>
+/// <summary>The limits of checkpoint transfers.</summary>
 public static class TransferLimits
 {
-    /// <summary>To all peers that fetch pages together, and to each backup: about an eighth of a processor.</summary>
+    /// <summary>
+    /// The rate limit for all fetching peers together, and separately for each backup. It costs about an eighth of a CPU core.
+    /// </summary>
     public const long BytesPerSecond = 64 * 1024 * 1024;
 
-    /// <summary>Bound on <see cref="ITransferReader.InfoBytes"/>.</summary>
+    /// <summary>The maximum size of <see cref="ITransferReader.InfoBytes"/>.</summary>
     public const int MaxInfoBytes = 64 * 1024;
 
-    /// <summary>Pages and nodes in one question; the answer stays under 64 KiB, which is no large object.</summary>
+    /// <summary>
+    /// The maximum number of pages and tree nodes in one request. It keeps the response under 64 KiB and off the large object
+    /// heap.
+    /// </summary>
     public const int MaxNames = 15;
 
-    /// <summary>Bytes of pages and nodes in one answer at most.</summary>
+    /// <summary>The maximum size of the pages and tree nodes in one response.</summary>
     public const int MaxContentBytes = MaxNames * PageName.PageBytes;
 
-    /// <summary>Questions on their way at once: what may be under way is bounded to a mebibyte.</summary>
+    /// <summary>The maximum number of outstanding requests, which limits the data in flight to 1 MiB.</summary>
     public const int MaxUnanswered = 16;
 }

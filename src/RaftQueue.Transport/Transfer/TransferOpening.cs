@@ -2,9 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace RaftQueue.Transport;
 
-/// <summary>The answer to <see cref="ITransferClient.OpenAsync"/>.</summary>
-/// <param name="Stream">Only when opened; the caller disposes it.</param>
-/// <param name="Reason">Else, for a log line.</param>
+/// <summary>The result of <see cref="ITransferClient.OpenAsync"/>.</summary>
+/// <param name="Stream">The stream, if the checkpoint was opened. The caller must dispose it.</param>
+/// <param name="Reason">The reason for a failure, for logging.</param>
 public sealed record TransferOpening(TransferOutcome Outcome, ITransferStream? Stream, string? Reason)
 {
     [MemberNotNullWhen(true, nameof(Stream))]

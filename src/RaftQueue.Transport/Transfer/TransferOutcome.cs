@@ -1,16 +1,16 @@
 namespace RaftQueue.Transport;
 
-/// <summary>How asking for a checkpoint ended. The first two are the wire's numbers.</summary>
+/// <summary>The outcome of a request to open a checkpoint. The first two values are part of the wire format.</summary>
 public enum TransferOutcome : byte
 {
     Opened = 0,
 
-    /// <summary>The peer has none so new, or gives pages to as many others as it may.</summary>
+    /// <summary>The peer has no checkpoint that is recent enough, or has reached its limit of concurrent transfers.</summary>
     NotAvailable = 1,
 
-    /// <summary>No connection, or it broke.</summary>
+    /// <summary>The connection could not be established, or it broke.</summary>
     Unreachable = 2,
 
-    /// <summary>One of the two sides refused the other.</summary>
+    /// <summary>One side rejected the other.</summary>
     Refused = 3,
 }

@@ -3,12 +3,12 @@ using System.Buffers;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// The sending side of a transfer connection: opens checkpoints and answers questions in order until the caller closes. TCP holds
-/// back a sender whose receiver is slow, and <see cref="TransferBudget"/> one that is fast.
+/// The sending side of a transfer connection. It opens checkpoints and serves page requests in order until the receiver closes.
+/// TCP flow control throttles it for a slow receiver, and <see cref="TransferBudget"/> does so for a fast one.
 /// </summary>
 internal static class TransferServer
 {
-    /// <summary>Serves one connection until it ends; throws what sockets throw.</summary>
+    /// <summary>Serves one connection until it ends. Socket exceptions are propagated.</summary>
     public static async Task ServeAsync(
         PeerConnection connection, ITransferSource? source, TransportOptions options, TransferBudget budget, CancellationToken stopping)
     {
@@ -36,7 +36,7 @@ internal static class TransferServer
                 }
                 else
                 {
-                    throw new IOException("not what a transfer asks");
+                    throw new IOException("invalid transfer request");
                 }
             }
         }

@@ -14,8 +14,8 @@ internal sealed class TransferStream(PeerConnection connection, ShardId shard, i
 
     public async ValueTask<string?> AskAsync(ReadOnlyMemory<PageName> names, CancellationToken cancellation)
     {
-        Invariant.That(names.Length is > 0 and <= TransferLimits.MaxNames, "a question is bounded");
-        Invariant.That(Unanswered < TransferLimits.MaxUnanswered, "what is under way is bounded");
+        Invariant.That(names.Length is > 0 and <= TransferLimits.MaxNames, "the number of names in a request is within the limit");
+        Invariant.That(Unanswered < TransferLimits.MaxUnanswered, "the number of outstanding requests is within the limit");
         if (_broken is not null) return _broken;
         try
         {
@@ -33,7 +33,7 @@ internal sealed class TransferStream(PeerConnection connection, ShardId shard, i
 
     public async ValueTask<TransferAnswer> ReadAsync(CancellationToken cancellation)
     {
-        Invariant.That(_questions.Count > 0, "an answer is read when something was asked");
+        Invariant.That(_questions.Count > 0, "a response is read only while a request is outstanding");
         if (_broken is not null) return TransferAnswer.Break(_broken);
         try
         {
@@ -41,7 +41,7 @@ internal sealed class TransferStream(PeerConnection connection, ShardId shard, i
             (FrameHeader header, byte[] payload) = await connection.ReadAsync(limit.Token);
             PageName[] names = _questions.Dequeue();
             if (header.Kind == FrameKind.PageAnswer && ControlMessageCodec.TryDecode(payload, out PageAnswer? said) && said.To(names) is { } answer) return answer;
-            return TransferAnswer.Break(_broken = "what is no answer to the question");
+            return TransferAnswer.Break(_broken = "the response does not match the request");
         }
         catch (Exception exception) when (PeerConnection.IsConnectionError(exception) && !cancellation.IsCancellationRequested)
         {
@@ -51,7 +51,7 @@ internal sealed class TransferStream(PeerConnection connection, ShardId shard, i
 
     public async ValueTask<TransferOutcome> OpenAgainAsync(LogIndex atLeast, CancellationToken cancellation)
     {
-        Invariant.That(_questions.Count == 0, "another checkpoint is opened when all is answered");
+        Invariant.That(_questions.Count == 0, "another checkpoint is opened only when no request is outstanding");
         if (_broken is not null) return TransferOutcome.Unreachable;
         try
         {
@@ -71,13 +71,15 @@ internal sealed class TransferStream(PeerConnection connection, ShardId shard, i
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Throws what sockets throw, and <see cref="IOException"/> for what is no answer.</summary>
+    /// <summary>
+    /// Opens a checkpoint. Propagates socket exceptions, and throws <see cref="IOException"/> for an invalid response.
+    /// </summary>
     public async ValueTask<TransferOutcome> OpenAsync(LogIndex atLeast, CancellationToken limit)
     {
         await connection.WriteAsync(FrameKind.TransferRequest, new TransferRequest(shard, atLeast), limit);
         (FrameHeader header, byte[] bytes) = await connection.ReadAsync(limit);
         if (header.Kind != FrameKind.TransferHead || !ControlMessageCodec.TryDecode(bytes, out TransferHead? head))
-            throw new IOException("the other side does not answer as a transfer does");
+            throw new IOException("invalid response to a transfer request");
         Info = head.Info;
         return head.Outcome;
     }

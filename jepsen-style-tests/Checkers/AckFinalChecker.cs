@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P3: after an ack that took effect, and until a retry by hand that did, there is no grant of the job, no read of it unfinished, and no other
-/// call on a lease of it that takes effect. O(n log n).
+/// Checks P3: after an ack has taken effect, and until a manual retry does, the job is not leased, no read sees it unfinished,
+/// and no other call on one of its leases takes effect. O(n log n).
 /// </summary>
 public static class AckFinalChecker
 {
@@ -13,13 +13,13 @@ public static class AckFinalChecker
     {
         foreach (IGrouping<JobId, Operation> calls in record.CallsByJob)
         {
-            // Where no log tells when an unanswered retry was, nothing is certain from then on.
+            // Without the log, the position of a retry with an unknown outcome cannot be determined, so nothing can be checked.
             if (record.Truth is null && calls.Any(call => call.Kind == OperationKind.Retry && call.IsOpen)) continue;
             List<Operation> retries = [.. calls.Where(call => call is { Kind: OperationKind.Retry, IsOk: true, Replayed: false })];
             HashSet<ulong> acked = [];
             foreach (Operation ack in calls.Where(call => call.Kind == OperationKind.Ack && call.TookToken && !call.Replayed))
             {
-                // The same ack again is told that it is done, also after a retry.
+                // A repeated ack reports success again, even after a retry.
                 if (!acked.Add(ack.Fence)) continue;
                 Operation? retry = retries.Find(retry => retry.Index >= ack.Index);
                 CheckAfter(record, calls, ack, retry?.Index ?? new LogIndex(long.MaxValue));

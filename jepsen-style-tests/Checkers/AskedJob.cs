@@ -4,10 +4,13 @@ using RaftQueue.Jobs.Commands;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>One job of an enqueue: what was asked for, and what the answer said of it.</summary>
+/// <summary>One job of an enqueue call: what the client requested and what the response reported.</summary>
 public sealed class AskedJob
 {
-    /// <summary>The payload as <see cref="Model.Shots.PayloadText"/> shows it; no two requests of a run have the same, but for those without one: empty.</summary>
+    /// <summary>
+    /// Gets the payload as formatted by <see cref="Model.Shots.PayloadText"/>. It is unique within a run, except that it is empty
+    /// for requests without a payload.
+    /// </summary>
     public string Payload { get; init; } = "";
 
     public string? UniqueKey { get; init; }
@@ -21,28 +24,28 @@ public sealed class AskedJob
 
     public long? DelayMs { get; init; }
 
-    /// <summary>Unix ms of the cluster's time.</summary>
+    /// <summary>Gets the due time in Unix milliseconds of cluster time.</summary>
     public long? RunAtMs { get; init; }
 
     public long? ExpireAfterMs { get; init; }
 
-    /// <summary>Null where the queue's default, or else the built-in one, counts.</summary>
+    /// <summary>Gets the retry policy, or null if the queue's default or the built-in policy applies.</summary>
     public RetryPolicy? Retry { get; init; }
 
     public string? Group { get; init; }
 
-    /// <summary>The jobs that must succeed first.</summary>
+    /// <summary>Gets the jobs that must succeed first.</summary>
     [JsonIgnore]
     public IReadOnlyList<Dependency> DependsOn { get; init; } = [];
 
-    /// <summary>They may as well fail.</summary>
+    /// <summary>Gets whether the job also runs if its dependencies fail.</summary>
     [JsonIgnore]
     public bool RunsAfterFailure { get; init; }
 
-    /// <summary>The job is enqueued as dead.</summary>
+    /// <summary>Gets whether the job is enqueued as dead.</summary>
     public bool IsDead { get; init; }
 
-    /// <summary>The same asked for once more; what was answered is no part of it.</summary>
+    /// <summary>Returns a copy of the request, without the fields from the response.</summary>
     public AskedJob Again() => new()
     {
         Payload = Payload,
@@ -60,7 +63,7 @@ public sealed class AskedJob
         IsDead = IsDead,
     };
 
-    /// <summary>The job that the answer named: the new one, or the holder of the key.</summary>
+    /// <summary>Gets or sets the job id in the response: the new job, or the holder of the unique key.</summary>
     public JobId? Job { get; set; }
 
     public bool Created { get; set; }

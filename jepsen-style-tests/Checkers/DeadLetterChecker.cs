@@ -3,12 +3,12 @@ using RaftQueue.Checkers.Model;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P13: a job that died in a queue with a dead letter queue goes on there once, whatever happens to the shards of the two, or it stays dead; and so does one
-/// that was moved. Each shard's log tells one half. O(n).
+/// Checks P13: a job that dies in a queue with a dead-letter queue either continues there exactly once or stays dead, whatever
+/// happens to the two queues' shards. The same holds for a moved job. Each shard's log shows one half of the move. O(n).
 /// </summary>
 public static class DeadLetterChecker
 {
-    /// <summary>Checks, and returns how many went on.</summary>
+    /// <summary>Runs the check and returns the number of jobs that continued in another queue.</summary>
     public static int Check(RunRecord record)
     {
         ArgumentNullException.ThrowIfNull(record);
@@ -18,11 +18,11 @@ public static class DeadLetterChecker
         {
             List<ModelJob> there = [.. letters[NameOf(job)]];
             Require.That(
-                job.MovedTo is null || there.Exists(letter => NameOf(letter) == job.MovedTo), $"P13: job {NameOf(job)} is to go on as {job.MovedTo}, which nobody made");
+                job.MovedTo is null || there.Exists(letter => NameOf(letter) == job.MovedTo), $"P13: job {NameOf(job)} should continue as {job.MovedTo}, which was never created");
             if (there.Count == 0) continue;
             string names = string.Join(" and ", there.Select(NameOf));
-            Require.That(there.Count == 1, $"P13: job {NameOf(job)} died or was moved once and goes on as {names}");
-            Require.That(job.MovedTo is not null || job.HasMoved || job.IsUnderWay || job.Forgotten, $"P13: job {NameOf(job)} goes on as {names}, and is {job.State}");
+            Require.That(there.Count == 1, $"P13: job {NameOf(job)} died or was moved once but continues as {names}");
+            Require.That(job.MovedTo is not null || job.HasMoved || job.IsUnderWay || job.Forgotten, $"P13: job {NameOf(job)} continues as {names} but is still {job.State}");
         }
 
         return letters.Count;

@@ -3,43 +3,44 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P2: what the log grants to a lease request agrees with what its client was told. Needs the log; O(n). Of a grant that nobody was told of:
-/// <list type="bullet">
-/// <item>nobody uses it;</item>
-/// <item>a request that was refused as not applied has none, at any index;</item>
-/// <item>an answer is not contradicted by the log up to its index: "nothing", or other leases, is said only where none was granted before.
-/// A copy of the request that a later leader took, or that stands behind it in one entry, may be granted after it; but not under
-/// a key once the request has received jobs, because nothing would revoke that grant;</item>
-/// <item>the node that asked gives it back. Only this may fail while there are faults: a node that dies, or finds no leader in time,
-/// leaves the lease to run out, and the log does not tell why. Under an idempotency key it is kept for a repeat.</item>
-/// </list>
-/// A request over several shards is several, of which one was answered: for it only the first and the last rule hold.
+/// Checks P2: the leases that the log grants to a request agree with the response that its client received. Requires the log.
+/// O(n).
 /// </summary>
+/// <remarks>
+/// These rules apply to a grant that was never reported to a client: <list type="bullet"> <item>No client uses it.</item> <item>A
+/// request that was rejected as not applied has no such grant, at any index.</item> <item>The log up to a response's index does
+/// not contradict the response: it may be empty, or list other leases, only if nothing was granted earlier. A copy of the request
+/// that a later leader accepted, or that follows it in the same entry, may be granted after the response. That is not allowed for
+/// a keyed request that has received jobs, because nothing would revoke that grant.</item> <item>The requesting node revokes it.
+/// This is the only rule that faults may break: a node that crashes, or finds no leader in time, lets the lease expire, and the
+/// log does not show why. With an idempotency key, the lease is kept for a retry.</item> </list> A request that spans shards is
+/// really several requests, of which one produced the response, so only the first and last rules apply to it.
+/// </remarks>
 public static class DefiniteChecker
 {
-    /// <param name="record">The run.</param>
-    /// <param name="mayLetRunOut">Whether the node that asked for a lease may have been kept from giving it back.</param>
+    /// <summary>Checks a run, if its log is known.</summary>
+    /// <param name="mayLetRunOut">Returns whether a fault may have prevented the requesting node from revoking a lease.</param>
     public static void Check(RunRecord record, Func<LogGrant, bool> mayLetRunOut)
     {
         if (record.Truth is { } truth) Check(record.History, truth.Shards.SelectMany(shard => shard.Grants), mayLetRunOut);
     }
 
-    /// <param name="history">The calls.</param>
-    /// <param name="log">What was granted, whoever was told.</param>
-    /// <param name="mayLetRunOut">Whether the node that asked for a lease may have been kept from giving it back.</param>
+    /// <summary>Checks a history against the grants in the log.</summary>
+    /// <param name="log">All grants, whether or not they were reported to a client.</param>
+    /// <param name="mayLetRunOut">Returns whether a fault may have prevented the requesting node from revoking a lease.</param>
     public static void Check(History history, IEnumerable<LogGrant> log, Func<LogGrant, bool> mayLetRunOut)
     {
         HashSet<(int Shard, ulong Fence)> told = [.. history.Grants.Select(pair => ((int)pair.Grant.Job.Shard.Value, pair.Grant.Fence))];
         foreach (LogGrant grant in log)
         {
             if (told.Contains((grant.Job.Shard.Value, grant.Fence)) || grant.Call is not { } call) continue;
-            Require.That(grant.EndedBy is null or "revoke" or "expiry" or "timeout" or "deletion", $"P2: {grant} was used, and nobody was told of it: {call}");
+            Require.That(grant.EndedBy is null or "revoke" or "expiry" or "timeout" or "deletion", $"P2: {grant} was used, although it was never reported to a client: {call}");
             if (!call.SpansShards) RequireNoContradiction(grant, call);
             bool isAfterResponse = call is { IdempotencyKey: not null, Grants.Count: > 0, Replayed: false }
                 && grant.Index >= call.Index;
             Require.That(!isAfterResponse, $"P2: {grant} was granted to a keyed request after it received jobs: {call}");
             bool back = call.IdempotencyKey is not null || grant.EndedBy is "revoke" or "deletion" || mayLetRunOut(grant);
-            Require.That(back, $"P2: {grant} was granted to a request that was not told so, and not given back: {call}");
+            Require.That(back, $"P2: {grant} was neither reported to its request nor revoked: {call}");
         }
     }
 
@@ -49,10 +50,13 @@ public static class DefiniteChecker
         bool decided = call.End == OperationEnd.Applied && !call.Replayed;
         Require.That(
             !decided || grant.Index > call.Index || IsSecondOfItsEntry(grant, call) || IsOverUnderKey(grant, call),
-            $"P2: {grant} stood in the log when its request was told {(call.Code == ResultCode.Empty ? "that there is nothing" : "of others")}: {call}");
+            $"P2: {grant} was already in the log when its request received {(call.Code == ResultCode.Empty ? "an empty response" : "other leases")}: {call}");
     }
 
-    /// <summary>A node whose connection broke sends its request again: both copies may stand in one entry, and the first is answered.</summary>
+    /// <summary>
+    /// A node resends its request after a broken connection. Both copies may then be in one entry, and the response belongs to
+    /// the first.
+    /// </summary>
     private static bool IsSecondOfItsEntry(LogGrant grant, Operation call) =>
         grant.Index == call.Index && call.Grants.Count > 0 && call.Grants.All(told => told.Fence < grant.Fence);
 

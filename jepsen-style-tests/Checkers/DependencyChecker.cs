@@ -44,14 +44,14 @@ public static class DependencyChecker
         {
             bool mayHaveSucceeded = record.CallsByJob[edge.Dependency].Any(call =>
                 call.Kind == OperationKind.Ack && (IsUnknown(record, call) || (call.TookToken && !IsAfter(call, lease))));
-            Require.That(mayHaveSucceeded, $"P15: {grant} in {lease}, and its dependency {edge.Dependency} had not succeeded");
+            Require.That(mayHaveSucceeded, $"P15: {grant} was granted in {lease}, but its dependency {edge.Dependency} had not succeeded");
             return;
         }
 
         // A dependency that had ended is leased again only after a retry.
         Operation? later = record.GrantsByJob[edge.Dependency].Select(pair => pair.Call).FirstOrDefault(call => IsAfter(call, lease));
         bool mayHaveEnded = later is null || MayHaveBeenRetried(record, edge.Dependency, later.Index);
-        Require.That(mayHaveEnded, $"P15: {grant} in {lease}, and its dependency {edge.Dependency} had not ended: {later}");
+        Require.That(mayHaveEnded, $"P15: {grant} was granted in {lease}, but its dependency {edge.Dependency} had not ended: {later}");
     }
 
     /// <summary>A copy has a new id and no dependencies, so it is recognized by its payload, which is unique to one request.</summary>
@@ -82,14 +82,15 @@ public static class DependencyChecker
             bool hasReason = dependencies.Exists(one => one.State is { IsFinished: false }
                 || (one.State is { State: not JobState.Succeeded, MovedTo: null } && !one.Edge.Asked.RunsAfterFailure
                     && MayHaveBeenRetried(record, id, End)));
-            Require.That(hasReason, $"P15: job {id} still waits, and all its dependencies have ended: {names}");
+            Require.That(hasReason, $"P15: job {id} still waits although all its dependencies have ended: {names}");
             return;
         }
 
-        // The API keeps a job from returning with its dependency if its unique key is taken, and after a late ack.
+        // The API does not revive a job together with its dependency if the job's unique key is in use or the dependency was
+        // acked late.
         bool isLeftBehind = !job.HasUniqueKey
             && dependencies.TrueForAll(one => one.State is { State: JobState.Succeeded } && !MayHaveBeenAckedLate(record, one.Edge.Dependency));
-        Require.That(!isLeftBehind, $"P15: job {id} is {job.State} because of a dependency, and all of them have succeeded: {names}");
+        Require.That(!isLeftBehind, $"P15: job {id} is {job.State} because of a dependency, but all its dependencies have succeeded: {names}");
     }
 
     /// <summary>If the log is known, a request without a response that is not in the log had no effect.</summary>
@@ -108,7 +109,10 @@ public static class DependencyChecker
         ? enqueue.Jobs[one.EarlierJob].Job!.Value.Key()
         : new JobId(one.Sequence, new ShardId((ushort)one.Shard), 0);
 
-    /// <summary>The call certainly took effect later. The logs of different shards have no common order.</summary>
+    /// <summary>
+    /// Returns whether <paramref name="call"/> definitely took effect after <paramref name="other"/>. Calls to different shards
+    /// are compared by real time, because their logs have no common order.
+    /// </summary>
     private static bool IsAfter(Operation call, Operation other) =>
         call.Shard == other.Shard ? call.Index > other.Index : call.InvokedNs > other.ReturnedNs;
 

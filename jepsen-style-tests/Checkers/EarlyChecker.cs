@@ -4,17 +4,19 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>
-/// P5: no first grant before the job may run, and none before a call allows it: an enqueue, replacement, change, release or
-/// reschedule with a delay or a
-/// time, a nack with a delay, or one without after the shortest back-off that the job's policy allows; by the stamps of the log where it is
-/// known (exactly), and by the harness's clock, minus what its clock was behind. A grant with pullAheadMs may be that much
-/// earlier, but not for a job
-/// that was nacked. The delays are the calls' and the policy's words, not what the program made of them. O(n log n).
-/// </summary>
+/// <summary>P5: no job is leased before it is due. O(n log n).</summary>
+/// <remarks>
+/// A due time is set by an enqueue, replacement, change, release or reschedule with a delay or a time, and by a nack with a
+/// delay. A nack without a delay implies the shortest backoff that the job's retry policy allows. The checker compares log
+/// timestamps exactly if the log is known, and also uses the harness clock, allowing for the lag of cluster time. A lease with
+/// <c>pullAheadMs</c> may be that much earlier, except for a job that was nacked. Delays are taken from the requests and the
+/// policy, not from what the server computed.
+/// </remarks>
 public static class EarlyChecker
 {
-    /// <summary>Checks, and returns how late each grant that was waited for came, ms of the cluster's time, ascending.</summary>
+    /// <summary>
+    /// Checks the run and returns how late each first lease of a due job was, in ms of cluster time, in ascending order.
+    /// </summary>
     public static IReadOnlyList<long> Check(RunRecord record)
     {
         var late = new List<long>();
@@ -30,7 +32,7 @@ public static class EarlyChecker
         return late;
     }
 
-    /// <summary>What 99 of 100 grants are not later than; 0 when there are none.</summary>
+    /// <summary>Returns the 99th percentile of the sorted lateness values, or 0 if there are none.</summary>
     public static long P99(IReadOnlyList<long> late) => late.Count == 0 ? 0 : late[(late.Count - 1) * 99 / 100];
 
     private static void CheckStamps(RunRecord record, JobId job, List<(Operation Call, Grant Grant)> grants, List<long> late)
@@ -38,12 +40,12 @@ public static class EarlyChecker
         foreach ((Operation call, Grant grant) in grants)
         {
             if (record.StampOf(job, call.Index) is not { } at) continue;
-            Require.That(grant.RunAtMs <= at + call.PullAheadMs, $"P5: {grant} at {at}, due at {grant.RunAtMs}, {call}");
+            Require.That(grant.RunAtMs <= at + call.PullAheadMs, $"P5: {grant} was granted at {at} but is not due until {grant.RunAtMs}: {call}");
             if (grant.Attempt == 1 && grant.RunAtMs <= at) late.Add(at - grant.RunAtMs);
         }
     }
 
-    /// <summary>Calls after which the job is to be left alone, as far as they changed it.</summary>
+    /// <summary>Returns the calls that took effect and delayed the job, each with its delay.</summary>
     private static IEnumerable<(Operation Call, long DelayMs)> Delays(RunRecord record, JobId job)
     {
         foreach ((Operation call, long? delayMs, _) in Schedules(record, job))
@@ -58,7 +60,9 @@ public static class EarlyChecker
         }
     }
 
-    /// <summary>The same with the time before which the job is not to run, Unix ms of the cluster's.</summary>
+    /// <summary>
+    /// Returns the calls that set an absolute due time for the job, each with that time (cluster time, Unix ms).
+    /// </summary>
     private static IEnumerable<(Operation Call, long RunAtMs)> Times(RunRecord record, JobId job)
     {
         foreach ((Operation call, _, long? runAtMs) in Schedules(record, job))
@@ -73,7 +77,8 @@ public static class EarlyChecker
     }
 
     /// <summary>
-    /// The enqueues, replacements and changes that set the job's due time. Within one batch the last job counts.
+    /// Returns the enqueues, replacements and changes that set the job's due time. Within a batch, the last entry for the job
+    /// wins.
     /// </summary>
     private static IEnumerable<(Operation Call, long? DelayMs, long? RunAtMs)> Schedules(RunRecord record, JobId job) =>
         record.EnqueuesByJob[job].Where(pair => !pair.Call.Replayed && (pair.Asked.Created || pair.Asked.Replaced == true))
@@ -82,20 +87,24 @@ public static class EarlyChecker
                 call is { Kind: OperationKind.Change, IsTimed: true, IsOk: true, Replayed: false })
                 .Select(call => (call, call.DelayMs, call.RunAtMs)));
 
-    /// <summary>The calls that certainly ended a lease of the job.</summary>
+    /// <summary>Returns the calls that definitely ended a lease of the job.</summary>
     private static IEnumerable<Operation> Endings(RunRecord record, JobId job)
     {
         HashSet<ulong> ended = [];
         foreach (Operation call in record.CallsByJob[job])
         {
-            // A repeat is told the same but changes nothing, and so may an answered call be when an open one was first.
+            // A repeated call gets the same response but changes nothing. A successful call may be such a repeat if a call with
+            // an unknown outcome came first.
             if (!call.TookToken || call.Kind == OperationKind.Extend || !ended.Add(call.Fence)) continue;
             bool first = !record.CallsByJob[job].Any(other => other != call && other.IsOnLease && other.Fence == call.Fence && other.IsOpen);
             if (first && !call.Replayed) yield return call;
         }
     }
 
-    /// <summary>The shortest that the policy allows after a nack that names no delay; null where it does not count or nobody knows.</summary>
+    /// <summary>
+    /// Returns the shortest backoff that the retry policy allows after a nack without a delay, or null if no backoff applies or
+    /// it is unknown.
+    /// </summary>
     private static long? BackOff(RunRecord record, JobId job, Operation call)
     {
         if (call is not { Kind: OperationKind.Nack, Dead: false }) return null;
@@ -110,7 +119,7 @@ public static class EarlyChecker
         (Operation lease, Grant grant) = next;
         delayMs -= AllowedAheadMs(call, lease);
         if (record.StampOf(job, call.Index) is { } from && record.StampOf(job, lease.Index) is { } at)
-            Require.That(at >= from + delayMs, $"P5: {grant} at {at}, {from + delayMs - at} ms too early after {call}");
+            Require.That(at >= from + delayMs, $"P5: {grant} was granted at {at}, {from + delayMs - at} ms too early after {call}");
         double soonest = call.InvokedNs + (((record.SlowestClock * delayMs) - record.LagMs(job.Shard, call.Index)) * 1e6);
         Require.That(
             lease.ReturnedNs >= soonest, $"P5: {lease} returned {(soonest - lease.ReturnedNs) / 1e6:0} ms too early after {call}");
@@ -121,22 +130,25 @@ public static class EarlyChecker
         if (Next(record, job, grants, call) is not { } next) return;
         if (record.StampOf(job, next.Call.Index) is { } at)
             Require.That(at + AllowedAheadMs(call, next.Call) >= runAtMs,
-                $"P5: {next.Grant} at {at}, {runAtMs - at} ms before the time that {call} gave it");
+                $"P5: {next.Grant} was granted at {at}, {runAtMs - at} ms before the time set by {call}");
     }
 
-    /// <summary>The first grant after a call that has to heed it; null for none.</summary>
+    /// <summary>
+    /// Returns the first grant after the call if it must respect the due time that the call set; otherwise null.
+    /// </summary>
     private static (Operation Call, Grant Grant)? Next(RunRecord record, JobId job, List<(Operation Call, Grant Grant)> grants, Operation call)
     {
         int next = FirstAfter(grants, call.Index);
         if (next == grants.Count) return null;
-        // Pulled ahead in the very entry that gave it its time: what follows is another attempt.
+        // The job was pulled ahead in the same entry that set its due time, so the next grant belongs to another attempt.
         if (!call.IsOnLease && grants.Exists(one => one.Call.Index == call.Index)) return null;
         (Operation lease, Grant grant) = grants[next];
-        // A job that died, or was cancelled while it waited, is retried at once, whatever its last call had said.
+        // Retrying a job that died, or was cancelled while waiting, makes it due immediately, regardless of earlier delays.
         bool retried = record.MayBeginAnew(job, JobState.Dead, call.Index, lease.Index);
         if (record.MayWaitAnew(job, call.Index, lease.Index, except: call) || retried
             || WasGivenBetween(record, job, call, grant)) return null;
-        // A change of the time leaves the token of an expired lease valid, and a late call sets a time of its own.
+        // Changing the due time leaves the token of an expired lease valid, and a late call with that token sets its own due
+        // time.
         bool isLate = call.Kind == OperationKind.Change && record.CallsByJob[job].Any(late =>
             late.IsOnLease && late.Fence < grant.Fence && (late.IsOpen || (late.TookToken && late.Index >= call.Index)));
         return isLate ? null : (lease, grant);
@@ -145,7 +157,10 @@ public static class EarlyChecker
     private static long AllowedAheadMs(Operation call, Operation lease) =>
         call.Kind == OperationKind.Nack ? 0 : lease.PullAheadMs;
 
-    /// <summary>Somebody who may have it ahead of its time got the job, and no answer: how that lease ended decides about the next.</summary>
+    /// <summary>
+    /// Returns whether the job was granted in between to a request that may pull jobs ahead and that received no response. The
+    /// end of that lease then determines the next due time.
+    /// </summary>
     private static bool WasGivenBetween(RunRecord record, JobId job, Operation call, Grant grant) => record.Truth?.GrantsByJob[job.Key()].Any(
         other => other.Index >= call.Index && other.Fence > call.Fence && other.Fence < grant.Fence
             && other.Call is null or { PullAheadMs: > 0 }) == true;

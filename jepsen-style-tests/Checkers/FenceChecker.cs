@@ -4,12 +4,13 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>
-/// P2: along the log fences strictly rise; a job is granted only when it is ready, or ahead of its time to who asked with pullAheadMs, and
-/// then never a retry; no call with fence k takes effect after a grant k' > k, nor after the job was retried by hand or replaced, repeats of the
-/// call that ended the lease aside; and by the harness's clock the next grant is not before the earlier one's 0.9 · lease, as last extended, and
-/// the shortest back-off, unless a call ended it. O(n log n).
-/// </summary>
+/// <summary>P2: leases of a job are mutually exclusive and fenced. O(n log n).</summary>
+/// <remarks>
+/// Fences increase strictly along the log. A job is granted only when it is ready, or early to a request with <c>pullAheadMs</c>;
+/// a retry is never granted early. No call with fence k takes effect after a grant with a higher fence, or after the job was
+/// manually retried or replaced, except for repeats of the call that ended the lease. Unless a call ended the lease, the next
+/// grant comes no earlier, on the harness clock, than 0.9 times the lease duration (as last extended) and the shortest backoff.
+/// </remarks>
 public static class FenceChecker
 {
     public static void Check(RunRecord record)
@@ -47,7 +48,7 @@ public static class FenceChecker
         }
     }
 
-    /// <summary>Both lists are in the order of the log.</summary>
+    /// <summary>Checks that no call takes effect after a grant with a higher fence. Both lists must be in log order.</summary>
     private static void CheckLateCalls(List<(Operation Call, Grant Grant)> grants, List<Operation> calls)
     {
         int next = 0;
@@ -60,7 +61,7 @@ public static class FenceChecker
         }
     }
 
-    /// <summary>Who had a job before it was retried by hand, or got another payload, has nothing to say of it any more.</summary>
+    /// <summary>Checks that a lease token has no effect after the job was manually retried or its payload was replaced.</summary>
     private static void CheckOtherWork(RunRecord record, JobId job, List<(Operation Call, Grant Grant)> grants, List<Operation> calls)
     {
         List<Operation> changes =
@@ -81,31 +82,34 @@ public static class FenceChecker
         }
     }
 
-    /// <summary>A grant before the job's time was asked for, within its horizon, and is no retry.</summary>
+    /// <summary>
+    /// Checks that a grant before the job's due time was requested with <c>pullAheadMs</c>, is within that horizon, and is not a
+    /// retry.
+    /// </summary>
     private static void CheckAhead(RunRecord record, JobId job, Operation call, Grant grant, IEnumerable<Operation> before)
     {
         if (record.StampOf(job, call.Index) is not { } at || grant.RunAtMs <= at) return;
         Require.That(
             call.PullAheadMs > 0 && grant.RunAtMs <= at + call.PullAheadMs,
-            $"P2: {grant} at {at} is ahead of its time by {grant.RunAtMs - at} ms, and {call} asked for {call.PullAheadMs}");
+            $"P2: {grant} at {at} is {grant.RunAtMs - at} ms ahead of its due time, but {call} allowed only {call.PullAheadMs} ms");
         Operation? nack = before.FirstOrDefault(earlier => earlier.Kind == OperationKind.Nack && earlier.TookToken);
-        Require.That(nack is null, $"P2: {grant} is a retry that was pulled ahead of its time, see {nack}");
+        Require.That(nack is null, $"P2: {grant} is a retry that was pulled ahead of its due time; see {nack}");
     }
 
     private static void CheckLease(
         RunRecord record, JobId job, (Operation Call, Grant Grant) earlier, (Operation Call, Grant Grant) later, List<Operation> calls, bool sameJob)
     {
         if (calls.Exists(call => MayEnd(call) && (call.IsOpen || call.Index <= later.Call.Index))) return;
-        // Which of several in one entry came last nobody knows.
+        // The order of several extends within one entry is unknown, so assume the earliest expiry.
         Operation? extend = calls.Where(call => call is { Kind: OperationKind.Extend, TookToken: true, Replayed: false } && call.Index < later.Call.Index)
             .OrderByDescending(call => call.Index.Value).ThenBy(call => call.ExpiresAtMs).FirstOrDefault();
         long ends = extend?.ExpiresAtMs ?? earlier.Grant.ExpiresAtMs;
         bool backsOff = sameJob && !record.MayBeginAnew(job, JobState.Dead, earlier.Call.Index, later.Call.Index);
         long backOffMs = backsOff && record.RetryOf(job) is { } retry ? ModelBackOff.LeastMs(retry, earlier.Grant.Attempt) : 0;
         if (record.StampOf(job, later.Call.Index) is { } at)
-            Require.That(at >= ends + backOffMs, $"P2: {later.Grant} at {at} while {earlier.Grant} lasts until {ends}, and its back-off {backOffMs} ms longer");
+            Require.That(at >= ends + backOffMs, $"P2: {later.Grant} was granted at {at}, but {earlier.Grant} lasts until {ends} and is followed by a backoff of {backOffMs} ms");
 
-        // An open extend may have made the lease shorter, whenever it came.
+        // An extend with an unknown outcome may have shortened the lease at any time.
         if (calls.Exists(call => call.Kind == OperationKind.Extend && call.IsOpen)) return;
         // A job's timeout may have cut the extension short.
         long? extendedMs = extend is null ? null : ends - record.StampOf(job, extend.Index) ?? extend.DelayMs;
@@ -120,7 +124,7 @@ public static class FenceChecker
     private static bool MayEnd(Operation call) => call.Kind switch
     {
         OperationKind.Nack or OperationKind.Release or OperationKind.Reschedule => call.IsOpen || call.TookToken,
-        // An ack ends it for good: that is P3's to say.
+        // An ack ends the job permanently. P3 checks grants that follow an ack.
         OperationKind.Ack => call.IsOpen || call.TookToken,
         _ => false,
     };

@@ -2,18 +2,22 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>
-/// P11: what finishes work is admitted when new work is refused. An ack, nack, extend, release, reschedule or cancel is never told that
-/// the state, the queues, the table of idempotency keys or the log's disk are full, and that a node is overloaded only when calls of these kinds alone take as much
-/// room as a node has for new work, or when slow disks held the call up for seconds. O(n).
-/// </summary>
+/// <summary>P11: calls that finish work are admitted even while new work is rejected. O(n).</summary>
+/// <remarks>
+/// An ack, nack, extend, release, reschedule or cancel is never rejected because the state, the queues, the idempotency key table
+/// or the log's disk is full. It is rejected as overloaded only if such calls alone use as much capacity as the node has for new
+/// work, or if slow disks delayed the call for seconds.
+/// </remarks>
 public static class FinishingChecker
 {
-    /// <summary>Refusals as <see cref="Operation.Refusal"/> names them.</summary>
+    /// <summary>Rejection reasons as they appear in <see cref="Operation.Refusal"/>.</summary>
     private const string Overloaded = "Overloaded";
     private const string DiskFull = "DiskFull";
 
-    /// <summary>A leader that cannot propose a call for 3 s by its own clock says so; for want of room it is refused at once.</summary>
+    /// <summary>
+    /// A leader reports overload if it cannot propose a call for 3 s on its own clock. A rejection for lack of capacity is
+    /// immediate.
+    /// </summary>
     private const long HeldUpNs = 2_500_000_000;
 
     private static readonly string[] NeverTold =
@@ -24,9 +28,9 @@ public static class FinishingChecker
         foreach (Operation call in record.History.Operations)
         {
             if (!call.IsFinishing || call.Refusal is not { } why) continue;
-            Require.That(!NeverTold.Contains(why), $"P11: finishing is admitted when new work is refused, and this was refused as {why}: {call}");
+            Require.That(!NeverTold.Contains(why), $"P11: calls that finish work must be admitted even when new work is rejected, but this one was rejected as {why}: {call}");
             bool isHeldUp = call.ReturnedNs - call.InvokedNs >= HeldUpNs;
-            Require.That(why != Overloaded || call.FoundNoRoom || isHeldUp, $"P11: {call} was refused as {why}, and there was room for finishing");
+            Require.That(why != Overloaded || call.FoundNoRoom || isHeldUp, $"P11: {call} was rejected as {why} although there was capacity for calls that finish work");
         }
     }
 }

@@ -2,5 +2,8 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>A job that a recurring schedule made, as the real store has it: for which of its times, Unix ms, and at which entry.</summary>
+/// <summary>
+/// A job created by a recurring schedule, as recorded by the real store: the occurrence it was created for (Unix ms) and the log
+/// entry that created it.
+/// </summary>
 public sealed record FiredJob(string Schedule, long ScheduledForMs, LogIndex Index);

@@ -6,12 +6,12 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P13 for jobs that follow one of another shard, and for word of jobs that others there depend on: each message is taken there once, and before it is
-/// forgotten here. O(n).
+/// P13 for follow-up jobs and dependency notifications that cross shards: the target shard accepts each message exactly once,
+/// before the sender discards it. O(n).
 /// </summary>
 public static class FollowUpChecker
 {
-    /// <summary>Checks, and returns how many messages were taken.</summary>
+    /// <summary>Checks the run and returns the number of messages that were accepted.</summary>
     public static int Check(RunRecord record)
     {
         ArgumentNullException.ThrowIfNull(record);
@@ -23,9 +23,9 @@ public static class FollowUpChecker
                 : message.To;
             long[] taken =
                 [.. shards[to.Value].Received.Where(received => received.Key == message.Key).Select(received => received.At)];
-            string name = $"message {message.Number} of shard {message.From.Value} to {to.Value}";
-            Require.That(taken.Length > 0 || !message.IsDelivered, $"P13: {name} was forgotten, and not taken there");
-            Require.That(taken.Length < 2, $"P13: {name} was taken {taken.Length} times");
+            string name = $"message {message.Number} from shard {message.From.Value} to shard {to.Value}";
+            Require.That(taken.Length > 0 || !message.IsDelivered, $"P13: {name} was discarded by the sender but never accepted by the target");
+            Require.That(taken.Length < 2, $"P13: {name} was accepted {taken.Length} times");
         }
 
         return shards.Sum(shard => shard.Received.Count);

@@ -2,6 +2,8 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>One lease that a client was told of. Times are the cluster's, Unix ms; <see cref="LeaseMs"/> is what was granted.</summary>
+/// <summary>
+/// A lease that was returned to a client. Times are cluster time in Unix ms; <see cref="LeaseMs"/> is the granted duration.
+/// </summary>
 public sealed record Grant(
     JobId Job, ulong Fence, string Queue, string Payload, long RunAtMs, long Attempt, long Version, long ExpiresAtMs, long LeaseMs);

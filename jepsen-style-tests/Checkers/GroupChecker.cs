@@ -3,10 +3,13 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P7: of a group no more jobs are under way at a time than it has places, from the first lease until the end, back-off included; and they are first leased
-/// in the order in which they became due, those that were pulled ahead aside. By what clients asked for and were told alone. O(n log n).
-/// Calls show this only for some jobs; if the log is known, <see cref="Model.GroupWatch"/> checks every lease.
+/// P7: the number of jobs of a group in progress never exceeds the group's concurrency, and jobs are first leased in the order in
+/// which they became due, unless they were pulled ahead. O(n log n).
 /// </summary>
+/// <remarks>
+/// A job is in progress from its first lease until it finishes, including backoff. This checker uses only requests and responses,
+/// which cover only some jobs. If the log is known, <see cref="Model.GroupWatch"/> checks every lease.
+/// </remarks>
 public static class GroupChecker
 {
     public static void Check(RunRecord record)
@@ -38,14 +41,14 @@ public static class GroupChecker
             if (underWay.Count >= most)
             {
                 underWay.TryPeek(out (Operation Call, Grant Grant) other, out long until);
-                Require.That(false, $"P7: {grant} at {call.Index}, while another job of group {group.Key} was under way until {until}: {other.Grant} at {other.Call.Index}");
+                Require.That(false, $"P7: {grant} was granted at {call.Index}, while another job of group {group.Key} was in progress until {until}: {other.Grant} at {other.Call.Index}");
             }
 
             underWay.Enqueue((call, grant), end);
         }
     }
 
-    /// <summary>From which lease until which index the job was certainly not finished.</summary>
+    /// <summary>Returns each lease of the job with the log index up to which the job was definitely unfinished.</summary>
     private static IEnumerable<(Operation Call, Grant Grant, long End)> UnderWay(RunRecord record, JobId job)
     {
         List<(Operation Call, Grant Grant)> grants = [.. record.GrantsByJob[job]];
@@ -58,7 +61,7 @@ public static class GroupChecker
             Operation[] endings = [.. uses.Where(use => use.Kind != OperationKind.Extend && (use.TookToken || use.IsOpen))];
             if (endings.Length > 0 && !uses.Exists(use => use.IsOpen))
             {
-                // Only an ack may come after the job has died, of its lease that ran out.
+                // Only an ack can take effect after the job has died because its lease expired.
                 bool isInTime = record.StampOf(job, endings[0].Index) < (extend?.ExpiresAtMs ?? grant.ExpiresAtMs);
                 if (isInTime || endings[0].Kind != OperationKind.Ack) end = Math.Max(end, endings[0].Index.Value);
             }
@@ -69,23 +72,26 @@ public static class GroupChecker
         }
     }
 
-    /// <summary>The job failed and was not finished in between. A new due time does not end its turn.</summary>
+    /// <summary>
+    /// Returns whether the job failed and stayed unfinished between the two leases. A new due time does not release its slot in
+    /// the group.
+    /// </summary>
     private static bool IsNextAttempt(RunRecord record, JobId job, (Operation Call, Grant Grant) one, (Operation Call, Grant Grant) next) =>
         next.Grant.Attempt == one.Grant.Attempt + 1
         && !record.MayBeginAnew(job, JobState.Dead, one.Call.Index, next.Call.Index);
 
     private static void CheckOrder(RunRecord record, IGrouping<(string Queue, string Group), JobId> group)
     {
-        (Operation Call, Grant Grant) last = default; // of those that became due earlier
+        (Operation Call, Grant Grant) last = default; // the last lease among the jobs that became due earlier
         (Operation Call, Grant Grant) latest = default;
-        // When a job that waited for others became due nobody was told.
+        // No response reveals when a job with dependencies became due.
         var firsts = group.Where(job => !record.EnqueuesByJob[job].Any(pair => pair.Asked.DependsOn.Count > 0)).Select(job => record.GrantsByJob[job].FirstOrDefault()).Where(first => first is { Call.PullAheadMs: 0, Grant.Attempt: 1 });
         foreach ((Operation Call, Grant Grant) first in firsts.OrderBy(first => first.Grant.RunAtMs))
         {
             if (latest.Grant is not null && latest.Grant.RunAtMs < first.Grant.RunAtMs) last = latest;
             Require.That(
                 last.Call is null || last.Call.Index <= first.Call.Index,
-                $"P7: {first.Grant} at {first.Call.Index}, due at {first.Grant.RunAtMs}, before {last.Grant} of the same group {group.Key} at {last.Call?.Index}, due at {last.Grant?.RunAtMs}");
+                $"P7: {first.Grant} at {first.Call.Index}, due at {first.Grant.RunAtMs}, was granted before {last.Grant} of the same group {group.Key} at {last.Call?.Index}, due at {last.Grant?.RunAtMs}");
             if (latest.Call is null || latest.Call.Index <= first.Call.Index) latest = first;
         }
     }

@@ -2,12 +2,14 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>Who has to agree: a majority of the voters, and while a membership is joint also one of those on their way out.</summary>
-/// <param name="Voters">Nodes in the life in which they are counted.</param>
-/// <param name="Outgoing">The other half; empty when the membership is not joint.</param>
+/// <summary>
+/// The voters that form a quorum: a majority of the voters and, during joint consensus, also a majority of the outgoing voters.
+/// </summary>
+/// <param name="Voters">The voting nodes, each with the incarnation in which its vote counts.</param>
+/// <param name="Outgoing">The outgoing voters; empty if the membership is not joint.</param>
 public sealed record Halves(IReadOnlyList<(NodeId Id, Incarnation Life)> Voters, IReadOnlyList<(NodeId Id, Incarnation Life)> Outgoing)
 {
-    /// <summary>Whether enough of both agree.</summary>
+    /// <summary>Returns whether a majority of each set of voters satisfies the predicate.</summary>
     public bool Agree(Func<NodeId, Incarnation, bool> agrees) => IsMajority(Voters, agrees) && (Outgoing.Count == 0 || IsMajority(Outgoing, agrees));
 
     public override string ToString() => Outgoing.Count == 0 ? $"({Text(Voters)})" : $"({Text(Voters)}; {Text(Outgoing)})";

@@ -1,25 +1,25 @@
 namespace RaftQueue.Checkers;
 
-/// <summary>All calls of a run in order, and a hash of everything that happened, equal for two runs of one seed.</summary>
+/// <summary>All calls of a run in order, and a hash of all events. Two runs with the same seed have the same hash.</summary>
 public sealed class History(Func<long> nowMicroseconds, Action<string> tell)
 {
     private readonly List<Operation> _operations = [];
     private long _lastNs;
 
-    /// <summary>A history that was read: nothing happens in it any more.</summary>
+    /// <summary>Creates a completed history from operations that were read from a file.</summary>
     public History(IEnumerable<Operation> operations)
         : this(static () => 0, static _ => { }) => _operations.AddRange(operations);
 
     public IReadOnlyList<Operation> Operations => _operations;
 
-    /// <summary>Told of every call as it begins and, then true, as it ends; null when nobody watches.</summary>
+    /// <summary>An optional observer that is called when a call starts (with false) and when it returns (with true).</summary>
     public Action<Operation, bool>? Watch { get; set; }
 
     public ulong EventHash { get; private set; } = 14695981039346656037;
 
     public int NextId => _operations.Count + 1;
 
-    /// <summary>The time in nanoseconds, later than every one that was given out before.</summary>
+    /// <summary>Returns the current time in nanoseconds. Successive results increase strictly.</summary>
     public long NextNs() => _lastNs = Math.Max(_lastNs + 1, nowMicroseconds() * 1000);
 
     public IEnumerable<Operation> Ok(OperationKind kind) => _operations.Where(operation => operation.Kind == kind && operation.IsOk);
@@ -41,7 +41,7 @@ public sealed class History(Func<long> nowMicroseconds, Action<string> tell)
         Watch?.Invoke(operation, true);
     }
 
-    /// <summary>A fault or another thing that happened beside the calls: shown when the run fails.</summary>
+    /// <summary>Records a fault or another event that is not a call. These events are printed when the run fails.</summary>
     public void Fault(string what)
     {
         tell(what);

@@ -6,7 +6,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>Histories as JSON lines, one <see cref="Operation"/> each.</summary>
+/// <summary>Reads and writes histories as JSON lines, with one <see cref="Operation"/> per line.</summary>
 public static class HistoryFile
 {
     private static readonly JsonSerializerOptions Options = new()
@@ -29,7 +29,8 @@ public static class HistoryFile
         foreach (Operation operation in operations) into.WriteLine(JsonSerializer.Serialize(operation, Options));
     }
 
-    /// <summary>Throws <see cref="InvalidDataException"/> with the number of the line that cannot be read.</summary>
+    /// <summary>Reads a history.</summary>
+    /// <exception cref="InvalidDataException">A line cannot be parsed. The message contains the line number.</exception>
     public static History Read(TextReader from)
     {
         ArgumentNullException.ThrowIfNull(from);
@@ -40,7 +41,7 @@ public static class HistoryFile
             {
                 Operation? operation = JsonSerializer.Deserialize<Operation>(text, Options);
                 if (operation is null) throw new JsonException("null");
-                // A refusal that the log decided has a place in it.
+                // A rejection that was decided by applying a log entry has a log index.
                 if (operation.End == OperationEnd.NotApplied && operation.Index > LogIndex.Zero) operation.End = OperationEnd.Applied;
                 operations.Add(operation);
             }
@@ -57,7 +58,7 @@ public static class HistoryFile
         where T : struct
     {
         public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            parse(reader.GetString() ?? "") ?? throw new JsonException($"no {typeof(T).Name}: {reader.GetString()}");
+            parse(reader.GetString() ?? "") ?? throw new JsonException($"invalid {typeof(T).Name}: {reader.GetString()}");
 
         public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => writer.WriteStringValue(value.ToString());
     }

@@ -4,15 +4,20 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P9: within its window, that of a lease request as long as one of its leases lives, an idempotency key has one outcome: one set of jobs over all accepted
-/// replies, one word on each lease token, one reply that is no replay, one body. And no request, keyed or not, made two jobs. O(n log n).
+/// P9: an idempotency key has a single outcome within its window, and no request, with or without a key, creates a job twice. O(n
+/// log n).
 /// </summary>
+/// <remarks>
+/// A single outcome means one set of jobs across all successful responses, one status per lease token, one response that is not a
+/// replay, and one request body. The key of a lease request is valid only while one of its leases is active.
+/// </remarks>
 public static class IdempotencyChecker
 {
     public static void Check(RunRecord record)
     {
         var keyed = record.History.Operations.Where(call => call.IdempotencyKey is not null && call.IsOk);
-        // What was not answered may be the first that a later one replays; the log, where it is known, says so of all but leases.
+        // A call without a response may be the original that a later call replays. If the log is known, it resolves this for all
+        // calls except leases.
         HashSet<(ShardId, string)> open = [.. record.History.Operations
             .Where(call => call.IdempotencyKey is not null && call.IsOpen && (record.Truth is null || call.Kind == OperationKind.Lease))
             .Select(call => (call.Shard, call.IdempotencyKey!))];
@@ -25,7 +30,9 @@ public static class IdempotencyChecker
         if (record.Truth is { } truth) CheckEmptyRepeats(record, truth);
     }
 
-    /// <summary>"Nothing to lease" is no answer to a repeat while the leases that the key was granted live.</summary>
+    /// <summary>
+    /// Checks that a repeated lease request does not get an empty response while leases granted under its key are active.
+    /// </summary>
     private static void CheckEmptyRepeats(RunRecord record, Truth truth)
     {
         ILookup<(ShardId, string), LogGrant> byKey = truth.Shards.SelectMany(shard => shard.Grants)
@@ -37,7 +44,7 @@ public static class IdempotencyChecker
             LogGrant? alive = byKey[(call.Shard, key)].FirstOrDefault(grant =>
                 grant.Index <= call.Index && (grant.EndedBy is null || grant.EndIndex > call.Index)
                 && truth.StampOf(call.Shard, call.Index) < grant.StampMs + record.IdempotencyWindowMs);
-            Require.That(alive is null, $"P9: {call} was told that there is nothing, and its key has {alive}");
+            Require.That(alive is null, $"P9: {call} got a response that there is nothing to lease, but its key still has {alive}");
         }
     }
 
@@ -48,34 +55,42 @@ public static class IdempotencyChecker
         {
             bool fresh = !call.Replayed;
             if (fresh && first is not null && !IsOver(record, shard, first, call))
-                throw new PropertyViolatedException($"P9: key {call.IdempotencyKey} was new to {call} and to {first}");
+                throw new PropertyViolatedException($"P9: key {call.IdempotencyKey} was new to both {call} and {first}");
             if (fresh) first = call;
             if (first is null || fresh || mayReplayOpen) continue;
-            // What is replayed then is a copy of the first that its node sent once more, behind the window.
+            // After the window, the replayed outcome is that of a copy of the original request that its node resent.
             if (IsOver(record, shard, first, call)) continue;
             Require.That(first.KeyBody == call.KeyBody, $"P9: {call} replays {first}, which had another body");
             IEnumerable<JobId?> mine = call.Jobs.Select(asked => asked.Job?.Key());
             Require.That(
-                mine.SequenceEqual(first.Jobs.Select(asked => asked.Job?.Key())), $"P9: {call} replays {first} with other jobs: {string.Join(' ', mine)}");
-            Require.That(SaysTheSame(call, first), $"P9: {call} replays {first} and says something else of its leases");
+                mine.SequenceEqual(first.Jobs.Select(asked => asked.Job?.Key())), $"P9: {call} replays {first} but returns other jobs: {string.Join(' ', mine)}");
+            Require.That(SaysTheSame(call, first), $"P9: {call} replays {first} but reports a different outcome for its leases");
         }
     }
 
-    /// <summary>Of tokens the first outcome is told again; of a lease request those of the leases that live.</summary>
+    /// <summary>
+    /// Returns whether a replay matches the original: calls on tokens must repeat the original outcome, and a lease request must
+    /// return a subset of the original leases.
+    /// </summary>
     private static bool SaysTheSame(Operation call, Operation first)
     {
         if (call.Kind != first.Kind) return false;
         if (call.Kind == OperationKind.Lease) return call.Grants.All(told => first.Grants.Any(grant => grant.Fence == told.Fence));
-        // Of a call that was not answered the log tells what became of its tokens, but not what it would have been told of their ends.
+        // For a call without a response, the log shows the status of its tokens but not the expiry times that the response would
+        // have contained.
         bool tellsEnds = call.Kind == OperationKind.Extend && !first.FoundInLog && !call.FoundInLog;
         bool Same(Operation one, Operation other) => one.Status == other.Status && (!tellsEnds || one.ExpiresAtMs == other.ExpiresAtMs);
         return Same(call, first) && call.Rows.Count == first.Rows.Count && call.Rows.Zip(first.Rows).All(pair => Same(pair.First, pair.Second));
     }
 
-    /// <summary>The key was forgotten by then: its window had passed, by the stamps of the log or else by the harness's clock, or its leases had ended.</summary>
+    /// <summary>
+    /// Returns whether the key had expired by the time of <paramref name="call"/>, either because its window had passed (by log
+    /// timestamps if known, otherwise by the harness clock) or because its leases had ended.
+    /// </summary>
     private static bool IsOver(RunRecord record, ShardId shard, Operation first, Operation call)
     {
-        if (first.IsFinishing && record.HasFewKeys) return true; // a repeat of such a call changes nothing, with a key as without
+        // repeating such a call changes nothing, with or without a key
+        if (first.IsFinishing && record.HasFewKeys) return true;
         if (first.Kind == OperationKind.Lease)
             return record.Truth is not { } log || first.Grants.All(grant => log.GrantsByJob[grant.Job.Key()].Any(one => one.Fence == grant.Fence && one.EndedBy is not null && one.EndIndex <= call.Index));
         return record.Truth is { } truth
@@ -88,13 +103,13 @@ public static class IdempotencyChecker
         var makers = new Dictionary<string, (JobId Job, Operation Call)>(StringComparer.Ordinal);
         foreach (Operation call in record.History.Ok(OperationKind.Enqueue))
         {
-            // The same call again after its key's window makes the same payload again.
+            // Repeating a call after its key has expired legitimately creates a second job with the same payload.
             if (call.IdempotencyKey is not null) continue;
             foreach (AskedJob asked in call.Jobs)
             {
-                // Jobs without a payload cannot be told apart by it.
+                // Jobs without a payload cannot be identified by their payload.
                 if (!asked.Created || asked.Payload.Length == 0 || asked.Job is not { } job || makers.TryAdd(asked.Payload, (job.Key(), call))) continue;
-                Require.That(makers[asked.Payload].Job == job.Key(), $"P9: {asked.Payload} is {job} of {call} and {makers[asked.Payload]}");
+                Require.That(makers[asked.Payload].Job == job.Key(), $"P9: payload {asked.Payload} belongs to both job {job} of {call} and {makers[asked.Payload]}");
             }
         }
 
@@ -104,7 +119,7 @@ public static class IdempotencyChecker
             {
                 if (job.Origin is not null || !makers.TryGetValue(job.Payload, out (JobId Job, Operation Call) maker)) continue;
                 bool asked = maker.Job == id.Key() || record.EnqueuesByJob[id.Key()].Any(pair => pair.Asked.Replaced == true);
-                Require.That(asked, $"P9: {job.Payload} was enqueued once, by {maker.Call}, and is {id} on node {node} too");
+                Require.That(asked, $"P9: {job.Payload} was enqueued once, by {maker.Call}, but also exists as job {id} on node {node}");
             }
         }
     }

@@ -4,6 +4,6 @@ namespace RaftQueue.Checkers;
 
 internal static class JobIdExtensions
 {
-    /// <summary>The job without its slot, which the log does not tell.</summary>
+    /// <summary>Returns the job id without its slot, because the log does not record slots.</summary>
     public static JobId Key(this JobId id) => id with { Slot = 0 };
 }

@@ -5,22 +5,24 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>A job as a read showed it. Times are the cluster's, Unix ms; attempts are its last ten, oldest first.</summary>
+/// <summary>
+/// A job as returned by a read. Times are cluster time in Unix ms. <c>Attempts</c> holds the last ten attempts, oldest first.
+/// </summary>
 public sealed record JobSnapshot(
     JobState State, JobReason Reason, long Version, string Payload, long Attempt, long RunAtMs, long? FinishedAtMs,
     IReadOnlyList<SeenAttempt> Attempts)
 {
-    /// <summary>The job that died in another queue and went on as this one.</summary>
+    /// <summary>The dead job in another queue from which this job was created.</summary>
     public JobId? Origin { get; init; }
 
-    /// <summary>The job as which this one went on in a dead letter queue.</summary>
+    /// <summary>The job that replaced this one in a dead letter queue.</summary>
     public JobId? MovedTo { get; init; }
 
     public bool HasUniqueKey { get; init; }
 
     public bool IsFinished => State is JobState.Succeeded or JobState.Dead or JobState.Cancelled;
 
-    /// <summary>Reads an encoded job, and also gives all of it as the model writes it.</summary>
+    /// <summary>Decodes a job, and also returns all its fields in the reference model's text format.</summary>
     public static JobSnapshot Read(ReadOnlySpan<byte> encoded, out string whole)
     {
         var reader = new MessagePackReader(encoded);

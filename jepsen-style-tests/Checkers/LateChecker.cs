@@ -2,33 +2,38 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>
-/// P11, of times: once everything has healed a job becomes ready when its time has come. The bound is the design's: entries that carry out
-/// what is due come every 10 ms, each when the one before is applied; leadership may still be handed over. O(n).
-/// </summary>
+/// <summary>P11 for timeliness: after all faults have healed, a job becomes ready promptly when it is due. O(n).</summary>
+/// <remarks>
+/// The bound follows from the design: entries that process due work are proposed every 10 ms, each after the previous one has
+/// been applied, and a leadership transfer may still occur.
+/// </remarks>
 public static class LateChecker
 {
     private const long TickMs = 10;
 
-    /// <summary>To the others and back, where nothing disturbs.</summary>
+    /// <summary>The round-trip time between nodes without faults.</summary>
     private const long RoundMs = 2;
 
     private const long RoundingMs = 1;
 
-    /// <summary>A vote, the first entry of the term, and what a new leader waits for a clock that it has not heard.</summary>
+    /// <summary>
+    /// The time for an election, the first entry of the term, and the new leader's wait for a clock reading that it has not
+    /// received yet.
+    /// </summary>
     private const long HandOverMs = (3 * RoundMs) + 20;
 
-    /// <summary>The most that a job may be late, ms, when no entry left anything due for the next.</summary>
+    /// <summary>The maximum lateness of a job in ms, provided that no entry left due work for the next entry.</summary>
     public const long MostMs = TickMs + RoundMs + RoundingMs + HandOverMs;
 
-    /// <summary>Holds the jobs of a shard against it whose time came after the heal.</summary>
-    /// <param name="shard">Theirs.</param>
-    /// <param name="due">When each became ready, by cluster time, and how late.</param>
-    /// <param name="healedMs">When everything had healed, Unix ms.</param>
-    /// <param name="leftDue">How many entries had more to carry out than one may: each puts off the rest by a round.</param>
+    /// <summary>Checks the lateness of a shard's jobs that became due after all faults had healed.</summary>
+    /// <param name="due">For each job, the index and cluster time at which it became ready, and how late that was.</param>
+    /// <param name="healedMs">The time at which all faults had healed, in Unix ms.</param>
+    /// <param name="leftDue">
+    /// The number of entries that had more due work than one entry may process. Each delays the remainder by one round trip.
+    /// </param>
     /// <param name="steppedMs">
-    /// How far cluster time was set forward with an entry: it steps to what a majority's clocks show, and what is due within that step was not due
-    /// before.
+    /// Returns how far cluster time jumped forward at an entry. Cluster time jumps to the time on a majority's clocks, and jobs
+    /// that become due within the jump are not late.
     /// </param>
     public static void Check(
         ShardId shard, IEnumerable<(LogIndex Index, long StampMs, long LateMs)> due, long healedMs, long leftDue, Func<LogIndex, long> steppedMs)
@@ -39,7 +44,7 @@ public static class LateChecker
         {
             Require.That(
                 lateMs <= most || lateMs <= most + steppedMs(index) || stampMs - lateMs < healedMs,
-                $"P11: a job of shard {shard} becomes ready {lateMs} ms late, {stampMs - lateMs - healedMs} ms after everything has healed; {most} ms are allowed");
+                $"P11: a job of shard {shard} became ready {lateMs} ms late, {stampMs - lateMs - healedMs} ms after all faults had healed; the limit is {most} ms");
         }
     }
 }

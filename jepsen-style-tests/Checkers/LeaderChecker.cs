@@ -3,19 +3,25 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P11, of who leads, told of it again and again: nobody leads on for longer than a bound while its disk or its apply is stuck, and what
-/// is due by cluster time happens within a bound while somebody leads who could let it happen. O(1).
+/// P11 for leaders, checked on periodic observations: a node leads only for a bounded time while its disk or its apply loop is
+/// stalled, and work that is due by cluster time happens within a bounded time while there is a leader able to process it. O(1).
 /// </summary>
 public sealed class LeaderChecker(long mostStuckMs, long mostLateMs)
 {
     private readonly Dictionary<(ShardId Shard, NodeId Node), (long Term, long SinceMs)> _late = [];
 
-    /// <summary>A node leads, and its oldest unfinished work began at this time; null when it has none.</summary>
+    /// <summary>
+    /// Records that a node is leader. <paramref name="stuckSinceMs"/> is the start of its oldest unfinished work, or null if it
+    /// has none.
+    /// </summary>
     public void Works(ShardId shard, NodeId leader, long? stuckSinceMs, long nowMs) => Require.That(
         stuckSinceMs is not { } since || nowMs - since <= mostStuckMs,
-        $"P11: node {leader} still leads shard {shard}, {nowMs - stuckSinceMs} ms after its disk or its apply stood still");
+        $"P11: node {leader} still leads shard {shard}, {nowMs - stuckSinceMs} ms after its disk or its apply loop stalled");
 
-    /// <summary>A node leads: has something been due for it that it could let happen, at this time and whenever this was told since?</summary>
+    /// <summary>
+    /// Records whether a leader has due work that it could process. Fails if that has been true in every observation for too
+    /// long.
+    /// </summary>
     public void Due(ShardId shard, NodeId leader, long term, bool isDue, long nowMs)
     {
         if (!isDue)
@@ -32,9 +38,9 @@ public sealed class LeaderChecker(long mostStuckMs, long mostLateMs)
 
         Require.That(
             nowMs - late.SinceMs <= mostLateMs,
-            $"P11: node {leader} leads term {term} of shard {shard}, and what is due has not happened {nowMs - late.SinceMs} ms later");
+            $"P11: node {leader} leads term {term} of shard {shard} but has not processed due work after {nowMs - late.SinceMs} ms");
     }
 
-    /// <summary>A node does not lead, or got no time.</summary>
+    /// <summary>Records that a node is not leader or was not scheduled to run.</summary>
     public void Rests(ShardId shard, NodeId node) => _late.Remove((shard, node));
 }

@@ -2,11 +2,12 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>
-/// P6: a listing over pages gives what exists throughout exactly once: its names rise from page to page, so that none comes twice, and
-/// once its last page was seen every queue is on one of them that had a job which was made before the first page was asked for, and was there
-/// after the last one had come: a queue goes with its last job. Stale pages may each be older than the one before: of them only the first holds.
-/// </summary>
+/// <summary>P6: a paged listing returns every queue that exists throughout the listing exactly once.</summary>
+/// <remarks>
+/// Names increase strictly from page to page, so none appears twice. A complete listing must contain every queue with a job that
+/// was created before the first page was requested and still existed after the last page was returned (a queue disappears with
+/// its last job). Each stale page may be older than the previous one, so only the ordering is checked for stale listings.
+/// </remarks>
 public static class ListingChecker
 {
     public static void Check(RunRecord record)
@@ -24,7 +25,7 @@ public static class ListingChecker
         foreach (IGrouping<int, Operation> listing in listings) Check([.. listing.OrderBy(page => page.InvokedNs)], made);
     }
 
-    /// <summary>Of each job the invocation of the last call that found it.</summary>
+    /// <summary>Returns, for each job, the invocation time of the last call that found it.</summary>
     private static Dictionary<JobId, long> LastSeen(RunRecord record)
     {
         var seen = new Dictionary<JobId, long>();
@@ -44,11 +45,11 @@ public static class ListingChecker
         string? last = null;
         foreach (Operation page in pages)
         {
-            Require.That(page.Limit == 0 || page.Names.Count <= page.Limit, $"P6: {page} has {page.Names.Count} queues and was to have {page.Limit} at most");
+            Require.That(page.Limit == 0 || page.Names.Count <= page.Limit, $"P6: {page} returned {page.Names.Count} queues, but the limit was {page.Limit}");
             foreach (string name in page.Names)
             {
                 bool rises = last is null || string.CompareOrdinal(name, last) > 0;
-                Require.That(rises, $"P6: {page} names {name}, and the listing was at {last}");
+                Require.That(rises, $"P6: {page} lists {name}, but the listing had already reached {last}");
                 last = name;
             }
         }
@@ -59,7 +60,7 @@ public static class ListingChecker
         foreach ((Operation call, long seenNs) in made)
         {
             bool isThere = call.Shard == pages[0].Shard && call.ReturnedNs < pages[0].InvokedNs && seenNs > pages[^1].ReturnedNs;
-            Require.That(!isThere || listed.Contains(call.Queue), $"P6: queue {call.Queue} is not listed by {pages[0]}, and has a job of {call}");
+            Require.That(!isThere || listed.Contains(call.Queue), $"P6: queue {call.Queue} is not listed by {pages[0]} although it has a job from {call}");
         }
     }
 }

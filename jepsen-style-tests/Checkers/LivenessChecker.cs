@@ -3,8 +3,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P11: after the heal something is acknowledged within the recovery time; after the drain no live job is left, on any node, and all
-/// nodes have the same jobs. O(n).
+/// P11: after the faults heal, a call is acknowledged within the recovery time. After the drain, no node has an unfinished job,
+/// and all nodes have the same jobs. O(n).
 /// </summary>
 public static class LivenessChecker
 {
@@ -18,7 +18,7 @@ public static class LivenessChecker
                 .DefaultIfEmpty(long.MaxValue)
                 .Min();
             Require.That(
-                first - healed <= record.RecoveryNs, $"P11: nothing was acknowledged within {record.RecoveryNs / 1_000_000} ms after the heal");
+                first - healed <= record.RecoveryNs, $"P11: nothing was acknowledged within {record.RecoveryNs / 1_000_000} ms after the faults healed");
         }
 
         (int Node, IReadOnlyDictionary<JobId, JobSnapshot> Jobs)? one = null;
@@ -34,14 +34,14 @@ public static class LivenessChecker
     private static void CheckSame(
         int oneNode, IReadOnlyDictionary<JobId, JobSnapshot> one, int otherNode, IReadOnlyDictionary<JobId, JobSnapshot> other)
     {
-        Require.That(one.Count == other.Count, $"P11: node {oneNode} has {one.Count} jobs and node {otherNode} {other.Count}");
+        Require.That(one.Count == other.Count, $"P11: node {oneNode} has {one.Count} jobs, but node {otherNode} has {other.Count}");
         foreach ((JobId id, JobSnapshot job) in one)
         {
             bool has = other.TryGetValue(id, out JobSnapshot? theirs);
             Require.That(has, $"P11: node {otherNode} does not have job {id} of node {oneNode}");
             Require.That(
                 job.Version == theirs!.Version && job.State == theirs.State,
-                $"P11: job {id} is {job.State} in version {job.Version} on node {oneNode}, {theirs.State} in {theirs.Version} on node {otherNode}");
+                $"P11: job {id} is {job.State} in version {job.Version} on node {oneNode}, but {theirs.State} in version {theirs.Version} on node {otherNode}");
         }
     }
 }

@@ -3,7 +3,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>A lease as the log has it, whoever was told of it. Stamps are the cluster's time, Unix ms.</summary>
+/// <summary>
+/// A lease as recorded in the log, whether or not a client received it. Timestamps are cluster time in Unix ms.
+/// </summary>
 public sealed class LogGrant
 {
     public required JobId Job { get; init; }
@@ -16,30 +18,35 @@ public sealed class LogGrant
 
     public required string Worker { get; init; }
 
-    /// <summary>The node that asked, and its number of the request.</summary>
+    /// <summary>
+    /// The incarnation of the node that sent the request. <c>Number</c> is that node's sequence number for the request.
+    /// </summary>
     public required Incarnation Origin { get; init; }
 
     public required ulong Number { get; init; }
 
-    /// <summary>When the job was to run, Unix ms.</summary>
+    /// <summary>The job's due time in Unix ms.</summary>
     public required long RunAtMs { get; init; }
 
-    /// <summary>The number of its queue in the shard: one that was deleted and made again has another.</summary>
+    /// <summary>The id of the job's queue within the shard. A queue that is deleted and recreated gets a new id.</summary>
     public int Queue { get; init; }
 
-    /// <summary>The queue's rate then.</summary>
+    /// <summary>The queue's rate limit at the time of the grant.</summary>
     public (long Permits, long PerMs)? Rate { get; init; }
 
-    /// <summary>The client's call, unless it was another's.</summary>
+    /// <summary>The client call that requested the lease, or null if the request is not in the history.</summary>
     public Operation? Call { get; init; }
 
-    /// <summary>What ended it last: a verb, or "expiry", also when a late extend undid that; null while it lasts.</summary>
+    /// <summary>
+    /// The verb that last ended the lease, or "expiry" (even if a late extend revived the lease); null if the lease has not
+    /// ended.
+    /// </summary>
     public string? EndedBy { get; set; }
 
-    /// <summary>The lease ran out, whatever a late call did afterwards.</summary>
+    /// <summary>Whether the lease expired, regardless of any late call afterwards.</summary>
     public bool HadExpired { get; set; }
 
-    /// <summary>Where it ended first: a late call may have come after it had run out.</summary>
+    /// <summary>The index at which the lease first ended. A late call may follow its expiry.</summary>
     public LogIndex EndIndex { get; set; }
 
     public long EndStampMs { get; set; }

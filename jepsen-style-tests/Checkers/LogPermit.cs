@@ -2,11 +2,11 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>A worker got a job that a limit applies to, or got it back with a late extend.</summary>
-/// <param name="Name">The named limit; for the queue's own <c>concurrency</c>, a description of the queue.</param>
-/// <param name="Setting">What the limit allowed at that moment.</param>
-/// <param name="Leased">The leased jobs of the shard that the limit applied to, including this one.</param>
+/// <summary>Records that a worker leased a job to which a limit applies, or regained it with a late extend.</summary>
+/// <param name="Name">The named limit or, for the queue's own <c>concurrency</c>, a description of the queue.</param>
+/// <param name="Setting">The limit's setting at that time.</param>
+/// <param name="Leased">The number of leased jobs in the shard to which the limit applied, including this one.</param>
 /// <param name="IsStart">False for a late extend.</param>
-/// <param name="Sequence">The job's sequence.</param>
-/// <param name="StampMs">The cluster's time, Unix ms.</param>
+/// <param name="Sequence">The job's sequence number.</param>
+/// <param name="StampMs">The cluster time in Unix ms.</param>
 public sealed record LogPermit(string Name, Limit Setting, long Leased, bool IsStart, ulong Sequence, long StampMs);

@@ -3,9 +3,12 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P1: no acknowledged enqueue is lost, nothing comes from nowhere, and what was refused never happens: lost = accepted − (finished,
-/// as far as any call can have finished it ∪ stored), unexpected = seen − asked for, on every node. O(n).
+/// P1: no acknowledged job is lost, no job appears that was not requested, and a rejected request never takes effect. O(n).
 /// </summary>
+/// <remarks>
+/// On every node, lost = accepted − (possibly finished by some call ∪ stored), and unexpected = seen − requested. Both sets must
+/// be empty.
+/// </remarks>
 public static class LossChecker
 {
     public static void Check(RunRecord record)
@@ -13,7 +16,8 @@ public static class LossChecker
         ILookup<string, Operation> byPayload = record.History.Operations
             .SelectMany(operation => operation.Jobs.Select(job => (job.Payload, operation))
                 .Concat(operation.NewPayload is { } payload ? [(payload, operation)] : [])
-                .Concat(operation.EveryMs is null ? [] : [(Operation.ScheduledPayload, operation)]) // moved, they are of no schedule any more
+                // moved jobs no longer belong to a schedule
+                .Concat(operation.EveryMs is null ? [] : [(Operation.ScheduledPayload, operation)])
                 .Concat(operation.FollowUps.Select(followUp => (followUp.PayloadText, operation))))
             .ToLookup(pair => pair.Item1, pair => pair.operation, StringComparer.Ordinal);
         foreach ((Operation call, Grant grant) in record.History.Grants) CheckAsked(byPayload, grant.Payload, $"{call} was granted {grant}");
@@ -36,14 +40,14 @@ public static class LossChecker
                 if (!asked.Created || asked.Job is not { } id) continue;
                 if (!jobs.TryGetValue(id.Key(), out JobSnapshot? job))
                 {
-                    // Nobody could ask for a job that only the log names; that the states are the log's is P10.
+                    // No client could have read a job whose id appears only in the log. P10 checks that the states match the log.
                     if (enqueue.FoundInLog) continue;
                     Require.That(MayBeForgotten(record, id, asked), $"P1: node {node} lost job {id} of {enqueue}");
                     continue;
                 }
 
                 bool changed = job.Payload.Length > 0 && job.Payload != asked.Payload && !MayBeChanged(record, byPayload, enqueue, id, job.Payload);
-                Require.That(!changed, $"P1: on node {node} job {id} of {enqueue} holds {job.Payload}");
+                Require.That(!changed, $"P1: on node {node}, job {id} of {enqueue} has the wrong payload {job.Payload}");
             }
         }
 
@@ -59,11 +63,11 @@ public static class LossChecker
             };
             bool wanted = needs is null || record.CallsByJob[id.Key()].Any(call => call.Kind == needs && (call.IsOk || call.IsOpen))
                 || (needs == OperationKind.Cancel && (record.Changing(BulkAction.Cancel, id).Any() || record.Changing(BulkAction.Move, id).Any()));
-            Require.That(wanted, $"P1: job {id} is {job.State} on node {node} though nobody asked for it");
+            Require.That(wanted, $"P1: job {id} is {job.State} on node {node} although no client requested it");
         }
     }
 
-    /// <summary>Somebody asked for this payload and was not told that it is refused.</summary>
+    /// <summary>Checks that a client submitted this payload in a call that was not rejected.</summary>
     private static void CheckAsked(ILookup<string, Operation> byPayload, string payload, string seen)
     {
         bool asked = false;
@@ -73,13 +77,14 @@ public static class LossChecker
             if (call.IsOk || call.IsOpen) return;
         }
 
-        Require.That(!asked, $"P1: {seen}, though refused: {byPayload[payload].FirstOrDefault()}");
-        Require.That(asked, $"P1: {seen}, which nobody asked for");
+        Require.That(!asked, $"P1: {seen}, although the request was rejected: {byPayload[payload].FirstOrDefault()}");
+        Require.That(asked, $"P1: {seen}, which no client requested");
     }
 
     /// <summary>
-    /// Finished jobs are not kept for ever, and purged ones not at all: the log says whether it was, or some call can have finished, purged or moved it, or
-    /// it died and went to another queue.
+    /// Returns whether the job may legitimately be gone, because finished jobs are retained for a limited time and purged jobs
+    /// not at all. If the log is known, it decides. Otherwise the job may be gone if a call may have finished, purged or moved
+    /// it, or if it may have died and moved to another queue.
     /// </summary>
     private static bool MayBeForgotten(RunRecord record, JobId id, AskedJob asked)
     {

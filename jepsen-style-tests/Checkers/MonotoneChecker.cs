@@ -3,10 +3,12 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P8: per client and job the version never falls, and along the log a job's version and state go only ways that exist: the same
-/// version is the same state, a finished job stays as it is, unless it is retried (<see cref="RunRecord.MayBeginAnew"/>) or its last lease
-/// ran out and a late ack finishes it all the same. O(n log n).
+/// P8: a client never sees a job's version decrease, and along the log a job makes only valid transitions. O(n log n).
 /// </summary>
+/// <remarks>
+/// Equal versions have equal states. A finished job keeps its state unless it is retried (<see cref="RunRecord.MayBeginAnew"/>)
+/// or its last lease expired and a late ack completes it.
+/// </remarks>
 public static class MonotoneChecker
 {
     public static void Check(RunRecord record)
@@ -27,7 +29,7 @@ public static class MonotoneChecker
         {
             Require.That(
                 before is null || read.Found!.Version >= before.Found!.Version || read.InvokedNs < before.ReturnedNs,
-                $"P8: {read} shows version {read.Found!.Version}, the same client saw {before?.Found!.Version} in {before}");
+                $"P8: {read} shows version {read.Found!.Version}, but the same client saw version {before?.Found!.Version} in {before}");
             before = read;
         }
     }
@@ -39,13 +41,14 @@ public static class MonotoneChecker
         {
             if (before is { Found: { } was } && read.Found is { } now)
             {
-                Require.That(now.Version >= was.Version, $"P8: {read} shows version {now.Version}, {before} at an earlier index {was.Version}");
+                Require.That(now.Version >= was.Version, $"P8: {read} shows version {now.Version}, but {before} at an earlier index shows version {was.Version}");
                 Require.That(
                     now.Version != was.Version || now.State == was.State, $"P8: version {now.Version} is {was.State} in {before} and {now.State} in {read}");
                 bool stays = was.IsFinished && !record.MayBeginAnew(read.Job!.Value, was.State, before.Index, read.Index);
                 bool isLate = stays && was is { State: JobState.Dead, Attempts: [.., { Outcome: AttemptOutcome.Expired }] }
                     && now.State == JobState.Succeeded && MayBeAcked(record, before, read);
-                bool isMoved = was.State == JobState.Dead && now is { State: JobState.Cancelled, MovedTo: not null }; // to the dead letter queue, in another shard
+                // to a dead letter queue in another shard
+                bool isMoved = was.State == JobState.Dead && now is { State: JobState.Cancelled, MovedTo: not null };
                 Require.That(!stays || now.State == was.State || isLate || isMoved, $"P8: {was.State} in {before} became {now.State} in {read}");
             }
 

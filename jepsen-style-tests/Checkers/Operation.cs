@@ -6,7 +6,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>One call of a client and what it was told: a line of the history.</summary>
+/// <summary>A client call and its response: one line of the history.</summary>
 public sealed class Operation
 {
     [JsonPropertyName("op")]
@@ -14,94 +14,99 @@ public sealed class Operation
 
     public int Client { get; init; }
 
-    /// <summary>The node that was asked.</summary>
+    /// <summary>The node that received the call.</summary>
     public int Node { get; set; }
 
     [JsonPropertyName("f")]
     [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
     public required OperationKind Kind { get; init; }
 
-    /// <summary>Which start of that node made the process that was asked, from 1; 0 where nobody counts them.</summary>
+    /// <summary>Which start of the node's process received the call, counted from 1; 0 if starts are not counted.</summary>
     [JsonIgnore]
     public int Life { get; set; }
 
-    /// <summary>Where the call takes effect; of a lease request over several shards, where it did.</summary>
+    /// <summary>
+    /// The shard in which the call takes effect. For a lease request that spans shards, the shard in which it took effect.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
     public required ShardId Shard { get; set; }
 
     public string Queue { get; init; } = "";
 
-    /// <summary>Leases: all queues asked for, in order.</summary>
+    /// <summary>For leases: all requested queues, in order.</summary>
     public IReadOnlyList<string> Queues { get; init; } = [];
 
-    /// <summary>The idempotency key, and what stands for the body under it.</summary>
+    /// <summary>The idempotency key. <c>KeyBody</c> identifies the request body that was sent with it.</summary>
     [JsonPropertyName("key")]
     public string? IdempotencyKey { get; init; }
 
     public string? KeyBody { get; init; }
 
-    /// <summary>Nanoseconds of the harness's monotonic clock, no two alike.</summary>
+    /// <summary>The invocation time in nanoseconds on the harness's monotonic clock. All times are distinct.</summary>
     [JsonPropertyName("t_inv")]
     public required long InvokedNs { get; init; }
 
-    /// <summary><see cref="long.MaxValue"/> while it has not returned.</summary>
+    /// <summary>The return time in nanoseconds, or <see cref="long.MaxValue"/> if the call has not returned.</summary>
     [JsonPropertyName("t_ret")]
     public long ReturnedNs { get; set; } = long.MaxValue;
 
-    /// <summary>Enqueues: the jobs.</summary>
+    /// <summary>For enqueues: the requested jobs.</summary>
     public IReadOnlyList<AskedJob> Jobs { get; init; } = [];
 
-    /// <summary>Calls on one job.</summary>
+    /// <summary>For calls on a single job: the job's id.</summary>
     public JobId? Job { get; init; }
 
     /// <summary>
-    /// A call on several leases: one row for each, which stands in the history as a call of its own, so that it is judged like any other.
-    /// The call itself names no job then.
+    /// For a call on several leases: one row per lease. Each row appears in the history as a separate call so that it is checked
+    /// like any other. The enclosing call has no job id.
     /// </summary>
     [JsonIgnore]
     public IReadOnlyList<Operation> Rows { get; init; } = [];
 
-    /// <summary>Calls on a lease.</summary>
+    /// <summary>For calls on a lease: the lease's fence.</summary>
     public ulong Fence { get; init; }
 
-    /// <summary>The lease's token as the interface writes it.</summary>
+    /// <summary>The lease token in the API's format.</summary>
     public string? Token => Fence == 0 || Job is not { } job ? null : new LeaseToken(job, Fence).ToString();
 
-    /// <summary>Nacks, releases, reschedules: how long the job is to be left alone. Extends and leases: how long the lease is to be.</summary>
+    /// <summary>
+    /// For nacks, releases and reschedules: the delay until the job is due again. For extends and leases: the requested lease
+    /// duration.
+    /// </summary>
     public long? DelayMs { get; init; }
 
-    /// <summary>Reschedules: the time at which the job is to run again, Unix ms of the cluster's; instead of a delay.</summary>
+    /// <summary>For reschedules: the job's new due time (cluster time, Unix ms), as an alternative to a delay.</summary>
     public long? RunAtMs { get; init; }
 
-    /// <summary>An enqueue of one job as a list of one.</summary>
+    /// <summary>Whether a single job was enqueued as a batch of one.</summary>
     public bool IsList { get; init; }
 
-    /// <summary>Listings: the name behind which the page begins, and how many it may hold; no limit is 0.</summary>
+    /// <summary>For listings: the name after which the page starts. <c>Limit</c> is the page size, or 0 for no limit.</summary>
     public string? After { get; init; }
 
     public int Limit { get; init; }
 
-    /// <summary>Listings: the call that asked for the first page.</summary>
+    /// <summary>For listings: the id of the call that requested the first page.</summary>
     public int FirstPage { get; init; }
 
-    /// <summary>Listings: the names on the page.</summary>
+    /// <summary>For listings: the names on the page.</summary>
     public IReadOnlyList<string> Names { get; set; } = [];
 
-    /// <summary>Settings of a queue: the age after which its jobs die that say nothing else, when the call sets one; ms.</summary>
+    /// <summary>For queue settings: the default age in ms at which the queue's jobs expire, if the call sets it.</summary>
     public long? ExpireAfterMs { get; set; }
 
-    /// <summary>Settings of a queue: how many jobs of a group may run at once, when the call says so.</summary>
+    /// <summary>For queue settings: the number of jobs per group that may run concurrently, if the call sets it.</summary>
     public long? GroupConcurrency { get; set; }
 
     public bool Dead { get; init; }
 
-    /// <summary>Changes: the job is to be due at another time.</summary>
+    /// <summary>For changes: whether the call sets a new due time.</summary>
     public bool IsTimed { get; init; }
 
-    /// <summary>Reschedules and changes: the new payload, if any.</summary>
+    /// <summary>For reschedules and changes: the new payload, if any.</summary>
     public string? NewPayload { get; init; }
 
-    /// <summary>Acks, nacks and reschedules: what is to be enqueued in the same step.</summary>
+    /// <summary>For acks, nacks and reschedules: the jobs to enqueue atomically with the call.</summary>
     [JsonIgnore]
     public IReadOnlyList<ModelFollowUp> FollowUps { get; init; } = [];
 
@@ -111,49 +116,57 @@ public sealed class Operation
 
     public long? IfVersion { get; init; }
 
-    /// <summary>Calls on a recurring schedule: its name, and the period that a PUT gives it.</summary>
+    /// <summary>For calls on a recurring schedule: the schedule's name. <c>EveryMs</c> is the period that a PUT sets.</summary>
     public string? Schedule { get; init; }
 
-    /// <summary>Of all jobs that schedules make.</summary>
+    /// <summary>The payload of every job that a schedule creates.</summary>
     public const string ScheduledPayload = "1";
 
     public long? EveryMs { get; init; }
 
-    /// <summary>Bulk changes: what they do, and with which jobs.</summary>
+    /// <summary>For bulk changes: the action. <c>Filter</c> selects the jobs.</summary>
     public BulkAction Action { get; init; }
 
     public ModelFilter? Filter { get; init; }
 
-    /// <summary>Where a bulk change moves them to; null for another one.</summary>
+    /// <summary>For a bulk move: the target queue. Null for other actions.</summary>
     public string? To { get; init; }
 
-    /// <summary>Purges, redrives and bulk changes: what they are followed by once they are accepted; reads of it: what is read.</summary>
+    /// <summary>
+    /// For purges, redrives and bulk changes: the operation id returned on acceptance. For reads of an operation: the id that is
+    /// read.
+    /// </summary>
     [JsonIgnore]
     public OperationId? Operated { get; set; }
 
-    /// <summary>A read of what one node had applied.</summary>
+    /// <summary>Whether the call is a stale read of the state that one node had applied.</summary>
     public bool Stale { get; init; }
 
-    /// <summary>The worker's name in a lease request: tells whose request a grant was for.</summary>
+    /// <summary>The worker name in a lease request, which identifies the request that a grant belongs to.</summary>
     public string Worker { get; init; } = "";
 
     /// <summary>
-    /// What its client wrote into the command to know it again in the log, where the number of its request is not known: the trace context of
-    /// an enqueue, the text that comes with an ack, nack or extend. No two calls have the same.
+    /// A unique marker that identifies the command in the log if the request's sequence number is unknown. The client sends it as
+    /// the trace context of an enqueue, or as the text of an ack, nack or extend.
     /// </summary>
     public string? Mark { get; init; }
 
-    /// <summary>An enqueue that may wait for room. Its node may send its command several times: all but the last are refused.</summary>
+    /// <summary>
+    /// Whether this is an enqueue that may wait for capacity. Its node may send the command several times; all but the last are
+    /// rejected.
+    /// </summary>
     [JsonIgnore]
     public bool WaitsForRoom => Kind == OperationKind.Enqueue && WaitMs > 0;
 
-    /// <summary>A lease request over several shards: an empty answer is about the last of them only.</summary>
+    /// <summary>Whether this lease request spans several shards. An empty response then applies only to the last shard.</summary>
     public bool SpansShards { get; init; }
 
     [JsonIgnore]
     public OperationEnd End { get; set; } = OperationEnd.Info;
 
-    /// <summary>ok, fail (certainly without effect) or info (open: it may take effect at any time).</summary>
+    /// <summary>
+    /// The outcome: <c>ok</c>, <c>fail</c> (definitely no effect) or <c>info</c> (unknown; the call may take effect at any time).
+    /// </summary>
     public string Type
     {
         get => End switch
@@ -167,75 +180,83 @@ public sealed class Operation
             "info" => OperationEnd.Info,
             "ok" => OperationEnd.Applied,
             "fail" => OperationEnd.NotApplied,
-            _ => throw new JsonException($"no type: {value}"),
+            _ => throw new JsonException($"unknown operation type: {value}"),
         };
     }
 
     public ResultCode Code { get; set; }
 
-    /// <summary>Why it was refused without any effect, in one word; null when it was not.</summary>
+    /// <summary>A one-word reason if the call was rejected without effect; otherwise null.</summary>
     public string? Refusal { get; set; }
 
-    /// <summary>Where it took effect, or what a read saw; of a replay where the first one did.</summary>
+    /// <summary>
+    /// The log index at which the call took effect or which a read observed. For a replay, the index of the original call.
+    /// </summary>
     public LogIndex Index { get; set; }
 
-    /// <summary>The term of the entry at <see cref="Index"/>, where the log is known.</summary>
+    /// <summary>The term of the entry at <see cref="Index"/>, if the log is known.</summary>
     public long Term { get; set; }
 
     public bool Replayed { get; set; }
 
-    /// <summary>What became of the token.</summary>
+    /// <summary>The status of the lease token.</summary>
     public TokenStatus Status { get; set; }
 
-    /// <summary>Extends: when the lease ends now.</summary>
+    /// <summary>For extends: the lease's new expiry time.</summary>
     public long ExpiresAtMs { get; set; }
 
     public IReadOnlyList<Grant> Grants { get; set; } = [];
 
-    /// <summary>Reads: what was found, null when nothing was.</summary>
+    /// <summary>For reads: the job that was found, or null.</summary>
     public JobSnapshot? Found { get; set; }
 
     public JobState? State => Found?.State;
 
     public long? Version => Found?.Version;
 
-    /// <summary>The whole answer as text that the model writes as well; null when there is none.</summary>
+    /// <summary>The complete response in the reference model's text format, or null if there is none.</summary>
     public string? Answer { get; set; }
 
-    /// <summary>Under which number the node that was asked sent it on, where that is known.</summary>
+    /// <summary>The origin and sequence number under which the receiving node forwarded the request, if known.</summary>
     [JsonIgnore]
     public (Incarnation Origin, ulong Number)? Request { get; set; }
 
-    /// <summary>An open call that the log shows to have taken effect: the rest of the answer is then what the model says.</summary>
+    /// <summary>
+    /// Whether the call had no definite response but the log shows that it took effect. The response fields then come from the
+    /// reference model.
+    /// </summary>
     [JsonIgnore]
     public bool FoundInLog { get; set; }
 
-    /// <summary>It took effect as asked, as far as its client or the log tells.</summary>
+    /// <summary>Whether the call took effect as requested, according to its response or the log.</summary>
     [JsonIgnore]
     public bool IsOk => (End == OperationEnd.Applied || FoundInLog) && Code == ResultCode.Ok;
 
-    /// <summary>Nobody can tell whether it took effect.</summary>
+    /// <summary>Whether the outcome of the call is unknown.</summary>
     [JsonIgnore]
     public bool IsOpen => End == OperationEnd.Info && !FoundInLog;
 
-    /// <summary>Whether a call of this kind shows the token of a lease.</summary>
+    /// <summary>Whether this kind of call presents a lease token.</summary>
     [JsonIgnore]
     public bool IsOnLease => Kind is OperationKind.Ack or OperationKind.Nack or OperationKind.Extend
         or OperationKind.Release or OperationKind.Reschedule;
 
-    /// <summary>It finishes, keeps or hands back work that was given out, or takes it out of the queue.</summary>
+    /// <summary>Whether the call finishes, extends or returns leased work, or cancels a job.</summary>
     [JsonIgnore]
     public bool IsFinishing => IsOnLease || Kind == OperationKind.Cancel;
 
-    /// <summary>When it was refused calls that finish work took all the room of its node that is theirs, as the harness saw.</summary>
+    /// <summary>
+    /// Whether the harness observed, when this call was rejected, that calls that finish work had used all the capacity available
+    /// to them on the node.
+    /// </summary>
     [JsonIgnore]
     public bool FoundNoRoom { get; set; }
 
-    /// <summary>A call on a token that took effect, or a repeat of one that did.</summary>
+    /// <summary>Whether this is a call on a lease token that took effect, or a repeat of such a call.</summary>
     [JsonIgnore]
     public bool TookToken => IsOnLease && IsOk && Status == TokenStatus.Ok;
 
-    /// <summary>The same call made once more, by anybody through any node; what was answered is no part of it.</summary>
+    /// <summary>Returns a copy of the request without its response, to be repeated by any client through any node.</summary>
     public Operation Again(int id, int client, int node, ShardId shard, long invokedNs, IReadOnlyList<Operation>? rows = null) => new()
     {
         Id = id,

@@ -1,14 +1,14 @@
 namespace RaftQueue.Checkers;
 
-/// <summary>How a call ended for its client.</summary>
+/// <summary>The outcome of a call from the client's point of view.</summary>
 public enum OperationEnd
 {
-    /// <summary>No answer, or the answer "unknown": it may take effect at any time.</summary>
+    /// <summary>There was no response, or the response was "unknown". The call may take effect at any time.</summary>
     Info,
 
-    /// <summary>Decided by the log, see the operation's code.</summary>
+    /// <summary>The call was applied from the log. The operation's code holds the result.</summary>
     Applied,
 
-    /// <summary>Definitely without effect, for ever.</summary>
+    /// <summary>The call definitely had no effect and never will.</summary>
     NotApplied,
 }

@@ -1,6 +1,6 @@
 namespace RaftQueue.Checkers;
 
-/// <summary>What a call asks for; the <c>f</c> of a history line.</summary>
+/// <summary>The kind of a call: the <c>f</c> field of a history line.</summary>
 public enum OperationKind
 {
     Enqueue,
@@ -18,22 +18,22 @@ public enum OperationKind
     Purge,
     Redrive,
 
-    /// <summary>One finished job by hand.</summary>
+    /// <summary>Manually retries one finished job.</summary>
     Retry,
 
-    /// <summary>Other values for one job.</summary>
+    /// <summary>Updates the fields of one job.</summary>
     Change,
 
-    /// <summary>A cancel, retry, delete or move of all jobs that a filter names.</summary>
+    /// <summary>Cancels, retries, deletes or moves all jobs that match a filter.</summary>
     Bulk,
 
-    /// <summary>How far a purge, redrive or bulk change is.</summary>
+    /// <summary>Reads the progress of a purge, redrive or bulk change.</summary>
     ReadOperation,
     Pause,
     Resume,
     DeleteQueue,
 
-    /// <summary>Sets a named limit in one shard, or takes it back.</summary>
+    /// <summary>Sets or removes a named limit in one shard.</summary>
     PutLimit,
     PutSchedule,
     DeleteSchedule,

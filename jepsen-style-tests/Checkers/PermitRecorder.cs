@@ -21,7 +21,7 @@ internal sealed class PermitRecorder
 
     public List<LogPermit> Permits { get; } = [];
 
-    /// <summary>The limits that the producer named, and those of the queue that the job is in now.</summary>
+    /// <summary>Returns the limits named by the producer and the default limits of the job's current queue.</summary>
     private static IEnumerable<string> LimitsOf(ModelJob job) => job.Spec.Limits.Union(job.Queue.Settings.DefaultLimits);
 
     private void Record(ModelJob job, bool isStart)

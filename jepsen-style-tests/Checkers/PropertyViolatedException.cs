@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>A property that must hold does not. The message names it ("P1: ...").</summary>
+/// <summary>Thrown when a checked property is violated. The message names the property ("P1: ...").</summary>
 public sealed class PropertyViolatedException : Exception
 {
     public PropertyViolatedException()
@@ -19,7 +19,7 @@ public sealed class PropertyViolatedException : Exception
     {
     }
 
-    /// <summary>P1 to P17: the first one that the message names, wherever it stands in it; empty when it names none.</summary>
+    /// <summary>Gets the first property (P1 to P17) named anywhere in the message, or an empty string if there is none.</summary>
     public string Property
     {
         get

@@ -2,11 +2,12 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>
-/// P10, told of what happens as it happens: at most one leader a term, at most one vote an incarnation of a node and term also over
-/// restarts, terms never fall, what is committed never changes, no leader lacks it, two logs with an entry of the same term at an
-/// index are the same up to there, and equal applied index means equal state hash and equal pages. Each in O(1).
-/// </summary>
+/// <summary>P10: Raft's safety properties, checked online. Each check is O(1).</summary>
+/// <remarks>
+/// There is at most one leader per term. Each incarnation of a node votes at most once per term, even across restarts. Terms
+/// never decrease. Committed entries never change, and every leader has them. Two logs with an entry of the same term at the same
+/// index are identical up to that index. Equal applied indexes imply equal state hashes and equal pages.
+/// </remarks>
 public sealed class RaftChecker
 {
     private readonly Dictionary<(ShardId, long Term), NodeId> _leaders = [];
@@ -19,56 +20,57 @@ public sealed class RaftChecker
     public void Leads(ShardId shard, long term, NodeId node)
     {
         if (_leaders.TryAdd((shard, term), node)) return;
-        Require.That(_leaders[(shard, term)] == node, $"P10: nodes {_leaders[(shard, term)]} and {node} lead term {term} of shard {shard}");
+        Require.That(_leaders[(shard, term)] == node, $"P10: nodes {_leaders[(shard, term)]} and {node} both lead term {term} of shard {shard}");
     }
 
-    /// <summary>A node's hard state as it stands on its disk or in a message: its term, and whom it voted for in it.</summary>
+    /// <summary>Records a node's hard state (its term and its vote in that term), as seen on its disk or in a message.</summary>
     public void Promises(ShardId shard, Incarnation incarnation, NodeId node, long term, NodeId vote)
     {
         (long Term, NodeId Vote) before = _promises.GetValueOrDefault((shard, incarnation));
         Require.That(term >= before.Term, $"P10: node {node} went from term {before.Term} back to {term} of shard {shard}");
         bool changed = term == before.Term && !before.Vote.IsNone && !vote.IsNone && vote != before.Vote;
-        Require.That(!changed, $"P10: node {node} voted for {before.Vote} and for {vote} in term {term} of shard {shard}");
+        Require.That(!changed, $"P10: node {node} voted for both {before.Vote} and {vote} in term {term} of shard {shard}");
         if (term == before.Term && vote.IsNone) vote = before.Vote;
         _promises[(shard, incarnation)] = (term, vote);
     }
 
     /// <summary>
-    /// A node's log holds an entry with this checksum, behind one with that; log matching is then an induction over the index.
+    /// Records that a node's log contains an entry, given its checksum and the checksum of the preceding entry. Log matching
+    /// follows by induction over the index.
     /// </summary>
     public void Holds(ShardId shard, NodeId node, long term, long index, ulong checksum, ulong checksumBefore)
     {
         if (_entries.TryAdd((shard, term, index), (checksum, checksumBefore))) return;
         (ulong Checksum, ulong Before) known = _entries[(shard, term, index)];
-        Require.That(known.Checksum == checksum, $"P10: node {node} has another entry {index} of term {term} of shard {shard}");
-        Require.That(known.Before == checksumBefore, $"P10: node {node} has another entry in front of {index} of term {term} of shard {shard}");
+        Require.That(known.Checksum == checksum, $"P10: node {node} has a different entry {index} in term {term} of shard {shard}");
+        Require.That(known.Before == checksumBefore, $"P10: node {node} has a different entry before index {index} in term {term} of shard {shard}");
     }
 
     public void Committed(ShardId shard, NodeId node, long index, ulong checksum)
     {
         if (_committed.TryAdd((shard, index), checksum)) return;
-        Require.That(_committed[(shard, index)] == checksum, $"P10: node {node} committed another entry {index} of shard {shard}");
+        Require.That(_committed[(shard, index)] == checksum, $"P10: node {node} committed a different entry {index} in shard {shard}");
     }
 
-    /// <summary>The state hash at an index, if any node was seen there.</summary>
+    /// <summary>Returns the state hash at an index, or null if no node was observed at that index.</summary>
     public ulong? StateAt(ShardId shard, long index) => _states.TryGetValue((shard, index), out ulong hash) ? hash : null;
 
     public void Applied(ShardId shard, NodeId node, long index, ulong stateHash)
     {
         if (_states.TryAdd((shard, index), stateHash)) return;
-        Require.That(_states[(shard, index)] == stateHash, $"P10: node {node} has another state hash at index {index} of shard {shard}");
+        Require.That(_states[(shard, index)] == stateHash, $"P10: node {node} has a different state hash at index {index} of shard {shard}");
     }
 
     /// <summary>
-    /// The hash over all pages of a node's state or checkpoint at an index; no node is the log replayed. True when somebody else had
-    /// told of the same, so that two were compared.
+    /// Records the hash of all pages of a node's state or checkpoint at an index. An empty node id denotes the replayed log.
     /// </summary>
+    /// <returns>True if the hash was compared with one reported by a different source.</returns>
     public bool Pages(ShardId shard, NodeId node, long index, ulong hash)
     {
         if (_pages.TryAdd((shard, index), (hash, node))) return false;
         (ulong known, NodeId first) = _pages[(shard, index)];
         Require.That(
-            known == hash, $"P10: {(node.IsNone ? "the log replayed" : $"node {node}")} has other pages at index {index} of shard {shard} than node {first}");
+            known == hash, $"P10: {(node.IsNone ? "the replayed log" : $"node {node}")} has different pages at index {index} of shard {shard} than node {first}");
         return first != node;
     }
 }

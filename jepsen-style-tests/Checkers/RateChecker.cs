@@ -3,12 +3,12 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P14: whenever a job of a queue with a <c>rate</c> starts, no more than <c>permits</c> have in the span of <c>perMs</c> that ends then, this one
-/// included, whatever the queue's settings were meanwhile. By every lease of the log. O(n).
+/// P14: whenever a job of a queue with a <c>rate</c> starts, at most <c>permits</c> jobs, including this one, have started in the
+/// preceding <c>perMs</c>, even if the queue's settings changed in between. Checks every lease in the log. O(n).
 /// </summary>
 public static class RateChecker
 {
-    /// <summary>Checks, and returns how many leases were held against a rate.</summary>
+    /// <summary>Checks the run and returns the number of leases that were subject to a rate limit.</summary>
     public static int Check(RunRecord record)
     {
         ArgumentNullException.ThrowIfNull(record);
@@ -22,7 +22,7 @@ public static class RateChecker
                 limited++;
                 if (i < rate.Permits) continue;
                 long tookMs = grants[i].StampMs - grants[i - rate.Permits].StampMs;
-                Require.That(tookMs > rate.PerMs, $"P14: {rate.Permits + 1} jobs of a queue started within {tookMs} ms, and {rate.Permits} may in {rate.PerMs}: the last is {grants[i]}");
+                Require.That(tookMs > rate.PerMs, $"P14: {rate.Permits + 1} jobs of a queue started within {tookMs} ms, but the limit is {rate.Permits} per {rate.PerMs} ms; the last is {grants[i]}");
             }
         }
 

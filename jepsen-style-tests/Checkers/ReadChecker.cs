@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P6: the index of every call is at least the highest index of the calls that had returned before it began (a running maximum), and
-/// where the log is known every answer is the model's at its index. O(n log n).
+/// P6 (linearizability): the index of every call is at least the highest index of the calls that returned before it started. If
+/// the log is known, every response also equals the reference model's response at that index. O(n log n).
 /// </summary>
 public static class ReadChecker
 {
@@ -43,7 +43,7 @@ public static class ReadChecker
             }
 
             (LogIndex floor, Operation? before) = floors[operation];
-            Require.That(operation.Index >= floor, $"P6: {operation} began after this had returned: {before}");
+            Require.That(operation.Index >= floor, $"P6: {operation} has a lower index than a call that had returned before it started: {before}");
             if (operation.Index <= highest) continue;
             highest = operation.Index;
             holder = operation;

@@ -3,10 +3,12 @@ using System.Runtime.CompilerServices;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>What a checker demands.</summary>
+/// <summary>Assertions for checkers.</summary>
 public static class Require
 {
-    /// <summary>Throws <see cref="PropertyViolatedException"/> unless the condition holds; the text is made only then.</summary>
+    /// <summary>
+    /// Throws <see cref="PropertyViolatedException"/> if the condition is false. The message is formatted only in that case.
+    /// </summary>
     public static void That(
         [DoesNotReturnIf(false)] bool holds, [InterpolatedStringHandlerArgument(nameof(holds))] ref RequirementText text)
     {
@@ -18,9 +20,11 @@ public static class Require
         if (!holds) throw new PropertyViolatedException(text);
     }
 
-    /// <summary>What a client received can be read: the message is the condition itself.</summary>
+    /// <summary>
+    /// Asserts that received data was decoded successfully. The message contains the source text of the condition.
+    /// </summary>
     public static void Readable([DoesNotReturnIf(false)] bool holds, [CallerArgumentExpression(nameof(holds))] string condition = "")
     {
-        if (!holds) throw new PropertyViolatedException($"P10: an answer can be read: {condition}");
+        if (!holds) throw new PropertyViolatedException($"P10: a response could not be decoded: {condition}");
     }
 }

@@ -2,7 +2,9 @@ using System.Runtime.CompilerServices;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>Formats the text of a requirement only when it does not hold: checkers state millions that do.</summary>
+/// <summary>
+/// Formats the message of an assertion only if the assertion fails, because checkers evaluate millions that pass.
+/// </summary>
 [InterpolatedStringHandler]
 public ref struct RequirementText
 {

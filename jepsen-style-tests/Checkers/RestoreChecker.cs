@@ -13,9 +13,9 @@ public static class RestoreChecker
         ArgumentNullException.ThrowIfNull(restore);
         CheckEffects(restore);
         foreach ((string job, bool hasUnmetDependency) in restore.Blocked)
-            Require.That(hasUnmetDependency, $"P17: {restore.Name}: job {job} is blocked forever; no dependency holds it back");
+            Require.That(hasUnmetDependency, $"P17: {restore.Name}: job {job} is blocked forever although it has no unmet dependency");
         foreach ((string limit, long running) in restore.Permits)
-            Require.That(running == 0, $"P17: {restore.Name}: limit {limit} lost {running} permits; no job is leased");
+            Require.That(running == 0, $"P17: {restore.Name}: limit {limit} counts {running} permits as in use although no job is leased");
     }
 
     private static void CheckEffects(RestoreRecord restore)

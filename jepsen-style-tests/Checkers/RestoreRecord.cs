@@ -1,6 +1,6 @@
 namespace RaftQueue.Checkers;
 
-/// <summary>What was observed of a cluster that was restored from a backup and then drained.</summary>
+/// <summary>Observations of a cluster that was restored from a backup and then drained.</summary>
 public sealed record RestoreRecord
 {
     /// <summary>Describes the backup in findings.</summary>
@@ -15,7 +15,9 @@ public sealed record RestoreRecord
     /// </summary>
     public IReadOnlyList<(Exchange Message, bool TookEffect)> Pending { get; init; } = [];
 
-    /// <summary>Jobs that are blocked after the drain, and whether a dependency of each exists and has not succeeded.</summary>
+    /// <summary>
+    /// The jobs that are still blocked after the drain, each with whether it has a dependency that exists and has not succeeded.
+    /// </summary>
     public IReadOnlyList<(string Job, bool HasUnmetDependency)> Blocked { get; init; } = [];
 
     /// <summary>The permits that each limit counts as in use after the drain.</summary>

@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>What the checkers judge: all calls, the log where it is known, and the jobs that each node had at the end.</summary>
+/// <summary>The input of the checkers: all calls, the log if it is known, and each node's jobs at the end of the run.</summary>
 public sealed class RunRecord
 {
     private readonly Lazy<ILookup<JobId, Operation>> _callsByJob;
@@ -48,11 +48,12 @@ public sealed class RunRecord
 
     public History History { get; }
 
-    /// <summary>The number of the attempt that a lease was, by what any client was told; null when nobody was.</summary>
+    /// <summary>Returns the attempt number of a lease as reported to a client, or null if no client received the lease.</summary>
     public long? AttemptOf(JobId job, ulong fence) => _attempts.Value.TryGetValue((job.Shard, fence), out long attempt) ? attempt : null;
 
     /// <summary>
-    /// By which policy the job's failed attempts are tried again: its enqueue's word, else what its queue said then. Null where nobody knows.
+    /// Returns the job's retry policy: the one in its enqueue request, otherwise its queue's default at that time. Returns null
+    /// if the policy is unknown.
     /// </summary>
     public RetryPolicy? RetryOf(JobId job)
     {
@@ -63,52 +64,64 @@ public sealed class RunRecord
         return mayHaveDefault ? null : Model.ModelBackOff.BuiltIn;
     }
 
-    /// <summary>The logs replayed, which settled open calls; null where only the history is known.</summary>
+    /// <summary>The replayed logs, which resolve calls with an unknown outcome; null if only the history is known.</summary>
     public Truth? Truth { get; init; }
 
-    /// <summary>By node: every job that it had at the end, after everything was healed and drained; empty when nobody looked.</summary>
+    /// <summary>
+    /// Each node's jobs at the end of the run, after all faults had healed and the queues were drained; empty if the jobs were
+    /// not collected.
+    /// </summary>
     public IReadOnlyDictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> FinalJobs { get; init; } =
         new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>();
 
-    /// <summary>All jobs at a moment when all work was done and no message between shards was in flight; null if there is none.</summary>
+    /// <summary>
+    /// All jobs at a time when all work was done and no message between shards was in flight; null if there was no such time.
+    /// </summary>
     public IReadOnlyDictionary<JobId, JobSnapshot>? IdleJobs { get; init; }
 
-    /// <summary>
-    /// By how many ms the stamp of an entry is behind true time. A leader with wrong clocks around it may be late; the next one catches up
-    /// in one step, and then a lease or delay that began late seems that much too short. 0 where nobody knows.
-    /// </summary>
+    /// <summary>Returns how many ms the timestamp of an entry lags real time, or 0 if unknown.</summary>
+    /// <remarks>
+    /// A leader may lag if the clocks around it are wrong. The next leader catches up in one step, so a lease or delay that
+    /// started during the lag appears shorter by that amount.
+    /// </remarks>
     public Func<ShardId, LogIndex, long> LagMs { get; init; } = static (_, _) => 0;
 
-    /// <summary>Corrections change the speed of cluster time by at most a tenth.</summary>
+    /// <summary>Clock corrections change the rate of cluster time by at most 10%.</summary>
     public const double SlowestTime = 0.9;
 
-    /// <summary>How fast and slow cluster time may run while clocks are corrected: a lease of 1 s lasts at least this much of it.</summary>
+    /// <summary>The minimum number of real seconds that a 1 s lease lasts while clocks are being corrected.</summary>
     public double SlowestClock { get; init; } = SlowestTime;
 
     public long IdempotencyWindowMs { get; init; } = new ReplicatedSettings().IdempotencyWindowMs;
 
-    /// <summary>Keys may be so many that those of calls which finish work are not remembered.</summary>
+    /// <summary>
+    /// Whether the idempotency key table is so small that the keys of calls that finish work may not be stored.
+    /// </summary>
     public bool HasFewKeys { get; init; }
 
-    /// <summary>When every fault had ended; null when none did.</summary>
+    /// <summary>The time at which all faults had healed, or null if there was no heal phase.</summary>
     public long? HealedNs { get; init; }
 
-    /// <summary>Within this after <see cref="HealedNs"/> something is acknowledged again.</summary>
+    /// <summary>The time after <see cref="HealedNs"/> within which a call must be acknowledged again.</summary>
     public long RecoveryNs { get; init; } = long.MaxValue;
 
-    /// <summary>The calls about a job in the order of the log.</summary>
+    /// <summary>The calls on each job, in log order.</summary>
     public ILookup<JobId, Operation> CallsByJob => _callsByJob.Value;
 
-    /// <summary>
-    /// The purges, redrives or deletions that may have come to a job: those of its queue that were not refused, nor accepted before it was made;
-    /// of a job that no call made, which came by a death or a schedule, those of any queue.
-    /// </summary>
+    /// <summary>Returns the purges, redrives or queue deletions that may have affected a job.</summary>
+    /// <remarks>
+    /// These are the calls on the job's queue that were neither rejected nor accepted before the job was created. For a job that
+    /// no call created (a dead letter or a scheduled job), calls on any queue count.
+    /// </remarks>
     public IEnumerable<Operation> Operating(OperationKind kind, JobId job) =>
         EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Asked.Created).Call is { } made
             ? _byQueue.Value[(kind, made.Queue)].Where(operation => operation.IsOpen || operation.Index >= made.Index)
             : _byQueue.Value.Where(queue => queue.Key.Kind == kind).SelectMany(queue => queue);
 
-    /// <summary>The bulk changes that may have done this with a job: of its queue or of all, not refused, nor accepted before it was made.</summary>
+    /// <summary>
+    /// Returns the bulk changes that may have applied an action to a job: those on its queue or on all queues that were neither
+    /// rejected nor accepted before the job was created.
+    /// </summary>
     public IEnumerable<Operation> Changing(BulkAction action, JobId job)
     {
         Operation? made = EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Asked.Created).Call;
@@ -119,14 +132,14 @@ public sealed class RunRecord
             made is null || (change.Filter?.Queue is not { } queue || queue == made.Queue && (change.IsOpen || change.Index >= made.Index)));
     }
 
-    /// <summary>
-    /// What may have made a finished job ready again by an index: a retry of it by hand, whatever its end was; a bulk retry, if it was dead or
-    /// cancelled; a redrive, if it was dead; and, if it was dead or cancelled, any of these for one of its dependencies.
-    /// </summary>
-    /// <param name="job">The job.</param>
-    /// <param name="end">In which state it was seen, or was left by a call.</param>
-    /// <param name="after">Where it was so.</param>
-    /// <param name="through">The last index that counts.</param>
+    /// <summary>Returns whether a finished job may have been made ready again between two indexes.</summary>
+    /// <remarks>
+    /// A manual retry revives a job in any final state, a bulk retry revives a dead or cancelled job, and a redrive revives a
+    /// dead job. A dead or cancelled job may also be revived together with one of its dependencies.
+    /// </remarks>
+    /// <param name="end">The final state in which the job was seen or was left by a call.</param>
+    /// <param name="after">The index at which the job was in that state.</param>
+    /// <param name="through">The last index to consider.</param>
     public bool MayBeginAnew(JobId job, JobState end, LogIndex after, LogIndex through)
     {
         bool byHand = CallsByJob[job.Key()].Any(call =>
@@ -138,12 +151,15 @@ public sealed class RunRecord
             || MayFollowRetriedDependency(job.Key());
     }
 
-    /// <summary>The dependencies that accepted requests gave the job.</summary>
+    /// <summary>Returns the dependencies that accepted requests set on the job.</summary>
     public IEnumerable<JobId> DependenciesOf(JobId job) => EnqueuesByJob[job.Key()]
         .Where(pair => pair.Asked is { Created: true } or { Replaced: true })
         .SelectMany(pair => pair.Asked.DependsOn.Select(one => DependencyChecker.IdOf(pair.Call, one)));
 
-    /// <summary>A dependency may be in another shard, whose indexes say nothing about the job's, so any retry of it counts.</summary>
+    /// <summary>
+    /// A dependency may be in another shard, whose indexes are not comparable with the job's, so any retry of the dependency
+    /// counts.
+    /// </summary>
     private bool MayFollowRetriedDependency(JobId job)
     {
         if (_followsDependency.TryGetValue(job, out bool follows)) return follows;
@@ -157,8 +173,11 @@ public sealed class RunRecord
         Truth?.Shards[job.Shard.Value].Operations.Any(operation => operation.Action == action && operation.Processed.Exists(
             step => step.Sequence == job.Sequence && step.Index >= after.Value && step.Index <= through.Value)) ?? true;
 
-    /// <summary>A newcomer under its key replaced the job, or a change gave it another time, from one index to another.</summary>
-    /// <remarks>The call <paramref name="except"/> does not count.</remarks>
+    /// <summary>
+    /// Returns whether the job may have been given a new due time between two indexes, by a replacement under its unique key or
+    /// by a change.
+    /// </summary>
+    /// <remarks>The call <paramref name="except"/> is ignored.</remarks>
     public bool MayWaitAnew(JobId job, LogIndex from, LogIndex through, Operation? except = null) =>
         EnqueuesByJob[job].Any(pair => pair.Call != except && pair.Asked.Replaced == true && pair.Call.Index >= from && pair.Call.Index <= through)
         || CallsByJob[job].Any(call => call != except && call is { Kind: OperationKind.Change, IsTimed: true }
@@ -172,23 +191,29 @@ public sealed class RunRecord
             ? count > (except?.Jobs.Count(asked => asked.Replaced == true && asked.Job?.Key() == job) ?? 0)
             : null;
 
-    /// <summary>A job that follows another one, also one of another shard, may take the place of this one. Which has which key only an enqueue tells.</summary>
+    /// <summary>
+    /// Returns whether a follow-up job of the call, possibly from another shard, may replace this job. The job's unique key is
+    /// known only if the history contains its enqueue.
+    /// </summary>
     private bool MayReplace(Operation call, JobId job) => call.FollowUps.Any(followUp => followUp.Job.OnConflict == ConflictChoice.Replace
         && (!EnqueuesByJob[job].Any() || EnqueuesByJob[job].Any(pair => pair.Asked.UniqueKey == followUp.Job.Key)));
 
-    /// <summary>The grants that clients were told of, by job, in the order of the log, without replays.</summary>
+    /// <summary>The grants returned to clients, by job, in log order, excluding replays.</summary>
     public ILookup<JobId, (Operation Call, Grant Grant)> GrantsByJob => _grantsByJob.Value;
 
-    /// <summary>The accepted enqueues that name a job, in the order of the log.</summary>
+    /// <summary>The accepted enqueues whose response names each job, in log order.</summary>
     public ILookup<JobId, (Operation Call, AskedJob Asked)> EnqueuesByJob => _enqueuesByJob.Value;
 
-    /// <summary>Somebody had the job between two grants, and whoever asked got no answer: how that lease ended decides about the later one.</summary>
+    /// <summary>
+    /// Returns whether the log has another lease of the job between two grants, one that no client received. The end of that
+    /// lease then determines when the later grant is allowed.
+    /// </summary>
     public bool WasLeasedBetween(JobId job, Grant earlier, Grant later) =>
         Truth?.GrantsByJob[job.Key()].Any(other => other.Fence > earlier.Fence && other.Fence < later.Fence) == true;
 
-    /// <summary>The stamp of an entry where something else than <see cref="Truth"/> knows it, Unix ms.</summary>
+    /// <summary>An optional source of entry timestamps (Unix ms) that takes precedence over <see cref="Truth"/>.</summary>
     public Func<ShardId, LogIndex, long>? Stamps { get; init; }
 
-    /// <summary>The stamp of an entry, Unix ms; null where the log is not known.</summary>
+    /// <summary>Returns the timestamp of an entry in Unix ms, or null if the log is not known.</summary>
     public long? StampOf(JobId job, LogIndex index) => Stamps?.Invoke(job.Shard, index) ?? Truth?.StampOf(job.Shard, index);
 }

@@ -3,14 +3,17 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P12: each time of a recurring schedule enqueues exactly one job, across failovers, restarts and clock jumps. The times are the calls' words: a period after the
-/// schedule was put, and so on until it was put with another one or deleted. A time has no job only if the schedule was paused or
-/// the queue refused that fire. A paused schedule does not fire, and each manual run makes one job. O(n²) in the calls of a
-/// schedule.
+/// P12: each occurrence of a recurring schedule enqueues exactly one job, across failovers, restarts and clock jumps. O(n²) in
+/// the number of calls on a schedule.
 /// </summary>
+/// <remarks>
+/// The expected occurrences are derived from the requests: one period after the schedule was put, and so on until it was put with
+/// a different period or deleted. An occurrence has no job only if the schedule was paused or the queue rejected the job. A
+/// paused schedule does not fire, and each manual run creates one job.
+/// </remarks>
 public static class ScheduleChecker
 {
-    /// <summary>Checks, and returns how many times it looked at.</summary>
+    /// <summary>Checks the run and returns the number of occurrences checked.</summary>
     public static int Check(RunRecord record)
     {
         ArgumentNullException.ThrowIfNull(record);
@@ -32,11 +35,11 @@ public static class ScheduleChecker
         return looked;
     }
 
-    /// <summary>Checks one schedule, and returns how many times it looked at.</summary>
+    /// <summary>Checks one schedule and returns the number of occurrences checked.</summary>
     /// <param name="calls">The accepted calls on the schedule, in log order.</param>
     /// <param name="jobs">The schedule's jobs, in log order.</param>
-    /// <param name="refused">The times whose fire the queue refused, Unix ms.</param>
-    /// <param name="stampOf">The time of an entry, Unix ms.</param>
+    /// <param name="refused">The occurrences whose job the queue rejected, in Unix ms.</param>
+    /// <param name="stampOf">Returns the timestamp of an entry in Unix ms.</param>
     public static int CheckSchedule(
         IReadOnlyList<Operation> calls, IReadOnlyList<FiredJob> jobs, IReadOnlySet<long> refused, Func<LogIndex, long> stampOf)
     {
@@ -44,14 +47,15 @@ public static class ScheduleChecker
         ArgumentNullException.ThrowIfNull(stampOf);
         List<FiredJob> fired = [.. jobs];
         foreach (Operation run in calls.Where(call => call.Kind == OperationKind.RunSchedule))
-            Require.That(fired.Remove(new FiredJob(run.Schedule!, stampOf(run.Index), run.Index)), $"P12: {run} made no job");
+            Require.That(fired.Remove(new FiredJob(run.Schedule!, stampOf(run.Index), run.Index)), $"P12: {run} did not create a job");
 
         List<Operation> puts = [.. calls.Where(call => call.Kind is OperationKind.PutSchedule or OperationKind.DeleteSchedule)];
         int looked = 0;
         long? everyMs = null;
         for (int i = 0; i < puts.Count; i++)
         {
-            // One that changes nothing keeps the times; of two in one entry nobody tells the order here.
+            // A PUT that keeps the period keeps the occurrences. Two PUTs in one entry are skipped because their order is unknown
+            // here.
             if (puts[i].EveryMs == everyMs) continue;
             everyMs = puts[i].EveryMs;
             LogIndex end = puts.Skip(i).FirstOrDefault(call => call.EveryMs != everyMs)?.Index ?? new LogIndex(long.MaxValue);
@@ -63,7 +67,7 @@ public static class ScheduleChecker
                     time += every;
                 Require.That(
                     job.ScheduledForMs == time,
-                    $"P12: schedule {job.Schedule} has a job for {job.ScheduledForMs} at {job.Index}; its next time was {time}");
+                    $"P12: schedule {job.Schedule} has a job for {job.ScheduledForMs} at {job.Index}, but its next occurrence was {time}");
                 Require.That(
                     !IsPausedAt(calls, job.Index), $"P12: schedule {job.Schedule} fired at {job.Index} while it was paused");
                 time += every;
@@ -76,12 +80,12 @@ public static class ScheduleChecker
 
     private static bool EndsPause(Operation call) => call.Kind is OperationKind.ResumeSchedule or OperationKind.DeleteSchedule;
 
-    /// <summary>Whether a pause was in effect at some moment from a time until an entry.</summary>
+    /// <summary>Returns whether the schedule was paused at any point between a time and an entry.</summary>
     private static bool WasPaused(IReadOnlyList<Operation> calls, long fromMs, LogIndex until, Func<LogIndex, long> stampOf) =>
         calls.Any(pause => pause.Kind == OperationKind.PauseSchedule && pause.Index <= until
             && !calls.Any(end => EndsPause(end) && end.Index > pause.Index && stampOf(end.Index) < fromMs));
 
-    /// <summary>Whether a pause was certainly in effect throughout an entry.</summary>
+    /// <summary>Returns whether the schedule was definitely paused throughout an entry.</summary>
     private static bool IsPausedAt(IReadOnlyList<Operation> calls, LogIndex index) =>
         calls.Any(pause => pause.Kind == OperationKind.PauseSchedule && pause.Index < index
             && !calls.Any(end => EndsPause(end) && end.Index >= pause.Index && end.Index <= index));

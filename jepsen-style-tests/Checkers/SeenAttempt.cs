@@ -2,5 +2,5 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>An attempt at a job as a read showed it.</summary>
+/// <summary>An attempt of a job as returned by a read.</summary>
 public sealed record SeenAttempt(string Worker, AttemptOutcome Outcome);

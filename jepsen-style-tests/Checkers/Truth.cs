@@ -4,8 +4,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// What really happened: the log of every shard, replayed once through the model and once through the real store. Open calls of
-/// the history are settled by it, and every answer is compared with the model's. O(n log n) for n commands, calls and jobs.
+/// The ground truth of a run: the log of every shard, replayed through both the reference model and the real store. The replay
+/// resolves calls with an unknown outcome and compares every response with the model's. O(n log n) for n commands, calls and
+/// jobs.
 /// </summary>
 public sealed class Truth
 {
@@ -29,15 +30,14 @@ public sealed class Truth
     public IReadOnlyList<TruthShard> Shards { get; private set; } = [];
 
     /// <summary>
-    /// Answers that differ from the model's (P6), calls that stand in the log and were refused or do not and were accepted (P1, P10), in the
-    /// order of the logs.
+    /// The discrepancies found, in log order: responses that differ from the model's (P6), and calls that were rejected but are
+    /// in the log or were accepted but are not (P1, P10).
     /// </summary>
     public IReadOnlyList<(string Property, string What)> Differences => _differences;
 
-    /// <summary>Replays logs whose entries begin at index 1 and settles the open calls of the history.</summary>
-    /// <param name="history">All calls.</param>
-    /// <param name="logs">By shard.</param>
-    /// <param name="audits">By shard, where <see cref="TruthShard.RootHashes"/> are wanted.</param>
+    /// <summary>Replays logs that start at index 1 and resolves the history's calls with an unknown outcome.</summary>
+    /// <param name="logs">The log entries of each shard.</param>
+    /// <param name="audits">For each shard, the indexes at which to compute <see cref="TruthShard.RootHashes"/>.</param>
     public static Truth Replay(
         History history, IReadOnlyList<IReadOnlyList<ReadOnlyMemory<byte>>> logs, IReadOnlyList<IReadOnlySet<long>>? audits = null)
     {
@@ -52,22 +52,22 @@ public sealed class Truth
         return truth;
     }
 
-    /// <summary>Everything was as the model says, as far as it is this property's to say.</summary>
+    /// <summary>Asserts that the replay found no discrepancy for the given property.</summary>
     public void RequireSame(string property)
     {
         (string? named, string what) = _differences.Find(difference => difference.Property == property);
         Require.That(named is null, $"{property}: {what}");
     }
 
-    /// <summary>The leases of the log by job, in order.</summary>
+    /// <summary>The leases in the log, by job, in log order.</summary>
     public ILookup<JobId, LogGrant> GrantsByJob => _grantsByJob ??= Shards.SelectMany(shard => shard.Grants).ToLookup(grant => grant.Job);
 
-    /// <summary>Stamp of an entry, Unix ms of the cluster's time.</summary>
+    /// <summary>Returns the timestamp of an entry (cluster time, Unix ms).</summary>
     public long StampOf(ShardId shard, LogIndex index) => Shards[shard.Value].StampOf(index);
 
     internal void Differs(string what, string property = "P6") => _differences.Add((property, what));
 
-    /// <summary>The call that a command is of, if a client of the history made it.</summary>
+    /// <summary>Returns the call that produced a command, or null if the call is not in the history.</summary>
     internal Operation? CallOf(in CommandFrame frame)
     {
         if (_byRequest.TryGetValue((frame.Origin, frame.RequestNumber), out Operation? call)) return call;
@@ -75,7 +75,9 @@ public sealed class Truth
         return _byMark.Count > 0 && Model.CommandText.Mark(frame) is { } mark ? _byMark.GetValueOrDefault(mark) : null;
     }
 
-    /// <summary>The log holds the command that answered this call. False when it was found before.</summary>
+    /// <summary>
+    /// Records that the log contains the command that produced this call's response. Returns false if it was already recorded.
+    /// </summary>
     internal bool AnswerFound(Operation call) => _answersInLog.Add(call);
 
     private void Compare(History history)
@@ -85,11 +87,13 @@ public sealed class Truth
             if (call.End != OperationEnd.Applied || IsRead(call) || call.Code == ResultCode.Empty) continue;
             if (call.Request is null && call.Mark is null && call.Kind != OperationKind.Lease) continue;
             string property = call.Kind == OperationKind.Enqueue ? "P1" : "P10";
-            if (!_answersInLog.Contains(call)) Differs($"what was answered does not stand in the log: {call}", property);
+            if (!_answersInLog.Contains(call)) Differs($"an acknowledged call is missing from the log: {call}", property);
         }
     }
 
-    /// <summary>A lease request that was told that there is nothing: as a read, it stands nowhere in the log.</summary>
+    /// <summary>
+    /// Returns whether the call is a lease request with an empty response. Like a read, it does not appear in the log.
+    /// </summary>
     private static bool IsNothing(Operation operation) => operation is { Kind: OperationKind.Lease, End: OperationEnd.Applied, Code: ResultCode.Empty };
 
     private static bool IsRead(Operation operation) =>

@@ -8,10 +8,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>One shard's log replayed, and what stood in it.</summary>
+/// <summary>The result of replaying one shard's log.</summary>
 public sealed class TruthShard
 {
-    /// <summary>What timers of one entry may free, roughly.</summary>
+    /// <summary>The approximate number of pages that the timers of one entry may free.</summary>
     private const long PagesOfAnEntry = 100;
 
     private readonly Truth _truth;
@@ -36,8 +36,8 @@ public sealed class TruthShard
         _model = new JobModel(new ReplicatedSettings()) { Shard = shard };
         _reads = new Queue<Operation>(reads.OrderBy(read => read.Index.Value));
         _model.LeaseEnded += NoteEnd;
-        GroupWatch.Attach(_model, violation => truth.Differs($"in shard {shard} {violation}", "P7"));
-        UniqueWatch.Attach(_model, violation => truth.Differs($"in shard {shard} {violation}", "P4"));
+        GroupWatch.Attach(_model, violation => truth.Differs($"in shard {shard}, {violation}", "P7"));
+        UniqueWatch.Attach(_model, violation => truth.Differs($"in shard {shard}, {violation}", "P4"));
         Permits = new PermitRecorder(_model).Permits;
         _model.CameDue += job => _due.Add((new LogIndex(_model.Index), _model.Now, _model.Now - Math.Max(job.RunAt, job.WaitedUntil ?? 0)));
         Replay(log);
@@ -45,46 +45,46 @@ public sealed class TruthShard
 
     public ShardId Shard { get; }
 
-    /// <summary>The newest entry.</summary>
+    /// <summary>The index of the last entry.</summary>
     public LogIndex LastIndex => new(_entries.Count);
 
-    /// <summary>The real store's hash after the newest entry.</summary>
+    /// <summary>The real store's hash after the last entry.</summary>
     public ulong StateHash { get; private set; }
 
-    /// <summary>The hash over all pages of the real store at the indexes that were asked for.</summary>
+    /// <summary>The hash of all pages of the real store at each requested index.</summary>
     public IReadOnlyDictionary<long, ulong> RootHashes => _rootHashes;
 
-    /// <summary>Every time that a job became ready because its time had come, in order: when by cluster time, and how late.</summary>
+    /// <summary>Each time a job became ready because it was due, in log order, with the cluster time and the lateness.</summary>
     public IReadOnlyList<(LogIndex Index, long StampMs, long LateMs)> Due => _due;
 
-    /// <summary>Every lease of the log in order.</summary>
+    /// <summary>Every lease in the log, in order.</summary>
     public IReadOnlyList<LogGrant> Grants => _grants;
 
-    /// <summary>Every limit that applied to a lease of the log, in order.</summary>
+    /// <summary>Every limit that applied to a lease in the log, in order.</summary>
     public IReadOnlyList<LogPermit> Permits { get; }
 
-    /// <summary>The jobs that recurring schedules made, in order.</summary>
+    /// <summary>The jobs created by recurring schedules, in order.</summary>
     public IReadOnlyList<FiredJob> Fired => _fired;
 
     /// <inheritdoc cref="JobModel.RefusedFires"/>
     public IReadOnlyList<FiredJob> RefusedFires => _model.RefusedFires;
 
-    /// <summary>How often more was due than an entry may carry out.</summary>
+    /// <summary>Counts how often more work was due than one entry may process.</summary>
     public ModelBehind Behind => _model.Behind;
 
-    /// <summary>What retries by hand, bulk changes, late calls and the like came to.</summary>
+    /// <summary>Counts the effects of manual retries, bulk changes, late calls and similar actions.</summary>
     public ModelSteered Steered => _model.Steered;
 
-    /// <summary>Jobs as the model has them at the end; null for none (any more).</summary>
+    /// <summary>Returns the job in the model's final state, or null if it never existed or was removed.</summary>
     public ModelJob? Find(JobId job) => _model.Find(job.Sequence);
 
-    /// <summary>How the job's failed attempts are tried again, also when it is forgotten by now; null when it never was.</summary>
+    /// <summary>Returns the job's retry policy even if the job has been removed, or null if the job never existed.</summary>
     public RetryPolicy? RetryOf(JobId job) => _model.Ever(job.Sequence)?.Retry;
 
     /// <inheritdoc cref="ModelJob.ReplacedAt"/>
     public IReadOnlyList<long> ReplacementsOf(JobId job) => _model.Ever(job.Sequence)?.ReplacedAt ?? [];
 
-    /// <summary>All jobs that ever were.</summary>
+    /// <summary>All jobs that ever existed.</summary>
     public IReadOnlyCollection<ModelJob> Jobs => _model.Jobs;
 
     /// <inheritdoc cref="JobModel.AllOperations"/>
@@ -99,7 +99,7 @@ public sealed class TruthShard
     public IEnumerable<ModelQueue> Queues => _model.Queues;
 
     /// <summary>
-    /// The messages from other shards, and the confirmations of own messages, that were accepted up to an index.
+    /// Returns the messages from other shards, and the confirmations of this shard's messages, that were accepted up to an index.
     /// </summary>
     public IEnumerable<Exchange> ExchangesThrough(LogIndex index) =>
         _exchanges.TakeWhile(each => each.Index <= index).Select(each => each.Exchange);
@@ -127,7 +127,8 @@ public sealed class TruthShard
             NoteFired(store, output);
             Apply(header, entry.Span, output.Codes, output.OperationSteps);
             CompareReads();
-            // What was left for a later entry is seen as it is until then.
+            // Work that was deferred to a later entry is visible to readers until then, so the model must match in this state
+            // too.
             if (store.HasDueWork) CompareQueues(store);
         }
 
@@ -137,13 +138,14 @@ public sealed class TruthShard
     }
 
     /// <summary>
-    /// How many pages there are within an entry only the store knows; before or after it there must be about as many as refuse new work.
+    /// Checks that <c>StateFull</c> is justified. Only the store knows the page count in the middle of an entry, so the count
+    /// before or after the entry must be close to the high-water mark.
     /// </summary>
     private void CheckRoom(JobStore store, long pages, List<ResultCode> codes)
     {
         if (!codes.Contains(ResultCode.StateFull)) return;
         long most = store.Settings.StateHighWaterPages;
-        if (most == 0 || pages + PagesOfAnEntry < most) _truth.Differs($"new work is refused at {store.AppliedIndex} for want of room, with {pages} pages of {most}");
+        if (most == 0 || pages + PagesOfAnEntry < most) _truth.Differs($"new work was rejected at {store.AppliedIndex} for lack of space, with only {pages} of {most} pages in use");
     }
 
     private void Apply(in EntryHeader header, ReadOnlySpan<byte> entry, List<ResultCode> codes, List<(ulong, ulong)> operationSteps)
@@ -203,7 +205,10 @@ public sealed class TruthShard
         if (call is not null) Settle(call, answer);
     }
 
-    /// <summary>An answer is compared with the model's; an open call has one now; a refused one must not be here.</summary>
+    /// <summary>
+    /// Reconciles a call with its command in the log: a response must equal the model's, an unknown outcome is resolved, and a
+    /// rejected call must not be in the log.
+    /// </summary>
     private void Settle(Operation call, string answer)
     {
         var index = new LogIndex(_model.Index);
@@ -212,17 +217,17 @@ public sealed class TruthShard
         switch (call.End)
         {
             case OperationEnd.Applied when call.Code != ResultCode.Empty && IsAnswer(call, index) && call.Shard == Shard:
-                // A lease request that its node sent again may stand twice in one entry: the first that got something is answered, the other
-                // one's grants go back.
+                // A lease request that its node resent may appear twice in one entry. The first copy that was granted jobs
+                // produces the response, and the other copy's grants are released.
                 bool isLease = call.Kind == OperationKind.Lease;
                 if ((isLease && empty) || (!_truth.AnswerFound(call) && isLease)) break;
                 call.Term = TermOf(call.Index);
-                if (call.Answer is { } told && told != answer) Differs($"{call} was answered", told, answer);
+                if (call.Answer is { } told && told != answer) Differs($"{call} received", told, answer);
                 break;
             case OperationEnd.NotApplied when !empty:
-                // A grant to a refused request is judged by what became of it.
+                // A grant to a rejected request is checked by how its lease ended.
                 if (call.Kind == OperationKind.Lease) break;
-                _truth.Differs($"refused as not applied, and it stands at {index}: {call}", "P1");
+                _truth.Differs($"a call was rejected as not applied but is in the log at {index}: {call}", "P1");
                 break;
             case OperationEnd.Info when !call.FoundInLog && !empty && call.Kind != OperationKind.Lease:
                 call.FoundInLog = true;
@@ -232,14 +237,17 @@ public sealed class TruthShard
                 TakeEffect(call);
                 break;
             case OperationEnd.Applied when call.Kind != OperationKind.Lease:
-                _truth.Differs($"{call} stands at {index} as well");
+                _truth.Differs($"{call} also appears in the log at {index}");
                 break;
             default:
                 break;
         }
     }
 
-    /// <summary>A replay over HTTP names the place of what it repeats, which stands before it.</summary>
+    /// <summary>
+    /// Returns whether the command at this index produced the call's response. An idempotent replay over HTTP reports the index
+    /// of the original call, which is earlier.
+    /// </summary>
     private static bool IsAnswer(Operation call, LogIndex index) =>
         call.Index == index || (call is { Replayed: true, Request: null } && call.Index < index);
 
@@ -251,7 +259,7 @@ public sealed class TruthShard
         {
             (ModelJob job, bool created, bool? replaced) = effect.Enqueued[i];
             AskedJob asked = call.Jobs[i];
-            // Its slot was told to nobody.
+            // The job's slot is unknown because no client received it.
             asked.Job = new JobId(job.Sequence, Shard, 0);
             asked.Created = created;
             asked.Replaced = replaced;
@@ -323,18 +331,21 @@ public sealed class TruthShard
         }
     }
 
-    /// <summary>An empty answer names an index at which there was nothing that the request could have; of several shards it is about this one.</summary>
+    /// <summary>
+    /// Checks that no job was available to a lease request at the index of its empty response. For a request that spans shards,
+    /// only this shard is checked.
+    /// </summary>
     private void CheckNothing(Operation lease)
     {
         if (_model.AnyFor(lease.Queues, lease.PullAheadMs) is { } job)
-            _truth.Differs($"{lease} was told that there is nothing, and could have job {job.Sequence} of {job.Queue.Name}, which is {job.State}");
+            _truth.Differs($"{lease} got a response that there is nothing to lease, but could have leased job {job.Sequence} of {job.Queue.Name}, which is {job.State}");
     }
 
-    /// <summary>What is different stands in the first line, both as a whole behind it.</summary>
+    /// <summary>Reports a mismatch. The first line shows only the differences, and both complete texts follow.</summary>
     private void Differs(string what, string told, string expected)
     {
         (string one, string other) = AnswerText.Difference(told, expected);
-        _truth.Differs($"{what}: {one}; the model says: {other}\nwhole:\n{told}\nthe model's:\n{expected}");
+        _truth.Differs($"{what}: {one}; the model says: {other}\nactual:\n{told}\nmodel:\n{expected}");
     }
 
     private IEnumerable<ModelQueue> Page(Operation read) =>
@@ -343,12 +354,12 @@ public sealed class TruthShard
 
     private static IOrderedEnumerable<ModelQueue> InOrder(IEnumerable<ModelQueue> queues) => queues.OrderBy(queue => queue.Name, StringComparer.Ordinal);
 
-    /// <summary>The real store ends with the jobs and queues of the model.</summary>
+    /// <summary>Checks that the real store ends with the same jobs and queues as the model.</summary>
     private void CompareJobs(JobStore store)
     {
         CompareQueues(store);
         long kept = _model.Jobs.LongCount(job => !job.Forgotten || job.HoldsKey);
-        if (kept != store.JobCount) _truth.Differs($"the store of shard {Shard} has {store.JobCount} jobs and the model {kept}");
+        if (kept != store.JobCount) _truth.Differs($"the store of shard {Shard} has {store.JobCount} jobs, but the model has {kept}");
     }
 
     private void CompareQueues(JobStore store)

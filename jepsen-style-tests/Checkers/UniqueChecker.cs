@@ -2,12 +2,13 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>
-/// P4: at most one holder of a key and queue. Each accepted job holds its key for certain from the return of its enqueue to the
-/// invocation of the first call, or the earliest time, that may end the hold, by its <c>until</c>; these intervals are disjoint. A
-/// "duplicate" answer names a job with that key which may hold it then. O(n log n).
-/// Calls show this only for some jobs; if the log is known, <see cref="Model.UniqueWatch"/> checks every change of a job.
-/// </summary>
+/// <summary>P4: at most one job holds a unique key in a queue at a time. O(n log n).</summary>
+/// <remarks>
+/// An accepted job definitely holds its key from the return of its enqueue until the first call, or the earliest time, that may
+/// release the key according to its <c>until</c>. These intervals must be disjoint. A "duplicate" response must name a job that
+/// may hold the key at that time. Calls reveal this only for some jobs; if the log is known, <see cref="Model.UniqueWatch"/>
+/// checks every change of a job.
+/// </remarks>
 public static class UniqueChecker
 {
     public static void Check(RunRecord record)
@@ -21,14 +22,15 @@ public static class UniqueChecker
             .SelectMany(call => call.Queues.Select(queue => (queue, call)))
             .OrderBy(pair => pair.call.InvokedNs)
             .ToLookup(pair => pair.queue, pair => pair.call, StringComparer.Ordinal);
-        // A default age of the queue's jobs may end a hold: whichever had been asked for when the job was made.
+        // The queue's default expiry may release a key. Any setting requested before the job was created may apply.
         ILookup<string, Operation> settings = record.History.Operations
             .Where(call => call.Kind == OperationKind.PutQueue)
             .ToLookup(call => call.Queue, StringComparer.Ordinal);
         foreach (var key in keyed.GroupBy(pair => (pair.Call.Queue, pair.Asked.UniqueKey!)))
         {
             Operation? openLease = openLeases[key.Key.Queue].FirstOrDefault();
-            // Who was not answered gave up, perhaps long before the entry was applied: since when its job holds the key is not certain.
+            // A client without a response may have given up long before the entry was applied, so it is unknown since when its
+            // job has held the key.
             CheckDisjoint([.. key.Where(pair => pair.Asked.Created && !pair.Call.FoundInLog).Select(pair => Holds(record, pair.Call, pair.Asked, openLease, DefaultAge(settings[key.Key.Queue], pair.Call)))]);
             CheckNamed(record, [.. key]);
         }
@@ -42,22 +44,27 @@ public static class UniqueChecker
         {
             Require.That(
                 holds[i].FromNs >= holds[i - 1].ToNs,
-                $"P4: {holds[i].Call} at {holds[i].FromNs} ns while {holds[i - 1].Call} holds the key until {holds[i - 1].ToNs:0}");
+                $"P4: {holds[i].Call} created a job at {holds[i].FromNs} ns while {holds[i - 1].Call} holds the key until {holds[i - 1].ToNs:0}");
         }
     }
 
-    /// <summary>The lowest age that a job of this call may have got from its queue's settings; null for none.</summary>
+    /// <summary>
+    /// Returns the shortest default expiry that a job of this call may have inherited from its queue, or null if there is none.
+    /// </summary>
     private static long? DefaultAge(IEnumerable<Operation> settings, Operation call) => settings
         .Where(put => put.InvokedNs < call.ReturnedNs && (put.IsOk || put.IsOpen))
         .Min(put => put.ExpireAfterMs);
 
-    /// <summary>What is certain: nothing that may end the hold had begun.</summary>
+    /// <summary>
+    /// Returns the interval in which the job definitely holds its key, because nothing that may release the key has started.
+    /// </summary>
     private static (long FromNs, double ToNs, Operation Call) Holds(RunRecord record, Operation call, AskedJob asked, Operation? openLease, long? defaultAgeMs)
     {
         double to = asked.Until == UniqueUntil.Window
             ? After(record, call, asked.WindowMs)
             : EndOfHold(record, call, asked, openLease, defaultAgeMs);
-        if ((asked.IsDead || record.DependenciesOf(asked.Job!.Value).Any()) && asked.Until != UniqueUntil.Window) to = call.InvokedNs; // it may die at any time of what it depends on
+        // a dependency may cause the job to die at any time
+        if ((asked.IsDead || record.DependenciesOf(asked.Job!.Value).Any()) && asked.Until != UniqueUntil.Window) to = call.InvokedNs;
         foreach (Operation deletion in record.Operating(OperationKind.DeleteQueue, asked.Job!.Value.Key())) to = Math.Min(to, deletion.InvokedNs);
         return (call.ReturnedNs, to, call);
     }
@@ -72,7 +79,8 @@ public static class UniqueChecker
                 || (other.IsOnLease && asked.Until == UniqueUntil.Leased);
             if (mayFinish && (other.IsOk || other.IsOpen)) to = Math.Min(to, other.InvokedNs);
 
-            // It may make the lease shorter, whose end may be the last attempt's; an open one, nobody knows by what stamp.
+            // An extend may shorten the lease, and the job dies if its last lease expires. If the extend's outcome is unknown, so
+            // is the new expiry time.
             if (other is not { Kind: OperationKind.Extend, DelayMs: { } ms }) continue;
             if (other.IsOpen) to = Math.Min(to, other.InvokedNs);
             else if (other.IsOk) to = Math.Min(to, After(record, other, ms));
@@ -81,15 +89,15 @@ public static class UniqueChecker
         foreach (Operation purge in record.Operating(OperationKind.Purge, job)) to = Math.Min(to, purge.InvokedNs);
         foreach (Operation cancel in record.Changing(BulkAction.Cancel, job).Concat(record.Changing(BulkAction.Move, job))) to = Math.Min(to, cancel.InvokedNs);
 
-        // Without a lease it may die of old age; with one, of its last attempt.
+        // A job that is not leased may expire. A leased job may die when its last attempt ends.
         if ((asked.ExpireAfterMs ?? defaultAgeMs) is { } age) to = Math.Min(to, After(record, call, age));
         foreach ((Operation lease, Grant grant) in record.GrantsByJob[job])
         {
             to = Math.Min(to, asked.Until == UniqueUntil.Leased ? lease.InvokedNs : After(record, lease, grant.LeaseMs));
         }
 
-        // A grant that nobody was told of: a copy of the request may have been granted as well, and given back. Where the log is known, no
-        // other lease request that was not answered has got the job.
+        // Account for grants that no client received: a duplicate of a request may also have been granted and then released. If
+        // the log is known, it shows all such grants, so other unanswered lease requests can be ruled out.
         bool mayBeLeased = record.Truth is null;
         foreach (LogGrant grant in record.Truth?.GrantsByJob[job] ?? [])
         {
@@ -102,7 +110,10 @@ public static class UniqueChecker
         return to;
     }
 
-    /// <summary>The earliest time by the harness's clock at which so much of the cluster's has passed since a call.</summary>
+    /// <summary>
+    /// Returns the earliest time on the harness clock at which <paramref name="ms"/> of cluster time may have passed since a
+    /// call.
+    /// </summary>
     private static double After(RunRecord record, Operation call, long ms) =>
         call.InvokedNs + (((record.SlowestClock * ms) - record.LagMs(call.Shard, call.Index)) * 1e6);
 
@@ -113,7 +124,7 @@ public static class UniqueChecker
             if (asked.Created) continue;
             JobId named = asked.Job!.Value.Key();
             (Operation Call, AskedJob Asked) holder = key.Find(other => other.Asked.Created && other.Asked.Job!.Value.Key() == named);
-            Require.That(holder.Call is not null || HasOpen(record, call, asked), $"P4: {call} names {named}, which nobody made with its key");
+            Require.That(holder.Call is not null || HasOpen(record, call, asked), $"P4: {call} names {named}, which no call created with that key");
             if (holder.Call is null) continue;
             Require.That(holder.Call.Index <= call.Index, $"P4: {call} names the job of {holder.Call}, which came later");
             if (holder.Asked.Until == UniqueUntil.Window) continue;
@@ -124,7 +135,10 @@ public static class UniqueChecker
         }
     }
 
-    /// <summary>An enqueue with this key whose answer nobody heard, or one whose key its queue derived from its payload; or a job that followed another one, or was moved.</summary>
+    /// <summary>
+    /// Returns whether the key's holder may have been created without a visible key: by an enqueue with an unknown outcome, an
+    /// enqueue whose key the queue derived from the payload, a follow-up or a move.
+    /// </summary>
     private static bool HasOpen(RunRecord record, Operation call, AskedJob asked) => record.History.Operations.Any(other =>
         other.FollowUps.Any(followUp => followUp.Queue == call.Queue && (followUp.Job.Key is null || followUp.Job.Key == asked.UniqueKey))
         || (other.To == call.Queue && (other.IsOk || other.IsOpen))

@@ -1,9 +1,11 @@
 namespace RaftQueue.Checkers;
 
-/// <summary>All checkers of a history, in the order in which their findings tell most.</summary>
+/// <summary>Runs all checkers on a history, ordered so that the most informative findings come first.</summary>
 public static class Verdicts
 {
-    /// <summary>Each throws <see cref="PropertyViolatedException"/> with the first that it finds.</summary>
+    /// <summary>
+    /// All checkers. Each throws <see cref="PropertyViolatedException"/> for the first violation that it finds.
+    /// </summary>
     public static IReadOnlyList<(string Property, Action<RunRecord> Check)> All { get; } =
     [
         ("P1", LossChecker.Check),
@@ -28,13 +30,13 @@ public static class Verdicts
         ("P16", BulkChecker.Check),
     ];
 
-    /// <summary>Throws what the first checker finds.</summary>
+    /// <summary>Runs the checkers and throws the first violation.</summary>
     public static void Require(RunRecord record)
     {
         foreach ((_, Action<RunRecord> check) in All) check(record);
     }
 
-    /// <summary>What each checker finds: null when its property holds.</summary>
+    /// <summary>Returns each checker's finding, which is null if its property holds.</summary>
     public static IEnumerable<(string Property, string? Finding)> Of(RunRecord record)
     {
         foreach ((string property, Action<RunRecord> check) in All)

@@ -1,6 +1,8 @@
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>Answers as <see cref="ResultText"/> and the model write them, short enough for a line that somebody reads.</summary>
+/// <summary>
+/// Condenses responses in the text format of <see cref="ResultText"/> and the model into single readable lines.
+/// </summary>
 public static class AnswerText
 {
     private const string JobBegins = "JobShot { ";
@@ -8,10 +10,13 @@ public static class AnswerText
     private const string FieldsPart = ", ";
     private const int MostLines = 3;
 
-    /// <summary>What tells a job, and what was done to it, from others.</summary>
+    /// <summary>The fields that identify a job and summarize its state.</summary>
     private static readonly string[] Telling = ["Sequence", "State", "Reason", "Attempt", "Version", "RunAt", "UniqueKey", "Payload", "CancelRequested", "Lease"];
 
-    /// <summary>What stands in one answer and not in the other, in one line each: rows, and of a job that is in both the fields that differ.</summary>
+    /// <summary>
+    /// Returns the parts in which two responses differ, as one line per response: the differing rows and, for a job that is in
+    /// both, only the differing fields.
+    /// </summary>
     public static (string Told, string Expected) Difference(string told, string expected)
     {
         ArgumentNullException.ThrowIfNull(told);
@@ -33,14 +38,16 @@ public static class AnswerText
         return (Joined(left, told), Joined(right, expected));
     }
 
-    /// <summary>All rows of an answer in one line, of jobs the fields that tell most.</summary>
+    /// <summary>Returns all rows of a response on one line, with only the key fields of each job.</summary>
     public static string Line(string answer)
     {
         ArgumentNullException.ThrowIfNull(answer);
         return answer.Length == 0 ? "nothing" : string.Join(" / ", answer.Split('\n').Select(Row));
     }
 
-    /// <summary>Of two rows with the same fields those that differ, behind the first, which says whose they are.</summary>
+    /// <summary>
+    /// For two rows with the same fields, returns the first field, which identifies the row, followed by the fields that differ.
+    /// </summary>
     private static (string One, string Other) Apart(string one, string other)
     {
         string[] ones = Fields(one);

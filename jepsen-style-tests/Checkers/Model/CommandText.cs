@@ -7,10 +7,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>Reads commands of the log and has the model carry them out.</summary>
+/// <summary>Decodes log commands and applies them to the reference model.</summary>
 internal static class CommandText
 {
-    /// <summary>The answer as text.</summary>
+    /// <summary>Applies a command and returns the model's response as text.</summary>
     public static string Run(JobModel model, in CommandFrame frame)
     {
         var type = (CommandType)frame.Type;
@@ -91,7 +91,7 @@ internal static class CommandText
         }
     }
 
-    /// <summary>A message that the leader of another shard has brought.</summary>
+    /// <summary>Applies a message that the leader of another shard delivered.</summary>
     private static string OfOtherShard(JobModel model, CommandType type, ReadOnlySpan<byte> body)
     {
         switch (type)
@@ -115,14 +115,16 @@ internal static class CommandText
         }
     }
 
-    /// <summary>Whose lease request a command is.</summary>
+    /// <summary>Returns the worker name in a lease command.</summary>
     public static string Worker(ReadOnlySpan<byte> leaseBody)
     {
         Require.Readable(LeaseCommand.TryRead(leaseBody, out LeaseCommand command));
         return Text(command.Worker);
     }
 
-    /// <summary>What a client wrote into a command to know it again; null for none.</summary>
+    /// <summary>
+    /// Returns the marker that a client put into a command to identify it in the log, or null if there is none.
+    /// </summary>
     public static string? Mark(in CommandFrame frame)
     {
         var type = (CommandType)frame.Type;
@@ -278,7 +280,7 @@ internal static class CommandText
             names[i] = Text(name);
         }
 
-        // The first job fits however large it is, and without room for bytes no other does.
+        // The first job is granted regardless of its size. With a byte budget of 0, no further job fits.
         int most = command.MaxBytes == 0 ? 1 : command.MaxJobs;
         return model.Lease(names, most, command.LeaseMs, Text(command.Worker), command.PullAheadMs, KeyOf(command.Envelope));
     }

@@ -3,10 +3,13 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// P7 for every job, whatever path it took: a job starts only if fewer jobs of its group are ahead of it than may run at once. A
-/// job is ahead if it has started and is not finished, or if it became due earlier. The rule uses only what clients can see of
-/// jobs, and none of the model's own bookkeeping of groups.
+/// P7 for every job, whatever path it took: a job starts only if the number of jobs ahead of it in its group is below the group's
+/// concurrency.
 /// </summary>
+/// <remarks>
+/// A job is ahead if it has started and is not finished, or if it became due earlier. The check uses only job state that clients
+/// can see, not the model's own bookkeeping of groups.
+/// </remarks>
 public static class GroupWatch
 {
     /// <summary>Checks every lease that the model grants from now on, and reports violations.</summary>
@@ -35,7 +38,7 @@ public static class GroupWatch
     public static string? FindViolation(ModelJob job, IEnumerable<ModelJob> group, long nowMs)
     {
         ArgumentNullException.ThrowIfNull(job);
-        if (HasStarted(job)) return null; // checked at its first lease; since then it has counted against the others
+        if (HasStarted(job)) return null; // checked at its first lease; it has occupied a slot of the group since then
         long dueMs = Math.Min(DueMs(job), nowMs + 1);
         List<ulong> ahead =
         [
@@ -43,12 +46,12 @@ public static class GroupWatch
                 .Select(other => other.Sequence),
         ];
 
-        // A lower groupConcurrency does not take a turn away from a job that was already due.
+        // Lowering groupConcurrency does not take a slot away from a job that was already due.
         long limit = job.Queue.FormerGroupConcurrency.Where(former => former.UntilMs >= dueMs).Select(former => former.Value)
             .Append(job.Queue.Settings.GroupConcurrency).Max();
         return ahead.Count < limit
             ? null
-            : $"job {job.Sequence} of group {job.Group} starts behind {string.Join(' ', ahead)}, and {limit} may run at once";
+            : $"job {job.Sequence} of group {job.Group} starts with jobs {string.Join(' ', ahead)} ahead of it, but only {limit} may run concurrently";
     }
 
     private static bool HasStarted(ModelJob job) => job.Attempt > 0 || job.IsReleasedHead;

@@ -3,16 +3,14 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// What operations do to jobs. The model selects an operation's jobs at once when it is accepted. The store reports which job
-/// each
-/// entry processed (<see cref="End"/>); <see cref="BulkChecker"/> checks the order and the pace.
+/// The effects of bulk operations on jobs. The model selects all of an operation's jobs when the operation is accepted. The store
+/// reports which jobs each entry processed (<see cref="End"/>), and <see cref="BulkChecker"/> checks the order and the pace.
 /// </summary>
 public sealed partial class JobModel
 {
-    /// <param name="action">What is done.</param>
-    /// <param name="filter">With which jobs.</param>
+    /// <summary>Starts a bulk change on the jobs that match a filter.</summary>
     /// <param name="key">The idempotency key.</param>
-    /// <param name="to">The queue that they are moved to; null for another action.</param>
+    /// <param name="to">The target queue of a move; null for other actions.</param>
     public string Bulk(BulkAction action, ModelFilter filter, (Int128 Key, Int128 Body)? key = null, string? to = null)
     {
         Last = new ModelEffect();
@@ -23,13 +21,13 @@ public sealed partial class JobModel
         return Accept(key, Rows([ResultText.Accepted(Begin(CommandType.Bulk, action, queue, filter, to).Number)]));
     }
 
-    /// <summary>Whether the job matches if it is in this state.</summary>
+    /// <summary>Returns whether the operation would select the job if the job were in the given state.</summary>
     private static bool Matches(ModelOperation operation, ModelJob job, JobState state) =>
         job.Sequence <= operation.Through && (operation.Queue ?? job.Queue) == job.Queue
         && (operation.IsPurge ? state != JobState.Leased : IsFor(operation.Action, state))
         && operation.Filter.FitsOutside(job, state) && operation.Filter.FitsInside(job);
 
-    /// <summary>The job's turn has come.</summary>
+    /// <summary>Applies the operation to a job that the store has reached.</summary>
     private void Process(ModelOperation operation, ModelJob job)
     {
         operation.Processed.Add((job.Sequence, Index));
@@ -46,7 +44,7 @@ public sealed partial class JobModel
         TrimAfterFinish();
     }
 
-    /// <summary>The oldest purge or cancel that has yet to process the job.</summary>
+    /// <summary>Returns the oldest purge or cancel that has yet to process the job.</summary>
     private ModelOperation? ClaimOn(ModelJob job) => job.Forgotten
         ? null
         : _running.Find(operation => (operation.IsPurge || operation.Action == BulkAction.Cancel)
@@ -55,7 +53,8 @@ public sealed partial class JobModel
     private bool IsClaimed(ModelJob job) => job.Queue.IsDeleted || ClaimOn(job) is not null;
 
     /// <summary>
-    /// Purges and cancels take effect before anything else happens to their jobs. False if the job no longer exists.
+    /// Applies pending purges and cancels, which take effect before anything else happens to their jobs. Returns false if the job
+    /// no longer exists.
     /// </summary>
     private bool SettleClaims(ModelJob job)
     {
@@ -69,7 +68,10 @@ public sealed partial class JobModel
         return !job.Forgotten;
     }
 
-    /// <summary>"cancel touches unfinished, retry dead and cancelled, delete finished, move unleased jobs"; none that succeeded or was cancelled.</summary>
+    /// <summary>
+    /// Returns whether an action applies to jobs in a state: cancel to unfinished jobs, retry to dead and cancelled jobs, delete
+    /// to finished jobs, and move to jobs that are not leased, succeeded or cancelled.
+    /// </summary>
     private static bool IsFor(BulkAction action, JobState state) => action switch
     {
         BulkAction.Cancel => state is JobState.Scheduled or JobState.Blocked or JobState.Ready or JobState.Leased,
@@ -93,7 +95,9 @@ public sealed partial class JobModel
         return true;
     }
 
-    /// <summary>False for a leased job that was asked to end before.</summary>
+    /// <summary>
+    /// Cancels a job, or requests cancellation if it is leased. Returns false if cancellation had already been requested.
+    /// </summary>
     private bool TryCancel(ModelJob job)
     {
         if (job.State != JobState.Leased)

@@ -2,13 +2,13 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>Other values for a job that is there.</summary>
+/// <summary>Updates to existing jobs.</summary>
 public sealed partial class JobModel
 {
-    /// <param name="sequence">The job's.</param>
-    /// <param name="ifVersion">The only version that is changed; null for any.</param>
-    /// <param name="fields">What is changed.</param>
-    /// <param name="given">The values; what it does not say has the default that a new job would have.</param>
+    /// <summary>Updates fields of a job.</summary>
+    /// <param name="ifVersion">The version that the job must have; null for any.</param>
+    /// <param name="fields">The fields to update.</param>
+    /// <param name="given">The new values. An omitted value is reset to the default that a new job would get.</param>
     /// <param name="key">The idempotency key.</param>
     public string Change(ulong sequence, long? ifVersion, ChangedFields fields, PlainJob given, (Int128 Key, Int128 Body)? key = null)
     {
@@ -48,7 +48,7 @@ public sealed partial class JobModel
     {
         job.Retrying = false;
         WaitUntil(job, runAt, retry: false);
-        // Who had it when its lease ran out may still hand it back: it waits for the new time then.
+        // The holder of an expired lease may still release the job, which must then wait for the new time.
         job.RunAtBeforeExpiry = runAt;
         job.DiesAt = job.StartedThisRun ? null : runAt + job.Spec.ExpireAfterMs;
     }

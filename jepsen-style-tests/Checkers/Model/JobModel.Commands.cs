@@ -2,7 +2,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>What requests do that show no lease.</summary>
+/// <summary>Commands that do not present a lease token.</summary>
 public sealed partial class JobModel
 {
     public string Enqueue(string name, bool single, IReadOnlyList<PlainJob> specs, (Int128 Key, Int128 Body)? key)
@@ -37,7 +37,7 @@ public sealed partial class JobModel
 
         _earlier.Clear();
         _referenced.Clear();
-        TrimAfterFinish(); // one may have died at once
+        TrimAfterFinish(); // a new job may have died immediately
         return (ResultCode.Ok, Rows(rows));
     }
 
@@ -78,7 +78,8 @@ public sealed partial class JobModel
         return Head(ResultCode.Ok) + Rows([.. granted.Select(GrantText)]);
     }
 
-    /// <param name="late">How many things more the request may carry out that no entry has got to yet.</param>
+    /// <summary>Grants ready jobs from one queue.</summary>
+    /// <param name="late">The remaining number of overdue timers that the request may process itself.</param>
     private void GrantReady(ModelQueue queue, List<ModelJob> granted, int max, long? leaseMs, string worker, ref int late)
     {
         if (IsBehind) Behind.Leases++;
@@ -113,8 +114,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Nobody leased it in time, or a purge or cancel has yet to come to it: it dies or goes, if the request may still carry that out, and is granted to
-    /// nobody.
+    /// Returns whether the job must not be granted because it has expired or a purge or cancel has yet to process it. The job
+    /// dies or is removed now if the request may still process overdue work.
     /// </summary>
     private bool IsOver(ModelJob job, ref int late, out bool mayGoOn)
     {
@@ -144,7 +145,7 @@ public sealed partial class JobModel
         return answer;
     }
 
-    /// <summary>A PUT with <paramref name="replaceAll"/>, else a PATCH.</summary>
+    /// <summary>Updates a queue's settings: a PUT if <paramref name="replaceAll"/> is set, otherwise a PATCH.</summary>
     public string PutQueue(string name, bool replaceAll, ModelMap patch, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
@@ -210,7 +211,7 @@ public sealed partial class JobModel
                 Content = settings.Complete(spec.Content),
                 TimeoutMs = spec.TimeoutMs ?? settings.Default("timeoutMs"),
                 Retry = spec.Retry ?? settings.Retry,
-                IsDead = false, // what it becomes when it moves is not
+                IsDead = false, // a copy created by a move must not start out dead
                 Error = null,
             },
             Payload = spec.Payload,
@@ -243,7 +244,7 @@ public sealed partial class JobModel
         return job;
     }
 
-    /// <summary>A dead letter or a moved job shows its unique key, and never holds it.</summary>
+    /// <summary>Creates a dead letter or a moved job. Such a job shows its unique key but never holds it.</summary>
     private ModelJob CreateCopy(ModelQueue queue, PlainJob copy) => Create(queue, copy with { Until = UniqueUntil.Window, WindowMs = 0 }, copy.Key);
 
     private bool Replace(ModelJob holder, PlainJob spec)
@@ -271,7 +272,9 @@ public sealed partial class JobModel
         return true;
     }
 
-    /// <summary>Only bytes have one: the type of what is JSON is known.</summary>
+    /// <summary>
+    /// Only binary payloads inherit the queue's default content type, because the type of a JSON payload is implied.
+    /// </summary>
     private static string? ContentTypeOf(ModelQueue queue, PlainJob spec) =>
         spec.ContentType ?? (spec.PayloadKind == PayloadKind.Bytes ? queue.Settings.DefaultText("contentType") : null);
 
@@ -309,9 +312,14 @@ public sealed partial class JobModel
         return queue;
     }
 
-    /// <param name="key">The request's.</param>
-    /// <param name="answer">Where the key decides.</param>
-    /// <param name="finishes">The request finishes work or makes room: it is never refused for what others have remembered.</param>
+    /// <summary>
+    /// Returns whether the idempotency key alone determines the response: a replay, a conflict, or a rejection because the key
+    /// table is full.
+    /// </summary>
+    /// <param name="answer">The response, if the key determines it.</param>
+    /// <param name="finishes">
+    /// Whether the request finishes work or frees capacity. Such a request is never rejected because the key table is full.
+    /// </param>
     private bool Known((Int128 Key, Int128 Body)? key, out string answer, bool finishes = false)
     {
         answer = "";
@@ -332,7 +340,9 @@ public sealed partial class JobModel
         return true;
     }
 
-    /// <summary>"A table of keys that is full forgets its oldest, once they are older than five minutes"; null while it is younger.</summary>
+    /// <summary>
+    /// The oldest key, which a full key table evicts once it is more than five minutes old; null if it is not yet that old.
+    /// </summary>
     private Int128? OldestKey
     {
         get
@@ -344,7 +354,10 @@ public sealed partial class JobModel
         }
     }
 
-    /// <summary>What the key's first request did; null when there was none, or it is forgotten: when its window is over, or with the last of its leases.</summary>
+    /// <summary>
+    /// Returns the outcome of the first request with this key, or null if there was none or the key has expired. A key expires at
+    /// the end of its window or, for a lease request, with its last lease.
+    /// </summary>
     private Remembered? Remembers(Int128 key)
     {
         if (!_keys.TryGetValue(key, out Remembered? first)) return null;

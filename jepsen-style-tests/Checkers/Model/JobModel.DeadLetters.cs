@@ -4,17 +4,21 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// "deadLetterQueue (dead jobs move there)": "a moved job is a new job (new id, attempt 0, origin), the old one is cancelled with movedTo".
+/// Dead letter queues. Dead jobs move to their queue's <c>deadLetterQueue</c>. A moved job is a new job (new id, attempt 0,
+/// <c>origin</c> set), and the old job is cancelled with <c>movedTo</c> set.
 /// </summary>
 public sealed partial class JobModel
 {
-    /// <summary>The shard whose log this is.</summary>
+    /// <summary>The shard whose log the model replays.</summary>
     public ShardId Shard { get; init; }
 
-    /// <summary>What came of the store's moves of this entry, in order, as far as told: whether it had room only the store knows.</summary>
+    /// <summary>
+    /// The results of the store's moves in the current entry, in order, if available. Only the store knows whether it had enough
+    /// space.
+    /// </summary>
     public Queue<ResultCode> MoveCodes { get; } = [];
 
-    /// <summary>A job that died in another shard goes on here.</summary>
+    /// <summary>Enqueues a job that died in another shard.</summary>
     public string DeadLetter(ModelLetter letter, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
@@ -23,7 +27,10 @@ public sealed partial class JobModel
         return Accept(key, Deliver(letter) is { } place ? Rows([place]) : "");
     }
 
-    /// <summary>A job that died here went on in another shard, or could not (null); or follow-up jobs are there.</summary>
+    /// <summary>
+    /// Applies the confirmation of a message to another shard. For a dead letter or a moved job, <paramref name="movedTo"/> names
+    /// the new job, or is null if the target rejected it.
+    /// </summary>
     public string Moved(ulong sequence, string? movedTo)
     {
         if (!_undelivered.Remove(sequence, out ModelMessage? message)) return Head(ResultCode.JobNotFound);
@@ -38,7 +45,10 @@ public sealed partial class JobModel
         return Head(ResultCode.Ok);
     }
 
-    /// <summary>A job died. It stays if it is part of a flow, if the other queue is full, or if it has died there before.</summary>
+    /// <summary>
+    /// Moves a job that died to its dead letter queue. The job stays if it is part of a flow, if that queue is full, or if it has
+    /// died there before.
+    /// </summary>
     private void MoveDead(ModelJob job)
     {
         if (job.Queue.Settings.DeadLetterQueue is not { } name || name == job.Queue.Name || job.DiedIn.Contains(ModelLetter.HashOf(name))) return;
@@ -61,7 +71,7 @@ public sealed partial class JobModel
         Steered.Add(place is not null ? "dead letters" : "dead letters refused");
     }
 
-    /// <summary>The new job, or null when the queue takes no more.</summary>
+    /// <summary>Enqueues a dead letter and returns a reference to the new job, or null if there is no capacity for it.</summary>
     private string? Deliver(ModelLetter letter)
     {
         bool isFull = MoveCodes.TryDequeue(out ResultCode told) && told == ResultCode.StateFull;

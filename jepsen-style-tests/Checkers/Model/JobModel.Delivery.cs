@@ -2,12 +2,12 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>"Delivery between shards may pause during the cut" of a backup.</summary>
+/// <summary>Pauses delivery between shards while a backup takes its consistent cut.</summary>
 public sealed partial class JobModel
 {
     private (ulong Holder, long UntilMs) _deliveryPause;
 
-    /// <summary>Messages from other shards, and confirmations of messages to them, are rejected.</summary>
+    /// <summary>Whether messages from other shards, and confirmations of messages to them, are currently rejected.</summary>
     public bool IsDeliveryPaused => Now < _deliveryPause.UntilMs;
 
     /// <summary>

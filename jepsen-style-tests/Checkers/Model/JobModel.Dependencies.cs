@@ -7,7 +7,7 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>How jobs are linked to their dependencies, within the shard and across shards (docs/guides/workflows.md).</summary>
 public sealed partial class JobModel
 {
-    /// <summary>By <see cref="ModelDependency.Number"/>.</summary>
+    /// <summary>The dependencies, keyed by <see cref="ModelDependency.Number"/>.</summary>
     private readonly Dictionary<ulong, ModelDependency> _dependencies = [];
 
     /// <summary>The jobs that the current enqueue has created or found so far.</summary>
@@ -16,7 +16,7 @@ public sealed partial class JobModel
     /// <summary>The positions of the current enqueue's jobs that later ones depend on.</summary>
     private HashSet<int> _referenced = [];
 
-    /// <summary>A job that is about to be enqueued in another shard depends on these jobs.</summary>
+    /// <summary>Holds jobs on which a job that is about to be enqueued in another shard depends.</summary>
     public string HoldDependencies(IReadOnlyList<ulong> sequences)
     {
         ArgumentNullException.ThrowIfNull(sequences);
@@ -31,9 +31,9 @@ public sealed partial class JobModel
         return Accept(null, Rows(missing));
     }
 
-    /// <summary>Another shard subscribes to jobs of this one.</summary>
-    /// <param name="from">That shard.</param>
-    /// <param name="jobs">The jobs, and the numbers under which the shard subscribes.</param>
+    /// <summary>Subscribes another shard to jobs of this shard.</summary>
+    /// <param name="from">The subscribing shard.</param>
+    /// <param name="jobs">The jobs, each with the id under which the shard subscribes to it.</param>
     /// <param name="key">The message's idempotency key.</param>
     public string Await(ShardId from, IReadOnlyList<(ulong Sequence, ulong Number)> jobs, (Int128 Key, Int128 Body)? key)
     {
@@ -53,7 +53,7 @@ public sealed partial class JobModel
         return Accept(key, "");
     }
 
-    /// <summary>Another shard reports the status of a job that this shard subscribed to.</summary>
+    /// <summary>Applies another shard's report on the status of a job that this shard subscribed to.</summary>
     public string DependencyChanged(
         ulong number, ulong version, DependencyStatus status, bool wasCancelled, string? result, (Int128 Key, Int128 Body)? key)
     {
@@ -69,7 +69,10 @@ public sealed partial class JobModel
         return Accept(key, "");
     }
 
-    /// <summary>For each job, its first dependency in this shard that does not exist. A duplicate's dependencies do not matter.</summary>
+    /// <summary>
+    /// Returns, for each job, its first dependency in this shard that does not exist. The dependencies of a duplicate are
+    /// ignored.
+    /// </summary>
     private List<string> Missing(ModelQueue? queue, IReadOnlyList<PlainJob> specs)
     {
         var rows = new List<string>();
@@ -105,7 +108,9 @@ public sealed partial class JobModel
             : new JobId(one.Sequence, new ShardId((ushort)one.Shard), one.Slot)),
     ];
 
-    /// <summary>The dependencies that the holder of a key gains from a replacement; null if it cannot take them.</summary>
+    /// <summary>
+    /// Returns the dependencies that a replacement adds to the holder of a key, or null if the holder cannot accept them.
+    /// </summary>
     private List<JobId>? AddedBy(PlainJob replacement, ModelJob holder)
     {
         if (replacement.DependsOn.Count == 0) return [];
@@ -141,7 +146,10 @@ public sealed partial class JobModel
         return end;
     }
 
-    /// <summary>What new dependents of a job of this shard refer to. The job may be gone, or may never have existed.</summary>
+    /// <summary>
+    /// Returns the dependency record that new dependents of a job in this shard refer to. The job may have been removed or may
+    /// never have existed.
+    /// </summary>
     private ModelDependency DependencyOn(ulong sequence)
     {
         if (Ever(sequence)?.AsDependency is { } shared) return shared;

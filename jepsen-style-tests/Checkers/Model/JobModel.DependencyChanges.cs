@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>What the end, retry or loss of a job does to its dependents (docs/guides/workflows.md).</summary>
+/// <summary>How the completion, retry or loss of a job affects its dependents (docs/guides/workflows.md).</summary>
 public sealed partial class JobModel
 {
     /// <summary>Distinguishes the end of a hold from a notification in the calendar.</summary>
@@ -18,7 +18,7 @@ public sealed partial class JobModel
         Change(dependency, status, state == JobState.Cancelled, job.Result);
     }
 
-    /// <summary>A recorded success stays recorded: only later dependents wait for the new run.</summary>
+    /// <summary>A recorded success is final for existing dependents. Only later dependents wait for the new run.</summary>
     private void DependencyRetried(ModelJob job)
     {
         if (job.AsDependency is not { } dependency) return;
@@ -32,7 +32,7 @@ public sealed partial class JobModel
         Change(dependency, DependencyStatus.Lost, dependency is { Status: DependencyStatus.Failed, WasCancelled: true }, null);
     }
 
-    /// <summary>A job is gone, both as a dependency and as a dependent.</summary>
+    /// <summary>Unlinks a removed job, both as a dependency and as a dependent.</summary>
     private void Unlink(ModelJob job)
     {
         DependencyLost(job);
@@ -108,7 +108,9 @@ public sealed partial class JobModel
         }
     }
 
-    /// <summary>The job sees the status of a dependency. Returns the state in which it ends if it is blocked, or null.</summary>
+    /// <summary>
+    /// Records the status of a dependency on a job. Returns the state in which the job must end if it is blocked, or null.
+    /// </summary>
     private static JobState? Track(ModelJob job, ModelDependency dependency)
     {
         bool hadFailed = job.Unmet.Remove(dependency, out DependencyStatus seen) && seen == DependencyStatus.Failed;

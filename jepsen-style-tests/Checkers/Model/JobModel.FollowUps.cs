@@ -5,32 +5,38 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// "These jobs are enqueued in the same step, if and only if the verb counts, once, however often it is repeated. What would refuse one of them as an
-/// enqueue makes the whole item invalid, and the lease stays; a full queue does not refuse them."
+/// Follow-up jobs. They are enqueued atomically with the call, if and only if the call takes effect, and only once however often
+/// it is repeated.
 /// </summary>
+/// <remarks>
+/// If a follow-up would be rejected as an enqueue, the whole item is invalid and the lease remains. A full queue does not reject
+/// follow-ups.
+/// </remarks>
 public sealed partial class JobModel
 {
     private readonly Dictionary<ulong, ModelMessage> _undelivered = [];
 
-    /// <summary>What went to other shards.</summary>
+    /// <summary>The messages sent to other shards.</summary>
     public List<ModelMessage> Sent { get; } = [];
 
-    /// <summary>The keys of what came from other shards, and when.</summary>
+    /// <summary>The keys of the messages received from other shards, with their arrival times.</summary>
     public List<(Int128 Key, long At)> Received { get; } = [];
 
-    /// <summary>Jobs that follow one of another shard.</summary>
+    /// <summary>Enqueues the follow-ups of a job in another shard.</summary>
     public string FollowUps(IReadOnlyList<ModelFollowUp> followUps, (Int128 Key, Int128 Body)? key)
     {
         Last = new ModelEffect();
         if (Known(key, out string known, finishes: true)) return known;
         foreach (ModelFollowUp followUp in followUps) EnqueueOne(Queue(followUp.Queue) ?? AddQueue(followUp.Queue), followUp.Job);
-        TrimAfterFinish(); // one may have died at once
+        TrimAfterFinish(); // a new job may have died immediately
         if (key is { } given) Received.Add((given.Key, Now));
         Steered.Add("jobs follow one of another shard");
         return Accept(key, "");
     }
 
-    /// <summary>What refuses a follow-up job, and which; null for nothing.</summary>
+    /// <summary>
+    /// Returns the result code and position of the first follow-up that must be rejected, or null if there is none.
+    /// </summary>
     private string? Refusal(IReadOnlyList<ModelFollowUp> followUps, ModelJob? succeeding)
     {
         for (int i = 0; i < followUps.Count; i++)
@@ -49,7 +55,9 @@ public sealed partial class JobModel
         return null;
     }
 
-    /// <summary>The dependencies of follow-ups have dependents before the job that they follow ends.</summary>
+    /// <summary>
+    /// Holds the dependencies of follow-ups, so that they count as having dependents before the preceding job ends.
+    /// </summary>
     private void HoldDependencies(IReadOnlyList<ModelFollowUp> followUps)
     {
         foreach ((string name, PlainJob job) in followUps)
@@ -59,7 +67,9 @@ public sealed partial class JobModel
         }
     }
 
-    /// <summary>Enqueues them, those for other shards by way of a message to each. Returns their numbers.</summary>
+    /// <summary>
+    /// Enqueues follow-ups, sending one message to each other shard involved. Returns their sequence numbers as text.
+    /// </summary>
     private string Follow(IReadOnlyList<ModelFollowUp> followUps)
     {
         if (followUps.Count == 0) return "";

@@ -3,22 +3,24 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// "Jobs of one group run one at a time (or groupConcurrency of the queue), in the order in which they became due; until the head is finished, back-off
-/// included, nothing behind it starts."
+/// Groups. The jobs of a group run one at a time (or up to the queue's <c>groupConcurrency</c>) in the order in which they became
+/// due. No later job starts until the head is finished, even during its backoff.
 /// </summary>
 public sealed partial class JobModel
 {
-    /// <summary>Who pulls jobs ahead looks past no more of busy groups and full limits.</summary>
+    /// <summary>The maximum number of jobs in busy groups or under exhausted limits that a pull-ahead request skips.</summary>
     private const int PassedAhead = 100;
 
-    /// <summary>By what the store knows a group: only the order in which groups get further places depends on it.</summary>
+    /// <summary>
+    /// Maps a group name to the store's id for it. The id affects only the order in which groups receive additional slots.
+    /// </summary>
     public Func<string, long> GroupNumber { get; set; } = static _ => 1;
 
-    /// <summary>Whether nothing of its group keeps a job from being started.</summary>
+    /// <summary>Returns whether the job's group allows it to start.</summary>
     private bool MayStart(ModelJob job) =>
         job.Group is not { } group || job.HasPlace || (HasRoom(job.Queue, group) && FirstInLine(job.Queue, GroupNumber(group)) is null);
 
-    /// <summary>Nor any of its limits.</summary>
+    /// <summary>Returns whether both the job's group and its limits allow it to start.</summary>
     private bool CouldStart(ModelJob job) => MayStart(job) && Limits.HaveRoom(job);
 
     private ModelJob? FirstInLine(ModelQueue queue, long number) =>
@@ -32,7 +34,9 @@ public sealed partial class JobModel
         job.Queue.Places[job.Group!] = job.Queue.Places.GetValueOrDefault(job.Group!) + 1;
     }
 
-    /// <summary>Its time has come. False when it has to wait for others of its group.</summary>
+    /// <summary>
+    /// Gives a due job a slot in its group. Returns false, and blocks the job, if it must wait for other jobs of the group.
+    /// </summary>
     private bool TryEnterGroup(ModelJob job)
     {
         if (job.Group is null || job.HasPlace) return true;
@@ -55,7 +59,9 @@ public sealed partial class JobModel
         job.PlaceInLine = 0;
     }
 
-    /// <summary>It is finished, or begins anew later: the next of its group may start.</summary>
+    /// <summary>
+    /// Releases the group slot of a job that has finished or will start over later, so that the next job of the group may start.
+    /// </summary>
     private void LeaveGroup(ModelJob job)
     {
         if (!job.HasPlace) return;
@@ -64,7 +70,7 @@ public sealed partial class JobModel
         LetIn(job.Queue, GroupNumber(job.Group!));
     }
 
-    /// <summary>The next of a group may start. False when there is none or others are still under way.</summary>
+    /// <summary>Admits the next waiting job of a group. Returns false if there is none or the group has no free slot.</summary>
     private bool LetIn(ModelQueue queue, long number)
     {
         if (FirstInLine(queue, number) is not { } next || !HasRoom(queue, next.Group!)) return false;

@@ -2,10 +2,12 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>What keeps jobs of a queue from being leased though they are ready.</summary>
+/// <summary>Queue settings that prevent ready jobs from being leased.</summary>
 public sealed partial class JobModel
 {
-    /// <summary>"Leases only: enqueues, timers and finishing go on"; else a resume.</summary>
+    /// <summary>
+    /// Pauses or resumes a queue. A pause stops only leases; enqueues, timers and calls that finish work continue.
+    /// </summary>
     public string PauseQueue(string name, bool isPause, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
@@ -19,10 +21,13 @@ public sealed partial class JobModel
         return Accept(key, Rows([$"{created} {TextOf(queue)}"]));
     }
 
-    /// <summary>How many jobs more may be leased now.</summary>
+    /// <summary>Returns how many more jobs may be leased now.</summary>
     private long LeasesLeft(ModelQueue queue) => queue.IsPaused ? 0 : Math.Min(SlotsLeft(queue), queue.Rate?.Left(Now) ?? long.MaxValue);
 
-    /// <summary>"maxJobs (unfinished)"; who is told of the holder of its key makes no job.</summary>
+    /// <summary>
+    /// Checks a batch against <c>maxJobs</c>, which limits unfinished jobs. Duplicates of a held unique key create no job and do
+    /// not count.
+    /// </summary>
     private ResultCode RoomFor(ModelQueue queue, IReadOnlyList<PlainJob> specs)
     {
         if (queue.Settings.MaxJobs is not { } most || queue.Unfinished + specs.Count <= most) return ResultCode.Ok;
@@ -31,7 +36,7 @@ public sealed partial class JobModel
         return created > most ? ResultCode.BatchTooLarge : ResultCode.QueueFull;
     }
 
-    /// <summary>What started before counts on.</summary>
+    /// <summary>Applies a changed rate limit. Earlier starts still count against the new rate.</summary>
     private void ChangeRate(ModelQueue queue)
     {
         ModelMap? set = queue.Settings.Rate;
@@ -47,7 +52,7 @@ public sealed partial class JobModel
         if (queue.PermitAt is { } next) _calendar.Add((next, PermitComes, 0, queue.Number));
     }
 
-    /// <summary>"Jobs leased at once."</summary>
+    /// <summary>Returns how many more jobs the queue's <c>concurrency</c> allows to be leased.</summary>
     private static long SlotsLeft(ModelQueue queue) =>
         queue.Settings.Concurrency is { } most ? Math.Max(0, most - queue.Counts[(int)JobState.Leased]) : long.MaxValue;
 }

@@ -2,10 +2,15 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>"move: unleased jobs. A moved job is a new job (new id, attempt 0, origin), the old one is cancelled with movedTo."</summary>
+/// <summary>
+/// Moves of jobs that are not leased. A moved job is a new job (new id, attempt 0, <c>origin</c> set), and the old job is
+/// cancelled with <c>movedTo</c> set.
+/// </summary>
 public sealed partial class JobModel
 {
-    /// <summary>A job that was moved in another shard goes on here, unless it has overtaken its predecessor.</summary>
+    /// <summary>
+    /// Enqueues a job that was moved from another shard, unless its message arrived before that of its predecessor.
+    /// </summary>
     public string TakeMoved(ModelMove move, (Int128 Key, Int128 Body)? key, Int128? predecessor)
     {
         Last = new ModelEffect();
@@ -17,7 +22,9 @@ public sealed partial class JobModel
         return Accept(key, Rows([place]));
     }
 
-    /// <summary>Not one that others wait for, who would miss it, or that depends on others.</summary>
+    /// <summary>
+    /// Moves a job. A job with dependencies is not moved, nor is a job with dependents, which would lose their dependency.
+    /// </summary>
     private bool TryMove(ModelOperation operation, ModelJob job)
     {
         string to = operation.To!;
@@ -37,7 +44,7 @@ public sealed partial class JobModel
         return true;
     }
 
-    /// <summary>No limit of the queue refuses it.</summary>
+    /// <summary>Creates the moved job in its target queue, regardless of that queue's limits.</summary>
     private string TakeIn(ModelMove move)
     {
         ArgumentNullException.ThrowIfNull(move);

@@ -3,22 +3,24 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// "The job starts only when each of them has room. Jobs that a limit holds back stay ready; they keep their order among themselves, and none that has room waits
-/// behind them."
+/// Named limits. A job starts only when each of its limits has a free permit. Jobs that a limit holds back stay ready and keep
+/// their relative order, and they do not block jobs whose limits have capacity.
 /// </summary>
 public sealed partial class JobModel
 {
-    /// <summary>By what the store knows jobs with the same limits: only the order in which a purge goes on depends on it.</summary>
+    /// <summary>
+    /// Maps a set of limits to the store's id for its wait list. The id affects only the order in which a purge proceeds.
+    /// </summary>
     public Func<IReadOnlyList<string>, long> LineNumber { get; set; } = static _ => 1;
 
-    /// <summary>A late extend has given a worker its lease back.</summary>
+    /// <summary>Raised when a late extend restores a worker's lease.</summary>
     public event Action<ModelJob>? Resumed;
 
-    /// <summary>What named limits allow, and how much of them is taken.</summary>
+    /// <summary>The settings and current usage of the named limits.</summary>
     public ModelLimits Limits { get; } = new();
 
-    /// <param name="name">The limit's.</param>
-    /// <param name="limit">Null takes it back.</param>
+    /// <summary>Sets or removes a named limit.</summary>
+    /// <param name="limit">The new setting, or null to remove the limit.</param>
     /// <param name="key">The idempotency key.</param>
     public string PutLimit(string name, Limit? limit, (Int128 Key, Int128 Body)? key = null)
     {
@@ -32,7 +34,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// The queue as a read shows it. "Jobs that a limit holds back count in oldestReadyAgeMs"; heldBy "names up to ten limits".
+    /// Returns the queue as a read shows it. Jobs that a limit holds back count in <c>oldestReadyAgeMs</c>, and <c>heldBy</c>
+    /// names up to ten limits.
     /// </summary>
     public string TextOf(ModelQueue queue)
     {
@@ -66,13 +69,13 @@ public sealed partial class JobModel
         job.LimitedPlace = null;
     }
 
-    /// <summary>Ready jobs with limits that each have room, in the order in which they are delivered.</summary>
+    /// <summary>Returns the ready jobs with limits that all have capacity, in delivery order.</summary>
     private IEnumerable<ModelJob> FreeOfLimits(ModelQueue queue) => queue.Limited
         .OrderBy(place => (place.Priority, place.IsNew, place.Turn))
         .Select(place => _jobs[place.Sequence])
         .Where(job => Limits.HaveRoom(job));
 
-    /// <summary>The next to be delivered; null for none.</summary>
+    /// <summary>Returns the next job to deliver, or null if there is none.</summary>
     private ModelJob? NextReady(ModelQueue queue)
     {
         if (queue is { IsNomineeOvertaken: true, Nominee: { } nominee } && Limits.HaveRoom(nominee)) return nominee;

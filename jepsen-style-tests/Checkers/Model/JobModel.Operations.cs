@@ -2,14 +2,14 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>Purges, redrives and the retry of one job.</summary>
+/// <summary>Purges, redrives and retries of single jobs.</summary>
 public sealed partial class JobModel
 {
     private readonly Dictionary<ulong, ModelOperation> _operations = [];
     private readonly List<ModelOperation> _running = [];
     private ulong _operationNumber;
 
-    /// <summary>Some purge, redrive or bulk change has something left to do.</summary>
+    /// <summary>Whether any purge, redrive or bulk change has work left.</summary>
     public bool AnyRuns => _running.Count > 0;
 
     /// <summary>Every operation that was ever accepted, in order.</summary>
@@ -17,10 +17,10 @@ public sealed partial class JobModel
 
     private bool OperationsAreFull => _running.Count >= JobLimits.MaxRunningOperations || _operations.Count >= Settings.MaxOperations;
 
-    /// <summary>Null when there is none, or none any more.</summary>
+    /// <summary>Returns the operation, or null if it never existed or has expired.</summary>
     public ModelOperation? Operation(ulong number) => _operations.GetValueOrDefault(number);
 
-    /// <summary>A purge, else a redrive, is accepted.</summary>
+    /// <summary>Starts a purge or, if <paramref name="isPurge"/> is false, a redrive.</summary>
     public string Operate(string name, bool isPurge, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
@@ -33,7 +33,10 @@ public sealed partial class JobModel
         return Accept(key, Rows([ResultText.Accepted(operation.Number)]));
     }
 
-    /// <summary>"DELETE with unfinished jobs is 409 wrong_state unless ?force=true." What it had goes as in a purge.</summary>
+    /// <summary>
+    /// Deletes a queue and removes its jobs as a purge does. If the queue has unfinished jobs, the result is 409
+    /// <c>wrong_state</c> unless <c>force</c> is set.
+    /// </summary>
     public string DeleteQueue(string name, bool force, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
@@ -94,7 +97,9 @@ public sealed partial class JobModel
         return code == ResultCode.Ok ? Accept(key, Rows([job.ShotInAnswer(withPayload: true).ToString()])) : Head(code);
     }
 
-    /// <summary>An entry ends, and operations make the steps that the store reports in <see cref="ApplyOutput.OperationSteps"/>.</summary>
+    /// <summary>
+    /// Ends an entry by applying the operation steps that the store reports in <see cref="ApplyOutput.OperationSteps"/>.
+    /// </summary>
     public void End(IEnumerable<(ulong Operation, ulong Sequence)> steps)
     {
         ArgumentNullException.ThrowIfNull(steps);
@@ -113,12 +118,17 @@ public sealed partial class JobModel
         }
     }
 
-    /// <summary>Nothing is left that somebody enqueued or set, or has yet to be done to it.</summary>
+    /// <summary>
+    /// Returns whether a queue can be removed automatically because it has no jobs, held keys, settings or pending work.
+    /// </summary>
     private bool IsGone(ModelQueue queue) =>
         queue.Enqueued > 0 && queue.Counts.All(count => count == 0) && queue.KeysHeld == 0 && queue.Settings.AreNone
         && !queue.IsPaused && !queue.IsTrimming && queue.LetInThrough is null && !_running.Any(operation => operation.Queue == queue && operation.DoneAt is null);
 
-    /// <summary>Jobs that the store has left out are processed now, so that the store's state differs from the model's.</summary>
+    /// <summary>
+    /// Ends an operation. Jobs that the store omitted are processed now, so that the omission shows as a difference from the
+    /// model.
+    /// </summary>
     private void EndOperation(ModelOperation operation)
     {
         foreach (ModelJob job in operation.Selected.Where(job => !job.Forgotten && operation.Pending.Contains(job.Sequence)))
@@ -131,7 +141,9 @@ public sealed partial class JobModel
         }
     }
 
-    /// <summary>A cancel keeps earlier retries and redrives from bringing matching jobs back, for as long as those run.</summary>
+    /// <summary>
+    /// A cancel prevents earlier retries and redrives from reviving matching jobs for as long as those operations run.
+    /// </summary>
     private static bool Overrules(ModelOperation cancel, ModelOperation retry) =>
         cancel.Action == BulkAction.Cancel && retry is { Action: BulkAction.Retry, DoneAt: null } && retry.Number < cancel.Number
         && (cancel.Queue is null || retry.Queue is null || cancel.Queue == retry.Queue);
@@ -152,7 +164,10 @@ public sealed partial class JobModel
         Touched(job);
     }
 
-    /// <summary>A finished job is ready, without attempts, unless it has moved or somebody else has the key that it takes back.</summary>
+    /// <summary>
+    /// Makes a finished job ready again with its attempt count reset. Fails if the job has moved or another job holds the unique
+    /// key that it needs.
+    /// </summary>
     private ResultCode BeginAnew(ModelJob job)
     {
         if (job.MovedTo is not null || job.HasMoved || job.IsUnderWay) return ResultCode.WrongState;

@@ -2,15 +2,17 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>What another shard sends "arrives exactly once", however late it is repeated.</summary>
+/// <summary>
+/// Receipts, which ensure that a message from another shard takes effect exactly once, however late it is repeated.
+/// </summary>
 public sealed partial class JobModel
 {
     private readonly Dictionary<Int128, string> _receipts = [];
 
-    /// <summary>Whether any message of another shard has taken effect.</summary>
+    /// <summary>Whether any message from another shard has taken effect.</summary>
     public bool HasReceipts => _receipts.Count > 0;
 
-    /// <summary>The result of a repeated message; null if the message has not taken effect before.</summary>
+    /// <summary>Returns the result of a repeated message, or null if the message has not taken effect before.</summary>
     public string? ReplayMessage(Int128 key)
     {
         Last = new ModelEffect { Replayed = _receipts.TryGetValue(key, out string? replay) };

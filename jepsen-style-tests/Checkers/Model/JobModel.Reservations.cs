@@ -3,8 +3,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// "A job that needs several permits is not starved by younger jobs that need fewer. A permit is reserved for it only while a
-/// worker asks for its queue and each of its limits can free one."
+/// Permit reservations, which keep a job that needs several permits from being starved by younger jobs that need fewer. A permit
+/// is reserved only while a worker is polling the job's queue and each of the job's limits can free one.
 /// </summary>
 public sealed partial class JobModel
 {
@@ -13,7 +13,8 @@ public sealed partial class JobModel
     private const int MaxLinesExamined = 32;
 
     /// <summary>
-    /// A worker asks for the queue: its first job that needs several permits claims its limits, unless an earlier job has.
+    /// Called when a worker polls the queue. The queue's first job that needs several permits claims its limits, unless an
+    /// earlier job has claimed them.
     /// </summary>
     private void Nominate(ModelQueue queue)
     {
@@ -36,7 +37,7 @@ public sealed partial class JobModel
         Claim(nominee, Now + ClaimMs);
     }
 
-    /// <summary>The job has taken its permits. Claims that it overtook reserve permits from now on.</summary>
+    /// <summary>Called after a job has taken its permits. Claims that the job overtook reserve permits from now on.</summary>
     private void NoteOvertaking(ModelJob job)
     {
         foreach (string name in job.AllLimits)
@@ -77,7 +78,7 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// The queue's settings have changed: each leased job holds a permit of the limits that the queue names now.
+    /// Called when the queue's settings change, so that each leased job holds a permit of each limit that the queue now names.
     /// </summary>
     private void ChangeLimits(ModelQueue queue, IReadOnlyList<string> before)
     {

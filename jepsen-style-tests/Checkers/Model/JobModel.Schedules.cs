@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>Recurring schedules: "each fire enqueues exactly once", for times that the log tells.</summary>
+/// <summary>Recurring schedules. Each occurrence recorded in the log enqueues a job exactly once.</summary>
 public sealed partial class JobModel
 {
     private const int MostKnownTimes = 16;
@@ -16,11 +16,12 @@ public sealed partial class JobModel
     public IReadOnlyCollection<ModelSchedule> Schedules => _schedules.Values;
 
     /// <summary>
-    /// What the store's fires of this entry came to, in order, as far as told: whether it had room for another job only the store knows.
+    /// The results of the store's schedule fires in the current entry, in order, if available. Only the store knows whether it
+    /// had space for another job.
     /// </summary>
     public Queue<ResultCode> FireCodes { get; } = [];
 
-    /// <summary>The fires that their queue refused, in order.</summary>
+    /// <summary>The occurrences whose job the queue rejected, in order.</summary>
     public List<FiredJob> RefusedFires { get; } = [];
 
     public string PutSchedule(string name, PlainSchedule spec)
@@ -60,7 +61,7 @@ public sealed partial class JobModel
         return Accept(null, "");
     }
 
-    /// <summary>Fired by hand: also while it is paused or its last job is unfinished.</summary>
+    /// <summary>Runs a schedule manually, even if it is paused or its last job is unfinished.</summary>
     public string RunSchedule(string name, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
@@ -70,7 +71,10 @@ public sealed partial class JobModel
         return code == ResultCode.Ok ? Accept(key, rows) : Head(code) + rows;
     }
 
-    /// <summary>The leader tells the next times of a schedule as it knew it.</summary>
+    /// <summary>
+    /// Adds the upcoming occurrences that the leader computed. They are ignored if the schedule has changed since the leader read
+    /// it.
+    /// </summary>
     public void Tell(string name, ulong number, long after, IEnumerable<long> times)
     {
         if (!_schedules.TryGetValue(name, out ModelSchedule? schedule) || (schedule.Number, schedule.KnownThrough) != (number, after)) return;
@@ -79,7 +83,10 @@ public sealed partial class JobModel
         Book(schedule);
     }
 
-    /// <summary>A time waits for the next one to be known: whether that is missed too decides what "one" means.</summary>
+    /// <summary>
+    /// Sets the timer for the next occurrence once the following one is known, because the missed policy "one" depends on whether
+    /// that one is missed too.
+    /// </summary>
     private void Book(ModelSchedule schedule)
     {
         long? wanted = schedule.Times.Count > 1 ? schedule.Times[0] : null;
@@ -107,7 +114,10 @@ public sealed partial class JobModel
         if (code != ResultCode.Ok) RefusedFires.Add(new FiredJob(schedule.Name, time, new LogIndex(Index)));
     }
 
-    /// <summary>"skip means: not while any job of this schedule is unfinished, however it was started"; not one that was deleted and had the name.</summary>
+    /// <summary>
+    /// Returns whether a job counts for the overlap policy "skip": any unfinished job of this schedule, however it was started.
+    /// Jobs of a deleted schedule with the same name do not count.
+    /// </summary>
     private static bool IsUnfinishedOf(ModelSchedule schedule, ModelJob job) =>
         job.Schedule == schedule.Name && job.Sequence > schedule.FirstNumber && !job.Forgotten && !job.State.IsFinished();
 

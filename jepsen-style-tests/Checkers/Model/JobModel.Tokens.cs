@@ -2,7 +2,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>What calls on leases do.</summary>
+/// <summary>Commands that present a lease token.</summary>
 public sealed partial class JobModel
 {
     public string Ack(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) => Finishing(items, key, "ack", (job, item) =>
@@ -23,7 +23,7 @@ public sealed partial class JobModel
     public string Release(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
         Finishing(items, key, "release", (job, item) => HandBack(job, "release", item.DelayMs ?? 0));
 
-    /// <summary>No client's: the node that asked for a lease gives it back.</summary>
+    /// <summary>Returns leases on behalf of the node that requested them. Clients cannot send this command.</summary>
     public string Revoke(IReadOnlyList<ModelItem> items) => Finishing(items, null, "revoke", (job, _) => HandBack(job, "revoke", 0));
 
     public string Reschedule(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
@@ -80,7 +80,9 @@ public sealed partial class JobModel
         return Accept(key, Rows(rows), isRepeatable: true);
     }
 
-    /// <summary>Under a key that is known: what the first call was told, and nothing happens.</summary>
+    /// <summary>
+    /// Ends leases with a verb. If the idempotency key is known, returns the original response and changes nothing.
+    /// </summary>
     private string Finishing(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key, string verb, Action<ModelJob, ModelItem> end)
     {
         Last = new ModelEffect();
@@ -126,7 +128,7 @@ public sealed partial class JobModel
         }
         else if (delayMs > 0 || job.RunAt > Now)
         {
-            // One that was pulled ahead of its time waits for that again.
+            // A job that was pulled ahead waits for its original due time again.
             if (delayMs == 0)
                 Steered.Add($"{by} ahead of its time{(job.HasPlace && !job.BorrowsPlace ? ", head of its group" : "")}");
             if (delayMs == 0 && job.BorrowsPlace) LeaveGroup(job);
@@ -140,7 +142,10 @@ public sealed partial class JobModel
         }
     }
 
-    /// <summary>The token's lease runs, or it ran out, and nothing that came since makes that final for this verb: then it runs again.</summary>
+    /// <summary>
+    /// Returns whether the token's lease is active. An expired lease is restored if nothing since its expiry rules out a late
+    /// call with this verb.
+    /// </summary>
     private bool IsLive(LeaseToken token, string verb, out ModelJob? job)
     {
         if (!Counts(token, verb, out job, out bool isLate)) return false;
@@ -148,7 +153,7 @@ public sealed partial class JobModel
         Steered.Add($"late {verb} of {job!.State}");
         Revive(job);
         if (verb == "extend") Resumed?.Invoke(job);
-        // It stands in the totals as the failure that the end of its lease was.
+        // The expiry of the lease has already been counted as a failure in the totals.
         if (verb == "nack") job.Queue.Failed--;
         return true;
     }
@@ -166,7 +171,9 @@ public sealed partial class JobModel
         return isLate;
     }
 
-    /// <summary>As if the lease had not run out, but for the version, the totals, and a key that its death freed.</summary>
+    /// <summary>
+    /// Restores an expired lease. The version, the totals and a unique key that the job's death released are not restored.
+    /// </summary>
     private void Revive(ModelJob job)
     {
         Limits.Take(job.AllLimits, starts: false);
@@ -183,7 +190,9 @@ public sealed partial class JobModel
         attempt.Error = null;
     }
 
-    /// <summary>The job is other work from now on, or begins anew: who had it when its lease ran out is too late for good.</summary>
+    /// <summary>
+    /// Permanently invalidates the token of an expired lease, because the job now represents different work or starts over.
+    /// </summary>
     private static void ForgetExpiry(ModelJob job)
     {
         if (job.EndedBy == Expiry) job.EndedBy = null;

@@ -1,9 +1,9 @@
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>What there is for a lease request that waits.</summary>
+/// <summary>Queries for lease requests that wait.</summary>
 public sealed partial class JobModel
 {
-    /// <summary>A job of these queues that a lease request could have now; null when there is none.</summary>
+    /// <summary>Returns a job in these queues that a lease request could be granted now, or null if there is none.</summary>
     public ModelJob? AnyFor(IEnumerable<string> names, long pullAhead) => names.Select(Queue).OfType<ModelQueue>().Where(queue => LeasesLeft(queue) > 0)
         .SelectMany(queue => queue.Ready.SelectMany(line => line).Where(job => Limits.HaveRoom(job))
             .Concat(FreeOfLimits(queue))

@@ -4,17 +4,23 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// The queue of sections 3 and 4 of the interface's page in dictionaries, lists and sorted sets: plain, and written from that page.
-/// Each method answers with the text that <see cref="ResultText"/> makes of the store's result. One shard; not thread-safe.
+/// The reference model of one shard: the queue semantics of sections 3 and 4 of the API specification, implemented from that
+/// specification with simple collections.
 /// </summary>
+/// <remarks>
+/// Each command method returns the same text that <see cref="ResultText"/> produces from the store's result. This type is not
+/// thread-safe.
+/// </remarks>
 public sealed partial class JobModel(ReplicatedSettings initial)
 {
-    /// <summary>"One entry fires at most 1,000 timers; unfinished steps are state."</summary>
+    /// <summary>
+    /// The maximum number of timers that one entry fires. The remaining timers stay in the state for later entries.
+    /// </summary>
     public const int TimersOfAnEntry = 1_000;
 
     internal const int TimerKinds = 6;
 
-    // In this order what is due at one time happens.
+    // Timer kinds. Timers that are due at the same time fire in this order.
     private const int LeaseEnds = 1;
     private const int Dies = 2;
     private const int BecomesDueAt = 3;
@@ -28,7 +34,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private const int PermitComes = 13;
     private const int GroupsGrow = 14;
 
-    /// <summary>What ended a lease that no verb ended.</summary>
+    /// <summary>The end reason of a lease that expired instead of being ended by a verb.</summary>
     private const string Expiry = "expiry";
 
     private readonly Dictionary<string, ModelQueue> _queues = new(StringComparer.Ordinal);
@@ -43,53 +49,59 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private int _left;
     private ModelQueue? _finishedIn;
 
-    /// <summary>What the store is told by its settings command.</summary>
+    /// <summary>The replicated settings, as set by the settings command.</summary>
     public ReplicatedSettings Settings { get; private set; } = initial;
 
-    /// <summary>All jobs that ever were, the forgotten ones included.</summary>
+    /// <summary>All jobs that ever existed, including removed ones.</summary>
     public IReadOnlyCollection<ModelJob> Jobs => _jobs.Values;
 
     public IEnumerable<ModelQueue> Queues => _queues.Values;
 
-    /// <summary>Every grant, in order.</summary>
+    /// <summary>Raised after each grant.</summary>
     public event Action<ModelJob>? Granted;
 
-    /// <summary>A job is about to be leased and has not changed yet.</summary>
+    /// <summary>Raised just before a job is leased, while it is still unchanged.</summary>
     public event Action<ModelJob>? Granting;
 
-    /// <summary>A job was created or has changed.</summary>
+    /// <summary>Raised when a job is created or changed.</summary>
     public event Action<ModelJob>? Changed;
 
-    /// <summary>Every end of a lease, in order, right before the job changes; with the verb that ended it.</summary>
+    /// <summary>Raised when a lease ends, just before the job changes, with the verb that ended it.</summary>
     public event Action<ModelJob, string>? LeaseEnded;
 
-    /// <summary>A job's time has come, at <see cref="Now"/>.</summary>
+    /// <summary>Raised when a job becomes due, at <see cref="Now"/>.</summary>
     public event Action<ModelJob>? CameDue;
 
-    /// <summary>What the last command did, beside its answer.</summary>
+    /// <summary>The effects of the last command, in addition to its response.</summary>
     public ModelEffect Last { get; private set; } = new();
 
-    /// <summary>Told by who knows how many pages the store has: new work is refused for want of room.</summary>
+    /// <summary>
+    /// Whether new work is rejected for lack of space. The caller sets this, because the model does not know the store's page
+    /// count.
+    /// </summary>
     public bool StateIsFull { get; set; }
 
-    /// <summary>Set by the caller before a lease command: an earlier copy of the same request received jobs.</summary>
+    /// <summary>
+    /// Whether an earlier copy of the same request was granted jobs. The caller sets this before a lease command.
+    /// </summary>
     public bool WasGranted { get; set; }
 
     public long Now { get; private set; }
 
     public long Index { get; set; }
 
-    /// <summary>The earliest thing that time will do.</summary>
+    /// <summary>The time at which the next timer or operation step is due.</summary>
     public long NextDue => AnyRuns ? Math.Min(Now, NextInCalendar) : NextInCalendar;
 
     private long NextInCalendar => _calendar.Count == 0 || _calendar.Min.Time == ModelJob.NotBeforeItMoved ? long.MaxValue : _calendar.Min.Time;
 
     public ModelQueue? Queue(string name) => _queues.GetValueOrDefault(name);
 
-    /// <summary>
-    /// A job that the last entry finished, as it was at that moment. A reader that waited for its end is shown that when the job is gone before
-    /// the answer: by this entry, or by a later one that the node applied in the same turn. Null for any other job.
-    /// </summary>
+    /// <summary>Returns a job as it was when the last entry finished it, or null for any other job.</summary>
+    /// <remarks>
+    /// A reader that waits for the job to finish gets this snapshot if the job is removed before the response is sent, by this
+    /// entry or by a later one that the node applies in the same batch.
+    /// </remarks>
     public JobShot? Bygone(ulong sequence) => _bygone.GetValueOrDefault(sequence) ?? (Find(sequence) is { } job ? JustFinished(job) : null);
 
     private JobShot? JustFinished(ModelJob job) =>
@@ -97,28 +109,28 @@ public sealed partial class JobModel(ReplicatedSettings initial)
             ? job.ShotAtEnd ?? job.Shot(withPayload: true) with { Dependents = job.DependentsAtEnd }
             : null;
 
-    /// <summary>The job unless there is none or it is forgotten.</summary>
+    /// <summary>Returns the job, or null if it never existed or was removed.</summary>
     public ModelJob? Find(ulong sequence) => Kept(sequence) is { Queue.IsDeleted: false } job ? job : null;
 
     private ModelJob? Kept(ulong sequence) => _jobs.TryGetValue(sequence, out ModelJob? job) && !job.Forgotten ? job : null;
 
-    /// <summary>The job, also when it is forgotten by now.</summary>
+    /// <summary>Returns the job even if it has been removed.</summary>
     public ModelJob? Ever(ulong sequence) => _jobs.GetValueOrDefault(sequence);
 
-    /// <summary>How often an entry had more due than it may carry out, and commands met that.</summary>
+    /// <summary>Counts how often more work was due than one entry may process, and how many commands were affected.</summary>
     public ModelBehind Behind { get; } = new();
 
-    /// <summary>What retries by hand, bulk changes, late calls and the like came to.</summary>
+    /// <summary>Counts the effects of manual retries, bulk changes, late calls and similar actions.</summary>
     public ModelSteered Steered { get; } = new();
 
     /// <summary>
-    /// More is due than this entry may still carry out. What a command touches is then settled as if it had been: the stamp decides. What
-    /// nobody touches stays as it is until a later entry, and is seen like that.
+    /// Whether more work is due than this entry may still process. A job that a command accesses is then brought up to date with
+    /// the entry's timestamp. Other jobs stay unchanged, also for readers, until a later entry.
     /// </summary>
     private bool IsBehind => _left == 0 && NextInCalendar <= Now;
 
     /// <summary>
-    /// An entry begins: time passes, and what is due happens in the order of time, kind and enqueue, of one entry at most so many things.
+    /// Starts an entry: advances time and fires due timers in order of time, kind and job sequence, up to the limit per entry.
     /// </summary>
     public void Begin(long now)
     {
@@ -129,7 +141,10 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         if (IsBehind) Behind.Entries++;
     }
 
-    /// <summary>After a command: what it made due, as far as the entry may.</summary>
+    /// <summary>
+    /// Fires the timers that are due, up to the entry's remaining limit. Called after each command, which may have made more
+    /// timers due.
+    /// </summary>
     public void GoOn()
     {
         while (_left > 0 && NextInCalendar <= Now)
@@ -169,7 +184,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         }
     }
 
-    /// <summary>The settings that count from now on.</summary>
+    /// <summary>Applies new replicated settings.</summary>
     public void Set(ReplicatedSettings settings)
     {
         bool keepsOther = settings.DefaultKeepFinished != Settings.DefaultKeepFinished;
@@ -195,7 +210,10 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         TrimAfterFinish();
     }
 
-    /// <summary>The job unless there is none or it is, or should be, forgotten; as it should be by now.</summary>
+    /// <summary>
+    /// Returns the job after bringing it up to date with the current time, or null if it does not exist or should have been
+    /// removed by now.
+    /// </summary>
     private ModelJob? Touch(ulong sequence)
     {
         if (Kept(sequence) is not { } job || !SettleClaims(job)) return null;
@@ -204,7 +222,10 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         return Find(sequence);
     }
 
-    /// <summary>What is over for one job by the stamp happens, but for its becoming due: that has its place in a line.</summary>
+    /// <summary>
+    /// Fires one job's overdue timers. Becoming ready is excluded, because that must happen in order with the other jobs of the
+    /// queue.
+    /// </summary>
     private void Settle(ModelJob job)
     {
         while (true)
@@ -218,7 +239,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         }
     }
 
-    /// <summary>Brings calendar, counts and the line of scheduled jobs up to date with a job that changed.</summary>
+    /// <summary>Updates the timers, the counts and the set of scheduled jobs after a job has changed.</summary>
     private void Touched(ModelJob job)
     {
         job.TouchedAt = Index;
@@ -279,7 +300,10 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private void BackOff(ModelJob job, long? delayMs = null) =>
         WaitUntil(job, Now + (delayMs ?? ModelBackOff.DelayMs(job.Retry, job.Sequence, job.Attempt)), retry: true);
 
-    /// <summary>In front of those that came by their time, where it stood among those that came back.</summary>
+    /// <summary>
+    /// Makes a released job ready. Released jobs are ordered among themselves and precede the jobs that became ready by being
+    /// due.
+    /// </summary>
     private void ComesBack(ModelJob job)
     {
         job.State = JobState.Ready;
@@ -305,7 +329,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         else job.Queue.Ready[job.Priority].AddLast(job.Place);
     }
 
-    /// <summary>Out of the line of ready, finished or waiting jobs that it stands in.</summary>
+    /// <summary>Removes the job from whichever list of ready, finished or waiting jobs contains it.</summary>
     private void LeaveLine(ModelJob job)
     {
         LeaveLineOfGroup(job);
@@ -366,7 +390,10 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         if (state == JobState.Dead) MoveDead(job);
     }
 
-    /// <summary>When a job of the queue finished, the oldest goes where it keeps too many; were it more than one, that goes on later.</summary>
+    /// <summary>
+    /// Removes the oldest finished job if the queue in which a job just finished retains too many. Any further excess is trimmed
+    /// later.
+    /// </summary>
     private void TrimAfterFinish()
     {
         if (_finishedIn is not { } queue) return;
@@ -407,7 +434,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         LeaveLine(job);
         LeaveGroup(job);
 
-        // Only a newcomer that finds its key held in a window still sees it, without what made it large.
+        // The job remains visible only to an enqueue that finds its unique key held for a window, and then without its large
+        // fields.
         job.Payload = job.Result = job.Progress = null;
         job.PayloadKind = PayloadKind.None;
         job.StartedAt = job.FinishedAt = null;
@@ -415,7 +443,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     }
 
     /// <summary>
-    /// Ready at once when that has come, unless jobs of its queue that became due before are not ready yet. One that waits for others goes on with that.
+    /// Sets the job's due time. A due job becomes ready immediately, unless earlier due jobs of its queue are not ready yet. A
+    /// job with unmet dependencies stays blocked.
     /// </summary>
     private void WaitUntil(ModelJob job, long runAt, bool retry)
     {
@@ -465,10 +494,10 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         return has ? $"[{document.RootElement.GetProperty("k").GetRawText()}]" : "[null]";
     }
 
-    /// <summary>What a key's first request did.</summary>
+    /// <summary>The stored outcome of the first request with an idempotency key.</summary>
     private sealed record Remembered(Int128 Body, long Until, long Index, string Rows, List<(ulong Sequence, ulong Fence)>? Leases, ModelEffect Effect)
     {
-        /// <summary>How many of the leases have not ended.</summary>
+        /// <summary>The number of leases that have not ended.</summary>
         public int Living { get; set; }
     }
 }

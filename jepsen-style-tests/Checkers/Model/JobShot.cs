@@ -2,13 +2,13 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>Everything a view tells of a job, in plain types. The slot is not part of it: a model cannot know it.</summary>
+/// <summary>All fields of a job view in simple types. The slot is omitted because the model cannot know it.</summary>
 public sealed record JobShot
 {
     public ulong Sequence { get; init; }
     public string Queue { get; init; } = "";
 
-    /// <summary>All that the state machine never acts on.</summary>
+    /// <summary>The fields that the state machine stores but never interprets.</summary>
     public string Content { get; init; } = "{}";
     public JobState State { get; init; }
     public JobReason Reason { get; init; }
@@ -37,15 +37,15 @@ public sealed record JobShot
     public string? MovedTo { get; init; }
     public string? Group { get; init; }
 
-    /// <summary>The names of its limits.</summary>
+    /// <summary>The names of the job's limits.</summary>
     public string Limits { get; init; } = "";
 
-    /// <summary>The first of them that keeps it from starting.</summary>
+    /// <summary>The first limit that prevents the job from starting.</summary>
     public string? HeldBackBy { get; init; }
 
-    /// <summary>What it depends on, in the order given.</summary>
+    /// <summary>The job's dependencies, in the order given.</summary>
     public string Dependencies { get; init; } = "";
 
-    /// <summary>The first that wait for it.</summary>
+    /// <summary>The first jobs that depend on this job.</summary>
     public string Dependents { get; init; } = "";
 }

@@ -2,22 +2,23 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>
-/// How long a failed attempt is left alone, from the interface's page (section 4, retry): min(maxMs, baseMs·2^(attempt−1)), linear
-/// ·attempt, fixed ·1, then up to <c>jitter</c> longer, never shorter. By how much stands in docs/formats.md. Of the store only the
-/// record that holds a policy's four numbers is used.
-/// </summary>
+/// <summary>Computes the backoff after a failed attempt, following section 4 (retry) of the API specification.</summary>
+/// <remarks>
+/// The exponential delay is min(maxMs, baseMs·2^(attempt−1)); linear backoff multiplies baseMs by the attempt, and fixed backoff
+/// by 1. Jitter then lengthens the delay by up to <c>jitter</c> and never shortens it; docs/formats.md defines the exact amount.
+/// The only code shared with the store is the record that holds a policy's four values.
+/// </remarks>
 public static class ModelBackOff
 {
-    /// <summary>Durations end at 36,600 days.</summary>
+    /// <summary>The maximum duration: 36,600 days.</summary>
     private const long LongestMs = 36_600L * 24 * 60 * 60 * 1_000;
 
     private const long Million = 1_000_000;
 
-    /// <summary>What counts where neither the job nor its queue says anything.</summary>
+    /// <summary>The policy that applies if neither the job nor its queue sets one.</summary>
     public static RetryPolicy BuiltIn { get; } = new(BackoffKind.Exponential, BaseMs: 5_000, MaxMs: 3_600_000, JitterPpm: 200_000);
 
-    /// <summary>Never shorter than this.</summary>
+    /// <summary>Returns the shortest possible backoff, without jitter.</summary>
     public static long LeastMs(RetryPolicy policy, long attempt)
     {
         long delay = Math.Min(policy.BaseMs, policy.MaxMs);
@@ -34,14 +35,14 @@ public static class ModelBackOff
         }
     }
 
-    /// <summary>Never longer than this.</summary>
+    /// <summary>Returns the longest possible backoff, with maximum jitter.</summary>
     public static long MostMs(RetryPolicy policy, long attempt)
     {
         Int128 least = LeastMs(policy, attempt);
         return (long)Int128.Min(least + (least * policy.JitterPpm / Million), LongestMs);
     }
 
-    /// <summary>What a job waits after this attempt.</summary>
+    /// <summary>Returns the exact backoff of a job after this attempt.</summary>
     public static long DelayMs(RetryPolicy policy, ulong sequence, long attempt)
     {
         Int128 least = LeastMs(policy, attempt);

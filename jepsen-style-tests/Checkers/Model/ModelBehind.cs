@@ -1,18 +1,18 @@
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>How often more was due than one entry may carry out, and what met that.</summary>
+/// <summary>Counts how often more work was due than one entry may process, and which commands encountered the backlog.</summary>
 public sealed class ModelBehind
 {
-    /// <summary>Entries that left something due for the next one.</summary>
+    /// <summary>The number of entries that left due work for the next entry.</summary>
     public long Entries { get; set; }
 
-    /// <summary>Lease requests that caught up with their queue.</summary>
+    /// <summary>The number of lease requests that had to process their queue's overdue timers.</summary>
     public long Leases { get; set; }
 
-    /// <summary>Jobs that a call on a lease, a cancel or a repeat touched.</summary>
+    /// <summary>The number of jobs accessed during a backlog by a call on a lease, a cancel or a repeat.</summary>
     public long Calls { get; set; }
 
-    /// <summary>Unique keys that somebody held and somebody asked for.</summary>
+    /// <summary>The number of lookups of a held unique key during a backlog.</summary>
     public long Keys { get; set; }
 
     public void Add(ModelBehind other)
@@ -24,5 +24,5 @@ public sealed class ModelBehind
         Keys += other.Keys;
     }
 
-    public override string ToString() => $"{Entries} entries, met by {Leases} lease requests, {Calls} calls on jobs and {Keys} enqueues under a key";
+    public override string ToString() => $"{Entries} entries, affecting {Leases} lease requests, {Calls} calls on jobs and {Keys} enqueues with a unique key";
 }

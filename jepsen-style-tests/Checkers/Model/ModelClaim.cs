@@ -1,6 +1,6 @@
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// The claim of a job that needs several permits on one of its limits, and which kinds of permit are reserved for it.
+/// A claim on a limit by a job that needs several permits, and the kinds of permit that are reserved for the job.
 /// </summary>
 internal sealed record ModelClaim(ModelJob Job, long UntilMs, bool ReservesSlot, bool ReservesStart);

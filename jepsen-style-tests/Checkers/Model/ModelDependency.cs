@@ -20,16 +20,16 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
 
     public string? Result { get; set; }
 
-    /// <summary>The version of the newest report from the job's shard.</summary>
+    /// <summary>The version of the latest report from the job's shard.</summary>
     public ulong Version { get; set; }
 
     /// <summary>
-    /// The subscribers to changes, in the order in which they are notified: jobs of this shard by sequence, then other shards by
-    /// the number under which they subscribed.
+    /// The subscribers to status changes, in notification order: jobs of this shard by sequence number, then other shards by the
+    /// id under which they subscribed.
     /// </summary>
     public SortedSet<(bool IsRemote, ulong Dependent, int Shard)> Links { get; } = [];
 
-    /// <summary>While subscribers are being notified, the last of them so far.</summary>
+    /// <summary>The last subscriber notified so far; null unless a notification round is in progress.</summary>
     public (bool IsRemote, ulong Dependent, int Shard)? LastNotified { get; set; }
 
     public long? HeldUntil { get; set; }
@@ -43,7 +43,7 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
 
     public bool IsInUse => Dependents.Count > 0 || Links.Count > 0 || LastNotified is not null || HeldUntil is not null;
 
-    /// <summary>The entry in the <c>dependencies</c> of a dependent.</summary>
+    /// <summary>Returns the entry for this dependency in a dependent's <c>dependencies</c> field.</summary>
     public string TextFor(ModelJob dependent)
     {
         ArgumentNullException.ThrowIfNull(dependent);

@@ -2,7 +2,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>What a command did, or of a replay what the first one had done.</summary>
+/// <summary>The effects of a command or, for a replay, of the original command.</summary>
 public sealed class ModelEffect
 {
     public bool Replayed { get; set; }

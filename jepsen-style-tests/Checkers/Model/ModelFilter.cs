@@ -5,19 +5,19 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>Names jobs by what they are, in plain types. What is null or empty was not given.</summary>
+/// <summary>A job filter in simple types. A null or empty field matches every job.</summary>
 public sealed record ModelFilter
 {
     public string? Queue { get; init; }
 
-    /// <summary>One of them.</summary>
+    /// <summary>The job must be in one of these states.</summary>
     public JobState[] States { get; init; } = [];
 
     public string? Type { get; init; }
 
     public string? Key { get; init; }
 
-    /// <summary>All of them.</summary>
+    /// <summary>The job must have all of these tags.</summary>
     public string[] Tags { get; init; } = [];
 
     public string? Worker { get; init; }
@@ -26,18 +26,20 @@ public sealed record ModelFilter
 
     public long? CreatedBefore { get; init; }
 
-    /// <summary>Waits for another attempt after one that failed.</summary>
+    /// <summary>Whether the job must be waiting for a retry after a failed attempt.</summary>
     public bool? Retrying { get; init; }
 
     public string? Group { get; init; }
 
-    /// <summary>Type, key, tags, worker or group are asked for.</summary>
+    /// <summary>Whether the filter tests the type, key, tags, worker or group.</summary>
     [JsonIgnore]
     public bool LooksInside => Type is not null || Key is not null || Tags.Length > 0 || Worker is not null || Group is not null;
 
     public bool FitsOutside(ModelJob job) => FitsOutside(job, job.State);
 
-    /// <summary>As if the job were in this state.</summary>
+    /// <summary>
+    /// Returns whether the queue, state, creation time and retry conditions would match if the job were in this state.
+    /// </summary>
     public bool FitsOutside(ModelJob job, JobState state) =>
         (Queue is null || Queue == job.Queue.Name)
         && (States.Length == 0 || States.Contains(state))

@@ -2,33 +2,33 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>What a call says of one lease. Each verb has fields of its own; the others are left out.</summary>
+/// <summary>The arguments of a call for one lease. Each verb uses only some of the fields.</summary>
 public sealed record ModelItem(LeaseToken Token)
 {
-    /// <summary>The result of an ack, the error of a nack, the progress of an extend.</summary>
+    /// <summary>The result of an ack, the error of a nack or the progress of an extend.</summary>
     public string? Text { get; init; }
 
     public long? DelayMs { get; init; }
 
-    /// <summary>Reschedules: Unix ms.</summary>
+    /// <summary>For reschedules: the new due time in Unix ms.</summary>
     public long? RunAtMs { get; init; }
 
-    /// <summary>Extends.</summary>
+    /// <summary>For extends: the new lease duration.</summary>
     public long LeaseMs { get; init; }
 
-    /// <summary>Nacks.</summary>
+    /// <summary>For nacks: whether the job dies without further retries.</summary>
     public bool Dead { get; init; }
 
-    /// <summary>Reschedules: null when the payload stays.</summary>
+    /// <summary>For reschedules: the kind of the new payload, or null to keep the payload.</summary>
     public PayloadKind? PayloadKind { get; init; }
 
     public string? Payload { get; init; }
 
     public string? ContentType { get; init; }
 
-    /// <summary>Reschedules: null when it stays.</summary>
+    /// <summary>For reschedules: the new priority, or null to keep it.</summary>
     public int? Priority { get; init; }
 
-    /// <summary>Acks, nacks and reschedules.</summary>
+    /// <summary>For acks, nacks and reschedules: the jobs to enqueue with the call.</summary>
     public IReadOnlyList<ModelFollowUp> FollowUps { get; init; } = [];
 }

@@ -2,7 +2,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>A job as the interface's page describes it.</summary>
+/// <summary>A job as the API specification describes it.</summary>
 public sealed class ModelJob
 {
     public ulong Sequence { get; init; }
@@ -14,7 +14,9 @@ public sealed class ModelJob
     /// <summary>The job as its producer set it, without the defaults of its queue.</summary>
     public PlainJob Given { get; init; } = new();
 
-    /// <summary>The job's own policy, else its queue's when it was made, else the built-in one.</summary>
+    /// <summary>
+    /// The job's own retry policy, otherwise its queue's policy when the job was created, otherwise the built-in policy.
+    /// </summary>
     public RetryPolicy Retry { get; init; } = ModelBackOff.BuiltIn;
 
     public string? Payload { get; set; }
@@ -31,38 +33,38 @@ public sealed class ModelJob
 
     public string? Group { get; init; }
 
-    /// <summary>It is the group's turn with this job: it may start, or has begun and is not finished.</summary>
+    /// <summary>Whether the job holds a slot in its group, because it may start or has started and is not finished.</summary>
     public bool HasPlace { get; set; }
 
-    /// <summary>The last lease pulled the job ahead while it had no place in its group.</summary>
+    /// <summary>Whether the last lease pulled the job ahead while it had no slot in its group.</summary>
     public bool BorrowsPlace { get; set; }
 
-    /// <summary>The job was released after its turn had come, and has not been given another time since.</summary>
+    /// <summary>Whether the job was released after it got its slot and has not been given a new due time since.</summary>
     public bool IsReleasedHead { get; set; }
 
     /// <summary>The indexes at which a newer job with the same unique key replaced this job.</summary>
     public List<long> ReplacedAt { get; } = [];
 
-    /// <summary>Where it stands in its group's line; 0 when it does not.</summary>
+    /// <summary>The job's position in its group's wait list, or 0 if it is not waiting.</summary>
     public long PlaceInLine { get; set; }
 
-    /// <summary>Named limits that must each have room before it starts.</summary>
+    /// <summary>The named limits that must each have a free permit before the job starts.</summary>
     public IReadOnlyList<string> Limits { get; init; } = [];
 
-    /// <summary>Its own limits, then those that its queue names now.</summary>
+    /// <summary>The job's own limits, followed by its queue's current default limits.</summary>
     public IReadOnlyList<string> AllLimits =>
         Queue.Settings.DefaultLimits.Count == 0 ? Limits : [.. Limits.Union(Queue.Settings.DefaultLimits)];
 
-    /// <summary>While it is ready and has limits: where it stands in <see cref="ModelQueue.Limited"/>.</summary>
+    /// <summary>The job's entry in <see cref="ModelQueue.Limited"/> while it is ready and has limits.</summary>
     internal (long Line, int Priority, bool IsNew, long Turn, ulong Sequence)? LimitedPlace { get; set; }
 
-    /// <summary>What is taken of all limits.</summary>
+    /// <summary>The shard's current usage of all limits.</summary>
     internal ModelLimits LimitsTaken { get; init; } = new();
 
-    /// <summary>The first of its limits that keeps it from starting.</summary>
+    /// <summary>The first limit that prevents the job from starting.</summary>
     private string? HeldBackBy => State == JobState.Ready ? LimitsTaken.FirstFull(this) : null;
 
-    /// <summary>What it depends on, in the order given.</summary>
+    /// <summary>The job's dependencies, in the order given.</summary>
     public List<ModelDependency> Dependencies { get; } = [];
 
     public bool RunsAfterFailure { get; set; }
@@ -70,15 +72,15 @@ public sealed class ModelJob
     /// <summary>The dependencies that keep the job from running, each with the status that the job saw last.</summary>
     public Dictionary<ModelDependency, DependencyStatus> Unmet { get; } = [];
 
-    /// <summary>The job is blocked by its dependencies.</summary>
+    /// <summary>Whether the job is blocked by its dependencies.</summary>
     public bool AwaitsDependencies { get; set; }
 
     public bool EndedByDependency => State.IsFinished() && Reason == JobReason.Dependency;
 
-    /// <summary>When the last of them ended; null unless it waited for any.</summary>
+    /// <summary>The time at which the last dependency was met; null if the job never waited for one.</summary>
     public long? WaitedUntil { get; set; }
 
-    /// <summary>What the dependents of the job's current run refer to; null while there are none.</summary>
+    /// <summary>The record that dependents of the job's current run refer to; null if there are no such dependents.</summary>
     public ModelDependency? AsDependency
     {
         get => field is { IsInUse: true } ? field : null;
@@ -89,17 +91,20 @@ public sealed class ModelJob
         }
     }
 
-    /// <summary>Also counts dependents that recorded the success of an earlier run.</summary>
+    /// <summary>Whether any job depends on this one, including dependents that recorded the success of an earlier run.</summary>
     public bool HasDependents => _everAsDependency.Exists(dependency => dependency.IsInUse);
 
-    /// <summary>The first jobs of its shard that still follow it.</summary>
+    /// <summary>The first jobs in the same shard that are still subscribed to this job.</summary>
     public string Dependents => string.Join(
         ' ', (AsDependency?.Links ?? []).Where(link => !link.IsRemote).Take(MostShownDependents).Select(link => link.Dependent));
 
-    /// <summary><see cref="Dependents"/> when it was finished last.</summary>
+    /// <summary>The value of <see cref="Dependents"/> when the job last finished.</summary>
     public string DependentsAtEnd { get; set; } = "";
 
-    /// <summary>A job with dependencies as it was when it finished last: their states can change later in the same entry.</summary>
+    /// <summary>
+    /// For a job with dependencies, a snapshot taken when it last finished, because their states can change later in the same
+    /// entry.
+    /// </summary>
     public JobShot? ShotAtEnd { get; set; }
 
     private const int MostShownDependents = 100;
@@ -112,7 +117,7 @@ public sealed class ModelJob
 
     public JobState State { get; set; }
 
-    /// <summary>The idempotency key of the request that has it.</summary>
+    /// <summary>The idempotency key of the lease request that holds the job.</summary>
     public Int128? LeasedUnder { get; set; }
 
     public JobReason Reason { get; set; }
@@ -127,46 +132,51 @@ public sealed class ModelJob
 
     public long RunAt { get; set; }
 
-    /// <summary>What <see cref="RunAt"/> was when its last lease ran out.</summary>
+    /// <summary>The value of <see cref="RunAt"/> when the job's last lease expired.</summary>
     public long RunAtBeforeExpiry { get; set; }
 
-    /// <summary>It is ready because it was handed back.</summary>
+    /// <summary>Whether the job is ready because it was released.</summary>
     public bool CameBack { get; set; }
 
-    /// <summary>By this those stand that came back.</summary>
+    /// <summary>The sort key among released jobs.</summary>
     public (long RunAt, ulong Sequence) Turn => (RunAt, Sequence);
 
-    /// <summary>The recurring schedule that made it, and for which of its times.</summary>
+    /// <summary>The recurring schedule that created the job. <c>ScheduledFor</c> is the occurrence.</summary>
     public string? Schedule { get; set; }
 
     public long? ScheduledFor { get; set; }
 
-    /// <summary>The job that died, or was moved, and went on as this one.</summary>
+    /// <summary>The dead or moved job from which this job was created.</summary>
     public string? Origin { get; set; }
 
     /// <summary>For a dead letter, see <see cref="ModelLetter.DiedIn"/>.</summary>
     public IReadOnlyList<ulong> DiedIn { get; set; } = [];
 
-    /// <summary>The job as which this one went on when it died or was moved; not known while that is on its way to another shard.</summary>
+    /// <summary>
+    /// The job that replaced this one after it died or was moved; null while the message to another shard is in flight.
+    /// </summary>
     public string? MovedTo { get; set; }
 
-    /// <summary>It was moved, and is never done here.</summary>
+    /// <summary>Whether the job was moved and will therefore never run in this queue.</summary>
     public bool HasMoved { get; set; }
 
-    /// <summary>The dead letter queue of its queue when it died last, or where it was moved to.</summary>
+    /// <summary>The dead letter queue that applied when the job last died, or the queue to which it was moved.</summary>
     public string? GoesTo { get; set; }
 
-    /// <summary>When a dead job is forgotten that is to go on in another shard.</summary>
+    /// <summary>The removal time of a dead job that is being moved to another shard: effectively never.</summary>
     public const long NotBeforeItMoved = (1L << 48) - 1;
 
-    /// <summary>It is dead, and to go on in another shard: nothing else can become of it until the leader has said what came of that.</summary>
+    /// <summary>
+    /// Whether the job is dead and in transit to another shard. Its state cannot change until the leader reports the outcome of
+    /// the move.
+    /// </summary>
     public bool IsUnderWay => State == JobState.Dead && ForgetAt == NotBeforeItMoved;
 
     public long? StartedAt { get; set; }
 
     public long? FinishedAt { get; set; }
 
-    /// <summary>The index at which it was finished last.</summary>
+    /// <summary>The index at which the job last finished.</summary>
     public long FinishedIn { get; set; }
 
     public bool Retrying { get; set; }
@@ -179,7 +189,7 @@ public sealed class ModelJob
 
     public long ForgetAt { get; set; }
 
-    /// <summary>Null: what counts for all queues when it finishes.</summary>
+    /// <summary>How long the job is retained after it finishes. If null, the cluster default at that time applies.</summary>
     public long? KeepMs { get; init; }
 
     public ulong Fence { get; set; }
@@ -190,7 +200,7 @@ public sealed class ModelJob
 
     public long LeaseEnd { get; set; }
 
-    /// <summary>"Longest run of one attempt."</summary>
+    /// <summary>The time at which the current attempt reaches the job's timeout.</summary>
     public long LatestEnd => StartedAt + Spec.TimeoutMs ?? long.MaxValue;
 
     public bool CancelRequested { get; set; }
@@ -201,19 +211,19 @@ public sealed class ModelJob
 
     public List<ModelAttempt> Attempts { get; } = [];
 
-    /// <summary>The times for which the model's calendar knows this job, by kind; <see cref="long.MaxValue"/> for none.</summary>
+    /// <summary>The job's timers in the model, by kind; <see cref="long.MaxValue"/> if a timer is not set.</summary>
     internal long[] Booked { get; } = [.. Enumerable.Repeat(long.MaxValue, JobModel.TimerKinds)];
 
-    /// <summary>The index at which something last happened to it.</summary>
+    /// <summary>The index of the job's last change.</summary>
     internal long TouchedAt { get; set; }
 
-    /// <summary>As what its queue counts it.</summary>
+    /// <summary>The state under which the job is included in its queue's counts.</summary>
     internal JobState? Counted { get; set; }
 
-    /// <summary>When it is to run as its queue's lines of waiting jobs know it.</summary>
+    /// <summary>The key under which the job is stored in its queue's sets of scheduled jobs.</summary>
     internal (long At, bool Retrying)? LinedUp { get; set; }
 
-    /// <summary>Its place among the ready or finished jobs of its queue.</summary>
+    /// <summary>The job's node in its queue's list of ready or finished jobs.</summary>
     internal LinkedListNode<ModelJob> Place { get; }
 
     public ModelJob() => Place = new LinkedListNode<ModelJob>(this);
@@ -256,7 +266,9 @@ public sealed class ModelJob
         Dependents = withPayload ? Dependents : "",
     };
 
-    /// <summary>What a command is answered that has changed the job.</summary>
+    /// <summary>
+    /// Returns the job as it appears in the response to a command that changed it, without a large payload or result.
+    /// </summary>
     public JobShot ShotInAnswer(bool withPayload)
     {
         JobShot shot = Shot(withPayload);
@@ -267,7 +279,10 @@ public sealed class ModelJob
         };
     }
 
-    /// <summary>What a dead letter or a moved job keeps: everything that the producer set, except the due time and the expiry.</summary>
+    /// <summary>
+    /// Returns the fields that a dead letter or a moved job keeps: everything that the producer set, except the due time and the
+    /// expiry.
+    /// </summary>
     public PlainJob Copy() => new()
     {
         Payload = Payload,

@@ -2,13 +2,13 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>A job that died, as it goes on in a dead letter queue.</summary>
-/// <param name="Queue">That queue.</param>
-/// <param name="Origin">The job, see <see cref="Shots.Place"/>.</param>
-/// <param name="Reason">Why it died.</param>
+/// <summary>A dead job as it is delivered to a dead letter queue.</summary>
+/// <param name="Queue">The dead letter queue.</param>
+/// <param name="Origin">A reference to the dead job; see <see cref="Shots.Place"/>.</param>
+/// <param name="Reason">The reason why the job died.</param>
 /// <param name="DiedIn">The hashes of the names of all queues in which the job has died.</param>
-/// <param name="Attempts">The last of them.</param>
-/// <param name="Job">What is to be done.</param>
+/// <param name="Attempts">The job's most recent attempts.</param>
+/// <param name="Job">The fields of the new job.</param>
 public sealed record ModelLetter(
     string Queue, string Origin, JobReason Reason, IReadOnlyList<ulong> DiedIn, IReadOnlyList<ModelAttempt> Attempts, PlainJob Job)
 {

@@ -3,17 +3,17 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// How much of one named limit is taken. Its rate counts as a queue's does, but from the first job that started while there was one; a changed rate does not
-/// forget what the earlier one is owed.
+/// The usage of one named limit. Its rate works like a queue's rate, but counts only jobs that started while a rate was set.
+/// Changing the rate keeps the debt accumulated under the previous rate.
 /// </summary>
 public sealed class ModelLimitUse
 {
     private ModelStarts _starts = new();
     private long _lastStart = -1;
-    private Int128 _owed; // in parts of a start, of which perMs make one
+    private Int128 _owed; // in units of 1/perMs of a start
     private long _owedAt;
 
-    /// <summary>Leased jobs that name the limit.</summary>
+    /// <summary>The number of leased jobs that use the limit.</summary>
     public long Running { get; private set; }
 
     public bool HasSlot(Limit limit, int reserved)
@@ -30,12 +30,12 @@ public sealed class ModelLimitUse
             && ((Int128)(rate.Burst - reserved) * rate.PerMs) - Owed(rate, now) >= rate.PerMs;
     }
 
-    /// <summary>A job is leased, anew or because its lease did not end after all.</summary>
+    /// <summary>Takes a permit for a new lease or, if <paramref name="starts"/> is false, for a lease that continues.</summary>
     public void Take(Limit? limit, long now, bool starts)
     {
         if (starts && limit?.Rate is { } rate)
         {
-            // "Forgotten when nobody uses it for perMs."
+            // The rate's history is discarded after the limit has been unused for perMs.
             if (Running == 0 && now - rate.PerMs > _lastStart) (_starts, _owed) = (new ModelStarts(), 0);
             _owed = Owed(rate, now) + rate.PerMs;
             _owedAt = _lastStart = now;

@@ -2,24 +2,25 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>
-/// "Limits: for all jobs that name it, whatever their queue. A name that ends in * holds for each name that fits, each counted by itself; the longest that fits
-/// counts. A name without a setting limits nothing."
-/// </summary>
+/// <summary>Named limits, each of which applies to all jobs that name it, in any queue.</summary>
+/// <remarks>
+/// A setting whose name ends in <c>*</c> applies separately to each matching name, and the longest match wins. A name without a
+/// setting imposes no limit.
+/// </remarks>
 public sealed class ModelLimits
 {
     private readonly Dictionary<string, Limit> _settings = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ModelLimitUse> _uses = new(StringComparer.Ordinal);
 
-    /// <summary>Unix ms of the cluster's.</summary>
+    /// <summary>The cluster time in Unix ms.</summary>
     public long Now { get; set; }
 
     public int Count => _settings.Count;
 
-    /// <summary>What was set under exactly this name.</summary>
+    /// <summary>Returns the setting stored under exactly this name.</summary>
     public Limit? Get(string name) => _settings.GetValueOrDefault(name);
 
-    /// <summary>Null takes it back.</summary>
+    /// <summary>Sets a limit, or removes it if <paramref name="limit"/> is null.</summary>
     public void Set(string name, Limit? limit)
     {
         if (limit is null) _settings.Remove(name);
@@ -27,12 +28,11 @@ public sealed class ModelLimits
         Claims.Clear();
     }
 
-    /// <summary>What holds for a job that names it.</summary>
+    /// <summary>Returns the effective setting for a name, taking wildcards into account.</summary>
     public Limit? For(string name) => Get(name)
         ?? _settings.Where(set => set.Key.EndsWith('*') && name.StartsWith(set.Key[..^1], StringComparison.Ordinal)).OrderBy(set => set.Key.Length).LastOrDefault().Value;
 
-    /// <summary>Whether the limit has a permit for a job.</summary>
-    /// <param name="name">The limit's name.</param>
+    /// <summary>Returns whether the limit has a permit for a job.</summary>
     /// <param name="job">The job, which may use a permit that is reserved for it; null for any job.</param>
     /// <param name="starts">False if the job only continues, so that the rate does not apply.</param>
     public bool HasRoom(string name, ModelJob? job = null, bool starts = true)
@@ -43,11 +43,13 @@ public sealed class ModelLimits
             && (!starts || UseOf(name).HasStart(limit, Now, claim is { ReservesStart: true } ? 1 : 0));
     }
 
-    /// <summary>Whether the limit's rate has no permit within this time.</summary>
+    /// <summary>Returns whether the limit's rate will have no permit within the given time.</summary>
     public bool IsRateExhaustedFor(string name, long durationMs) =>
         For(name) is { } limit && !UseOf(name).HasStart(limit, Now + durationMs, reserved: 0);
 
-    /// <summary>The first limit of the job or its queue that has no permit for it; null if each has one.</summary>
+    /// <summary>
+    /// Returns the first limit of the job or its queue that has no permit for the job, or null if each has one.
+    /// </summary>
     public string? FirstFull(ModelJob job, bool starts = true)
     {
         ArgumentNullException.ThrowIfNull(job);
@@ -56,7 +58,7 @@ public sealed class ModelLimits
 
     public bool HaveRoom(ModelJob job, bool starts = true) => FirstFull(job, starts) is null;
 
-    /// <summary>The claims by limit, including those that have lapsed.</summary>
+    /// <summary>The claims by limit name, including expired claims.</summary>
     internal Dictionary<string, ModelClaim> Claims { get; } = new(StringComparer.Ordinal);
 
     internal ModelClaim? ClaimOn(string name) =>
@@ -74,7 +76,7 @@ public sealed class ModelLimits
         foreach (string name in names) UseOf(name).GiveBack();
     }
 
-    /// <summary>Leased jobs that name it.</summary>
+    /// <summary>Returns the number of leased jobs that use the limit.</summary>
     public long Running(string name) => _uses.GetValueOrDefault(name)?.Running ?? 0;
 
     private ModelLimitUse UseOf(string name)

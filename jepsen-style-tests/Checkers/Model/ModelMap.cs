@@ -4,14 +4,14 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// An object of settings: its values are <see cref="long"/>, <see cref="string"/>, arrays of strings, and further objects; null, in a
-/// patch, takes a field away.
+/// A settings object. Its values are of type <see cref="long"/> or <see cref="string"/>, arrays of strings, or nested objects. In
+/// a patch, null removes a field.
 /// </summary>
 public sealed class ModelMap
 {
     private readonly SortedDictionary<string, object?> _fields = new(StringComparer.Ordinal);
 
-    /// <summary>Null where there is no such field.</summary>
+    /// <summary>Gets the value of a field, or null if the field does not exist.</summary>
     public object? this[string name]
     {
         get => _fields.GetValueOrDefault(name);
@@ -20,10 +20,10 @@ public sealed class ModelMap
 
     public bool IsEmpty => _fields.Count == 0;
 
-    /// <summary>Names and values where all values are strings, in the order of the names.</summary>
+    /// <summary>The alternating names and values, sorted by name. All values must be strings.</summary>
     public string[] Pairs => [.. _fields.SelectMany(pair => new[] { pair.Key, (string)pair.Value! })];
 
-    /// <summary>The other way round.</summary>
+    /// <summary>Creates a map from alternating names and values.</summary>
     public static ModelMap OfPairs(string[] pairs)
     {
         var map = new ModelMap();
@@ -31,7 +31,7 @@ public sealed class ModelMap
         return map;
     }
 
-    /// <summary>A copy with another value; null takes the field away.</summary>
+    /// <summary>Returns a copy with one field set, or removed if the value is null.</summary>
     public ModelMap With(string name, object? value) => Merge(this, new ModelMap { [name] = null }).Add(name, value);
 
     private ModelMap Add(string name, object? value)
@@ -42,7 +42,7 @@ public sealed class ModelMap
 
     public void Set(string name, object? value) => _fields[name] = value;
 
-    /// <summary>What RFC 7396 (JSON merge patch) makes of an object and a patch.</summary>
+    /// <summary>Applies a patch as defined by RFC 7396 (JSON merge patch).</summary>
     public static ModelMap Merge(ModelMap? target, ModelMap patch)
     {
         ArgumentNullException.ThrowIfNull(patch);
@@ -102,7 +102,7 @@ public sealed class ModelMap
         }
     }
 
-    /// <summary>The same text for the same fields in any order.</summary>
+    /// <summary>Returns a canonical text that does not depend on the order in which fields were set.</summary>
     public override string ToString()
     {
         var text = new StringBuilder("{");

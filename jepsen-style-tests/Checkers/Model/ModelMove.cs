@@ -1,7 +1,7 @@
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>A job that is moved, as it goes on in another queue.</summary>
-/// <param name="Queue">That queue.</param>
-/// <param name="Origin">The job, see <see cref="Shots.Place"/>.</param>
-/// <param name="Job">What is to be done.</param>
+/// <summary>A moved job as it is delivered to its target queue.</summary>
+/// <param name="Queue">The target queue.</param>
+/// <param name="Origin">A reference to the original job; see <see cref="Shots.Place"/>.</param>
+/// <param name="Job">The fields of the new job.</param>
 public sealed record ModelMove(string Queue, string Origin, PlainJob Job);

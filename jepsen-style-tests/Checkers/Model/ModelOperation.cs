@@ -2,7 +2,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>A purge, redrive or bulk change as the interface's page describes it.</summary>
+/// <summary>A purge, redrive or bulk change as the API specification describes it.</summary>
 public sealed class ModelOperation
 {
     public ulong Number { get; init; }
@@ -12,21 +12,21 @@ public sealed class ModelOperation
 
     public BulkAction Action { get; init; }
 
-    /// <summary>Null for all queues.</summary>
+    /// <summary>The queue that the operation applies to, or null for all queues.</summary>
     public ModelQueue? Queue { get; init; }
 
     public ModelFilter Filter { get; init; } = new();
 
-    /// <summary>Of a move.</summary>
+    /// <summary>The target queue of a move.</summary>
     public string? To { get; init; }
 
-    /// <summary>The newest job when it was accepted.</summary>
+    /// <summary>The highest job sequence number when the operation was accepted.</summary>
     public ulong Through { get; init; }
 
     /// <summary>The index of the entry that accepted the operation.</summary>
     public long AcceptedAt { get; init; }
 
-    /// <summary>The newest lease at that moment.</summary>
+    /// <summary>The highest fence when the operation was accepted.</summary>
     public ulong FenceBefore { get; init; }
 
     /// <summary>The index of the entry that finished the operation; null while it runs.</summary>
@@ -41,12 +41,16 @@ public sealed class ModelOperation
     /// <summary>The jobs that matched when the operation was accepted.</summary>
     public List<ModelJob> Selected { get; } = [];
 
-    /// <summary>The jobs whose turn came and the index of that entry, in the order that the store reported.</summary>
+    /// <summary>
+    /// The processed jobs, each with the index of the entry that processed it, in the order that the store reported.
+    /// </summary>
     public List<(ulong Sequence, long Index)> Processed { get; } = [];
 
     public List<ModelJob> ChangedJobs { get; } = [];
 
-    /// <summary>The last message of a move to another shard. The move is not reported as done before its confirmation.</summary>
+    /// <summary>
+    /// The last message of a move to another shard. The move is not reported as done until this message is confirmed.
+    /// </summary>
     public ModelMessage? LastMessage { get; set; }
 
     public long Matched => Changed + Skipped;
@@ -55,7 +59,7 @@ public sealed class ModelOperation
 
     public long Skipped { get; set; }
 
-    /// <summary>The sequences of the selected jobs that are not processed yet.</summary>
+    /// <summary>The sequence numbers of the selected jobs that have not been processed yet.</summary>
     internal HashSet<ulong> Pending { get; } = [];
 
     internal bool IsPurge => Type is CommandType.Purge or CommandType.DeleteQueue;

@@ -8,68 +8,77 @@ public sealed class ModelQueue
 
     public ModelSettings Settings { get; } = new();
 
-    /// <summary>In the order of delivery, one line for each priority: those that were handed back stand in front.</summary>
+    /// <summary>The ready jobs in delivery order, with one list per priority. Released jobs come first.</summary>
     public LinkedList<ModelJob>[] Ready { get; } = [.. Enumerable.Range(0, JobLimits.MaxPriority + 1).Select(_ => new LinkedList<ModelJob>())];
 
     /// <summary>
-    /// Ready jobs with named limits, in the order in which a purge finds them. Of one line those that were handed back stand in front by their sequence, the
-    /// others in the order in which they became ready.
+    /// The ready jobs with named limits, in the order in which a purge finds them. Within a wait list, released jobs come first,
+    /// by sequence number, followed by the others in the order in which they became ready.
     /// </summary>
     public SortedSet<(long Line, int Priority, bool IsNew, long Turn, ulong Sequence)> Limited { get; } = [];
 
-    /// <summary>The last turn that one of them got.</summary>
+    /// <summary>The last position assigned to a ready job with named limits.</summary>
     public long LastLimited { get; set; }
 
     /// <summary>Earlier values of <c>groupConcurrency</c>, and when each was replaced (Unix ms).</summary>
     public List<(long Value, long UntilMs)> FormerGroupConcurrency { get; } = [];
 
-    /// <summary>How many jobs of each group have a place.</summary>
+    /// <summary>The number of occupied slots in each group.</summary>
     public Dictionary<string, int> Places { get; } = [];
 
-    /// <summary>The jobs that wait for their group: in the order in which a purge finds them, those of one group in the order in which they became due.</summary>
+    /// <summary>
+    /// The jobs that wait for a slot in their group, in the order in which a purge finds them. The jobs of one group are in the
+    /// order in which they became due.
+    /// </summary>
     public SortedSet<(long Group, long Place, ulong Sequence)> Blocked { get; } = [];
 
-    /// <summary>The jobs that wait for others.</summary>
+    /// <summary>The jobs that wait for their dependencies.</summary>
     public LinkedList<ModelJob> Dependent { get; } = new();
 
-    /// <summary>The last place in line that was given out.</summary>
+    /// <summary>The last position assigned in a group's wait list.</summary>
     public long LastInLine { get; set; }
 
-    /// <summary>The group up to which jobs were let in since there are more places than before; null when that is done.</summary>
+    /// <summary>
+    /// The last group whose waiting jobs were admitted after <c>groupConcurrency</c> was raised; null if no admission is in
+    /// progress.
+    /// </summary>
     public long? LetInThrough { get; set; }
 
-    /// <summary>Succeeded and cancelled, in the order in which they finished.</summary>
+    /// <summary>The succeeded and cancelled jobs, in the order in which they finished.</summary>
     public LinkedList<ModelJob> Finished { get; } = new();
 
-    /// <summary>In the order in which they died.</summary>
+    /// <summary>The dead jobs, in the order in which they died.</summary>
     public LinkedList<ModelJob> Dead { get; } = new();
 
-    /// <summary>Scheduled and not retrying, by when they are to run and the order of enqueue.</summary>
+    /// <summary>The scheduled jobs that are not retrying, ordered by due time and sequence number.</summary>
     public SortedSet<(long RunAt, ulong Sequence)> Scheduled { get; } = [];
 
-    /// <summary>Those that wait for their next attempt, in the same order.</summary>
+    /// <summary>The jobs that wait for a retry, ordered by due time and sequence number.</summary>
     public SortedSet<(long RunAt, ulong Sequence)> Retries { get; } = [];
 
-    /// <summary>In the order in which queues were made; never used twice.</summary>
+    /// <summary>The queue's id, assigned in creation order and never reused.</summary>
     public int Number { get; init; }
 
-    /// <summary>It keeps more finished jobs than it may, and forgets them one by one.</summary>
+    /// <summary>Whether the queue retains too many finished jobs and is removing them one at a time.</summary>
     public bool IsTrimming { get; set; }
 
-    /// <summary>Nobody sees it or its jobs any more; what is leased goes when its token is used or its lease ends.</summary>
+    /// <summary>
+    /// Whether the queue was deleted, which hides it and its jobs. A leased job is removed when its token is used or its lease
+    /// ends.
+    /// </summary>
     public bool IsDeleted { get; set; }
 
-    /// <summary>No job is leased.</summary>
+    /// <summary>Whether leasing is paused.</summary>
     public bool IsPaused { get; set; }
 
     public ModelRate? Rate { get; set; }
 
     public ModelStarts Starts { get; } = new();
 
-    /// <summary>When it is looked at for the next permit.</summary>
+    /// <summary>The time at which the rate limit next has a permit.</summary>
     public long? PermitAt { get; set; }
 
-    /// <summary>Unique keys, also those of jobs that are forgotten.</summary>
+    /// <summary>The number of unique keys held, including those of removed jobs.</summary>
     public long KeysHeld { get; set; }
 
     public long[] Counts { get; } = new long[JobStates.Count];
@@ -84,10 +93,10 @@ public sealed class ModelQueue
 
     public SortedSet<(long RunAt, ulong Sequence)> Waiting(bool retrying) => retrying ? Retries : Scheduled;
 
-    /// <summary>Some job's time has come that is not ready yet.</summary>
+    /// <summary>Returns whether any job is due but not yet ready.</summary>
     public bool HasDue(long now) => IsDue(Scheduled, now) || IsDue(Retries, now);
 
-    /// <summary>The first whose time has come of those that are not ready yet, null for none.</summary>
+    /// <summary>Returns the first job that is due but not yet ready, or null if there is none.</summary>
     public ulong? FirstDue(long now)
     {
         bool scheduled = IsDue(Scheduled, now);
@@ -99,13 +108,13 @@ public sealed class ModelQueue
 
     private static bool IsDue(SortedSet<(long RunAt, ulong Sequence)> line, long now) => line.Count > 0 && line.Min.RunAt <= now;
 
-    /// <summary>The next to be delivered of those without named limits.</summary>
+    /// <summary>The next job to deliver among those without named limits.</summary>
     public ModelJob? FirstReady => Ready.LastOrDefault(line => line.Count > 0)?.First!.Value;
 
     /// <summary>The ready job that may claim permits because it needs several.</summary>
     internal ModelJob? Nominee { get; set; }
 
-    /// <summary>A younger job that needs fewer permits has overtaken the nominee.</summary>
+    /// <summary>Whether a younger job that needs fewer permits has overtaken the nominee.</summary>
     internal bool IsNomineeOvertaken { get; set; }
 
     internal string Text(long? oldestReadyAt, IEnumerable<(string Limit, long Jobs)> heldBy) =>

@@ -1,8 +1,9 @@
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// "rate { permits, perMs, burst } (in no span of perMs more than permits leases ...; burst, by default a tenth of permits, is how many may start at
-/// once)". What may start at once comes back a quarter faster than permits do.
+/// A queue's <c>rate { permits, perMs, burst }</c>. No span of <c>perMs</c> contains more than <c>permits</c> leases. At most
+/// <c>burst</c> jobs (by default a tenth of <c>permits</c>) may start together, and the burst allowance refills 25% faster than
+/// the rate.
 /// </summary>
 public sealed class ModelRate
 {
@@ -10,12 +11,13 @@ public sealed class ModelRate
     private readonly long _perMs;
     private readonly long _burst;
     private readonly ModelStarts _starts;
-    private Int128 _saved; // in parts of a start, of which perMs make one
+    private Int128 _saved; // in units of 1/perMs of a start
     private long _savedAt;
 
-    /// <param name="map">As it was set.</param>
-    /// <param name="starts">All of the queue, also those from before.</param>
-    /// <param name="now">When it begins.</param>
+    /// <summary>Creates a rate limit.</summary>
+    /// <param name="map">The <c>rate</c> setting.</param>
+    /// <param name="starts">All starts in the queue, including those before this rate was set.</param>
+    /// <param name="now">The time at which the rate takes effect.</param>
     public ModelRate(ModelMap map, ModelStarts starts, long now)
     {
         ArgumentNullException.ThrowIfNull(map);
@@ -44,7 +46,7 @@ public sealed class ModelRate
         _savedAt = now;
     }
 
-    /// <summary>When one may start again; null while one may.</summary>
+    /// <summary>Returns the time at which the next job may start, or null if one may start now.</summary>
     public long? NextAt(long now)
     {
         if (Left(now) > 0) return null;

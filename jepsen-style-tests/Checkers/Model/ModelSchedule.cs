@@ -2,15 +2,17 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>A recurring schedule as the interface's page describes it.</summary>
+/// <summary>A recurring schedule as the API specification describes it.</summary>
 public sealed class ModelSchedule
 {
     public string Name { get; init; } = "";
 
-    /// <summary>Another one when its times were set anew.</summary>
+    /// <summary>The schedule's id, which changes whenever its timing is changed.</summary>
     public ulong Number { get; set; }
 
-    /// <summary>The number that it was made with: jobs that are older are not its own.</summary>
+    /// <summary>
+    /// The id that the schedule was created with. Jobs with a lower sequence number do not belong to this schedule.
+    /// </summary>
     public ulong FirstNumber { get; set; }
 
     public PlainSchedule Spec { get; set; } = new();
@@ -19,17 +21,17 @@ public sealed class ModelSchedule
 
     public long KnownThrough { get; set; }
 
-    /// <summary>Those that the log told and that are not over.</summary>
+    /// <summary>The occurrences recorded in the log that have not fired yet.</summary>
     public List<long> Times { get; } = [];
 
-    /// <summary>The job that was fired last.</summary>
+    /// <summary>The job from the most recent fire.</summary>
     public ModelJob? Last { get; set; }
 
     public long? ErrorAt { get; set; }
 
     public ResultCode Error { get; set; }
 
-    /// <summary>The time for which the model's calendar knows it.</summary>
+    /// <summary>The time of the schedule's timer in the model.</summary>
     internal long? Booked { get; set; }
 
     public override string ToString() => Text(Name, Number, Spec.Cron, Spec.EveryMs, Paused, KnownThrough, Times, Last?.Sequence ?? 0, ErrorAt, Error);

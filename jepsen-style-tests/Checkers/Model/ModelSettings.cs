@@ -2,24 +2,24 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>Settings of a queue; null is not set.</summary>
+/// <summary>The settings of a queue. Null means that a setting is not set.</summary>
 public sealed class ModelSettings
 {
-    /// <summary>The defaults that are numbers.</summary>
+    /// <summary>The names of the numeric defaults.</summary>
     public static readonly string[] DefaultNames =
         ["priority", "delayMs", "maxAttempts", "keepMs", "keepDeadMs", "leaseMs", "expireAfterMs", "timeoutMs"];
 
     private ModelMap _map = new();
     private ModelMap? _defaults;
 
-    /// <summary>Nothing is set, as in a queue that nobody ever changed.</summary>
+    /// <summary>Whether nothing is set, as in a queue that was never configured.</summary>
     public bool AreNone => _map.IsEmpty;
 
     public long? KeepFinished { get; private set; }
 
     public long? Concurrency => _map["concurrency"] as long?;
 
-    /// <summary>"One at a time (or groupConcurrency of the queue)."</summary>
+    /// <summary>The number of jobs per group that may run concurrently; 1 by default.</summary>
     public long GroupConcurrency => _map["groupConcurrency"] as long? ?? 1;
 
     public long? MaxJobs => _map["maxJobs"] as long?;
@@ -28,7 +28,7 @@ public sealed class ModelSettings
 
     public ModelMap? Rate => _map["rate"] as ModelMap;
 
-    /// <summary>The only pointer that the model knows is /k.</summary>
+    /// <summary>Whether unique keys are derived from payloads. The model supports only the pointer <c>/k</c>.</summary>
     public bool UniqueBy { get; private set; }
 
     public RetryPolicy? Retry { get; private set; }
@@ -37,13 +37,13 @@ public sealed class ModelSettings
 
     public string? DefaultText(string name) => _defaults?[name] as string;
 
-    /// <summary>Named limits of its jobs.</summary>
+    /// <summary>The named limits that apply to all jobs of the queue.</summary>
     public IReadOnlyList<string> DefaultLimits => _defaults?["limits"] as string[] ?? [];
 
-    /// <summary>With what a job does not say itself.</summary>
+    /// <summary>Returns a job's content with the queue's defaults filled in.</summary>
     public ModelMap Complete(ModelMap content) => PlainContent.Complete(content, _defaults);
 
-    /// <summary>A PUT sets everything, a PATCH what it names.</summary>
+    /// <summary>Updates the settings. A PUT replaces all of them; a PATCH changes only the fields that it names.</summary>
     public void Change(bool replaceAll, ModelMap patch)
     {
         _map = ModelMap.Merge(replaceAll ? null : _map, patch);
@@ -53,12 +53,12 @@ public sealed class ModelSettings
         Retry = _defaults?["retry"] is ModelMap retry ? Policy(retry) : null;
     }
 
-    /// <summary>Empty when nothing is set.</summary>
+    /// <summary>Returns the settings as text, or an empty string if nothing is set.</summary>
     public override string ToString() => Text(_map);
 
     internal static string Text(ModelMap map) => map.IsEmpty ? "" : $" settings {map}";
 
-    /// <summary>What is left out counts as in the built-in policy.</summary>
+    /// <summary>Omitted fields take their values from the built-in policy.</summary>
     private static RetryPolicy Policy(ModelMap map) => ModelBackOff.BuiltIn with
     {
         Backoff = map["backoff"] switch

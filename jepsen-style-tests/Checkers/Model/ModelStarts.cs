@@ -1,10 +1,13 @@
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// What is remembered of when jobs of a queue started: 64 groups, each as old as its last job. Within a span of the rate they are a sixteenth of it
-/// long; of what is older, neighbours are joined whose distance is the smallest part of their age. That no span holds too many is judged by
-/// <see cref="RateChecker"/>, which knows every start.
+/// An approximate history of when a queue's jobs started, kept in 64 buckets that are each dated by their last start.
 /// </summary>
+/// <remarks>
+/// Within the rate's span, each bucket covers a sixteenth of the span. Older buckets are merged, starting with the neighbors
+/// whose distance is smallest relative to their age. <see cref="RateChecker"/>, which knows every start, verifies that no span
+/// contains too many starts.
+/// </remarks>
 public sealed class ModelStarts
 {
     private const int Most = 64;
@@ -36,7 +39,7 @@ public sealed class ModelStarts
 
     public long Since(long from) => _groups.Where(group => group.Last >= from).Sum(group => group.Count);
 
-    /// <summary>When so many had started since, the newest counted first; null where there were fewer.</summary>
+    /// <summary>Returns the time of the nth most recent start, or null if there were fewer starts.</summary>
     public long? Newest(long count)
     {
         for (int place = _groups.Count - 1; place >= 0; place--)

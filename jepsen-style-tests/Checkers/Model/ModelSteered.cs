@@ -1,11 +1,14 @@
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>How many jobs retries by hand, bulk changes, late calls and other rare ways came to, by what they did and in which state they found them.</summary>
+/// <summary>
+/// Coverage counters for rare paths, such as manual retries, bulk changes and late calls, keyed by the action and the state in
+/// which it found the job.
+/// </summary>
 public sealed class ModelSteered
 {
     private readonly SortedDictionary<string, long> _jobs = new(StringComparer.Ordinal);
 
-    /// <summary>Commands that stand between the acceptance of a purge, redrive or bulk change and its end.</summary>
+    /// <summary>The number of commands applied between the acceptance and the end of a purge, redrive or bulk change.</summary>
     public long Between { get; set; }
 
     public void Add(string what, long jobs = 1) => _jobs[what] = _jobs.GetValueOrDefault(what) + jobs;
@@ -18,5 +21,5 @@ public sealed class ModelSteered
     }
 
     public override string ToString() =>
-        $"{string.Join("; ", _jobs.Select(pair => $"{pair.Key} {pair.Value}"))}; while an operation ran {Between} commands of clients stood between its steps";
+        $"{string.Join("; ", _jobs.Select(pair => $"{pair.Key} {pair.Value}"))}; {Between} client commands were interleaved with the steps of an operation";
 }

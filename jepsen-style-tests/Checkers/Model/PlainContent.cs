@@ -3,7 +3,10 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>What the state machine never acts on, by the names that clients know: texts, lists of texts, and objects of texts.</summary>
+/// <summary>
+/// Converts the job fields that the state machine never interprets to and from a map keyed by their API names. The values are
+/// strings, lists of strings, or objects of strings.
+/// </summary>
 public static class PlainContent
 {
     public static ModelMap Read(ReadOnlySpan<byte> encoded)
@@ -26,7 +29,7 @@ public static class PlainContent
         return JobContent.End(buffer, start).ToArray();
     }
 
-    /// <summary>What a job does not say itself is what its queue says.</summary>
+    /// <summary>Fills the fields that a job omits with its queue's defaults.</summary>
     internal static ModelMap Complete(ModelMap content, ModelMap? defaults)
     {
         var complete = new ModelMap();
@@ -38,7 +41,9 @@ public static class PlainContent
         return complete;
     }
 
-    /// <summary>As text; an empty list is the same as none. A view without lists shows the texts alone.</summary>
+    /// <summary>
+    /// Formats the content as text, treating an empty list as absent. Without lists, only the string fields are included.
+    /// </summary>
     public static string Text(ModelMap content, bool withLists = true)
     {
         ArgumentNullException.ThrowIfNull(content);

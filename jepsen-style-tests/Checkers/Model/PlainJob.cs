@@ -5,7 +5,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>A job as a caller gives it, in plain types.</summary>
+/// <summary>A job as a caller specifies it, in simple types.</summary>
 public sealed record PlainJob
 {
     public string? Payload { get; init; } = "1";
@@ -30,7 +30,7 @@ public sealed record PlainJob
     public long? KeepDeadMs { get; init; }
     public string[]? Tags { get => Content["tags"] as string[]; init => Content = Content.With("tags", value); }
 
-    /// <summary>Names and values.</summary>
+    /// <summary>Alternating header names and values.</summary>
     public string[]? Headers
     {
         get => (Content["headers"] as ModelMap)?.Pairs;
@@ -39,16 +39,16 @@ public sealed record PlainJob
     public long? TimeoutMs { get; init; }
     public string? Group { get; init; }
 
-    /// <summary>Names of limits that must each have room.</summary>
+    /// <summary>The names of the limits that must each have a free permit.</summary>
     public IReadOnlyList<string> Limits { get; init; } = [];
 
     /// <summary>The jobs that must succeed first.</summary>
     public IReadOnlyList<Dependency> DependsOn { get; init; } = [];
 
-    /// <summary>They may as well fail.</summary>
+    /// <summary>Whether the job also runs if its dependencies fail.</summary>
     public bool RunsAfterFailure { get; init; }
 
-    /// <summary>It has died elsewhere.</summary>
+    /// <summary>Whether the job is enqueued as dead because it died elsewhere.</summary>
     public bool IsDead { get; init; }
 
     public string? Error { get; init; }
@@ -85,7 +85,7 @@ public sealed record PlainJob
         spec.Write(writer);
     }
 
-    /// <summary>Names of limits as commands have them; empty for none.</summary>
+    /// <summary>Encodes limit names in the command format. Returns an empty array if there are none.</summary>
     public static byte[] Encode(IReadOnlyList<string> limits)
     {
         ArgumentNullException.ThrowIfNull(limits);

@@ -5,7 +5,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>A recurring schedule as a caller gives it, in plain types.</summary>
+/// <summary>A recurring schedule as a caller specifies it, in simple types.</summary>
 public sealed record PlainSchedule
 {
     public string? Cron { get; init; }

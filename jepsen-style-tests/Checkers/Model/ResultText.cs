@@ -5,14 +5,17 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>Encoded results as text that a model can write as well.</summary>
+/// <summary>
+/// Formats encoded command results as text that the reference model also produces, so that the two can be compared.
+/// </summary>
 public static class ResultText
 {
     public static string Of(CommandType type, bool single, ReadOnlySpan<byte> encoded, List<JobId>? ids = null, List<LeaseToken>? tokens = null)
     {
         Require.Readable(CommandResultReader.TryRead(encoded, out CommandResultReader result));
         string head = Head(result.Code, result.Replayed, result.Index.Value);
-        if (type == CommandType.RunSchedule) (type, single) = (CommandType.Enqueue, true); // and shows the same
+        // a manual run returns the same result as an enqueue
+        if (type == CommandType.RunSchedule) (type, single) = (CommandType.Enqueue, true);
         MessagePackReader body = result.Body;
         var rows = new List<string>();
         if (body.TryReadNil())
@@ -68,13 +71,15 @@ public static class ResultText
 
     public static string Limit(bool isNew, string name, Limit limit, long running) => $"{isNew} {name} {limit} running {running}";
 
-    /// <summary>The answer to a purge, redrive or bulk change that was accepted.</summary>
+    /// <summary>Formats the response to an accepted purge, redrive or bulk change.</summary>
     public static string Accepted(ulong operation) => $"operation {operation}";
 
-    /// <summary>How far a purge, redrive or bulk change is.</summary>
+    /// <summary>Formats the progress of a purge, redrive or bulk change.</summary>
     public static string Operation(bool done, long matched, long changed, long skipped) => $"{(done ? "done" : "running")} {matched}/{changed}/{skipped}";
 
-    /// <summary>The purge, redrive or bulk change that a result says was accepted; null for any other.</summary>
+    /// <summary>
+    /// Returns the operation id from the result of an accepted purge, redrive or bulk change, or null for any other result.
+    /// </summary>
     public static OperationId? OperationOf(CommandType type, ReadOnlySpan<byte> encoded)
     {
         if (type is not (CommandType.Purge or CommandType.Redrive or CommandType.Bulk)) return null;

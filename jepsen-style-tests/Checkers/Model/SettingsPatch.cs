@@ -2,7 +2,10 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>A PUT or PATCH of settings. Not given is left out of the map, given without value is nil.</summary>
+/// <summary>
+/// A PUT or PATCH of queue settings. A setting that is not given is omitted from the map; one that is given without a value is
+/// written as nil.
+/// </summary>
 public sealed record SettingsPatch
 {
     public bool ReplaceAll { get; init; }
@@ -11,10 +14,10 @@ public sealed record SettingsPatch
     public bool DefaultsNil { get; init; }
     public List<(string Name, long? Value)> Defaults { get; init; } = [];
 
-    /// <summary>Defaults that are no numbers, as <see cref="ModelMap"/> has them.</summary>
+    /// <summary>The non-numeric defaults, in the representation of <see cref="ModelMap"/>.</summary>
     public List<(string Name, object? Value)> OtherDefaults { get; init; } = [];
 
-    /// <summary>What limits the queue, as <see cref="ModelMap"/> has it.</summary>
+    /// <summary>The settings that limit the queue, in the representation of <see cref="ModelMap"/>.</summary>
     public List<(string Name, object? Value)> Limits { get; init; } = [];
 
     public ModelMap ToMap()

@@ -6,7 +6,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>Views as plain values and text.</summary>
+/// <summary>Converts the store's views to simple values and text for comparison with the reference model.</summary>
 public static class Shots
 {
     private const string GoesOn = " and so on, ";
@@ -110,13 +110,13 @@ public static class Shots
     public static string Queue(string name, IEnumerable<long> counts, long? oldest, long enqueued, long succeeded, long failed, long retrying, bool isPaused) =>
         $"{name} [{string.Join(",", counts)}]{(retrying > 0 ? $" retrying {retrying}" : "")} oldest {oldest} totals {enqueued}/{succeeded}/{failed}{(isPaused ? " paused" : "")}";
 
-    /// <summary>The payload as text; long bytes as their start, their length and their checksum.</summary>
+    /// <summary>Returns the payload as text. A long binary payload is abbreviated to its prefix, length and checksum.</summary>
     public static string PayloadText(PayloadKind kind, ReadOnlySpan<byte> payload) =>
         kind == PayloadKind.Bytes && payload.Length > JobLimits.ShownBytes
             ? $"{Encoding.UTF8.GetString(payload[..32])}{GoesOn}{payload.Length} bytes, checksum {Primitives.Crc32C.Compute(payload):x8}"
             : Encoding.UTF8.GetString(payload);
 
-    /// <summary>What the answer to a command leaves out.</summary>
+    /// <summary>Returns whether a value is so long that the response to a command omits it.</summary>
     internal static bool IsLong(string text) => text.Contains(GoesOn, StringComparison.Ordinal) || Encoding.UTF8.GetByteCount(text) > JobLimits.ShownBytes;
 
     public static string Attempt(long number, string? worker, long started, long? ended, AttemptOutcome outcome, string? error) =>
@@ -129,10 +129,10 @@ public static class Shots
     private static string? WithoutSlots(string? text) => text is null ? null : string.Join(
         ' ', text.Split(' ').Select(word => JobId.TryParse(Encoding.UTF8.GetBytes(word), out JobId id) ? $"{id.Sequence}" : word));
 
-    /// <summary>Of the limits of a job.</summary>
+    /// <summary>Decodes the names of a job's limits.</summary>
     public static IReadOnlyList<string> Names(ReadOnlySpan<byte> limits) => limits.IsEmpty ? [] : (string[])ModelMap.ReadValue(limits)!;
 
-    /// <summary>Null for no job.</summary>
+    /// <summary>Formats a reference to a job, or returns null if there is no job.</summary>
     public static string? Place(ulong? sequence, string? queue) => queue is null ? null : $"{sequence} in {queue}";
 
     public static string? Text(ReadOnlySpan<byte> utf8) => utf8.IsEmpty ? null : Encoding.UTF8.GetString(utf8);

@@ -3,8 +3,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// P4 for every job, whatever path it took: at most one holder of a key per queue. Who holds a key follows from the job's
-/// <c>until</c> and what clients can see of the job, and not from the model's own index of keys.
+/// P4 for every job, whatever path it took: a key has at most one holder per queue. The holder is derived from the job's
+/// <c>until</c> and its client-visible state, not from the model's own index of keys.
 /// </summary>
 public static class UniqueWatch
 {
@@ -18,12 +18,14 @@ public static class UniqueWatch
             if (!Holds(job, model.Now)) return;
             if (holders.TryGetValue((job.Queue, job.Key!), out ModelJob? other) && other != job && Holds(other, model.Now))
                 report(
-                    $"at {model.Index} jobs {other.Sequence} and {job.Sequence} of {job.Queue.Name} both hold the key {job.Key}");
+                    $"at {model.Index}, jobs {other.Sequence} and {job.Sequence} of {job.Queue.Name} both hold the key {job.Key}");
             holders[(job.Queue, job.Key!)] = job;
         };
     }
 
-    /// <summary>The key of a dead letter or a moved job "is shown but not held".</summary>
+    /// <summary>
+    /// Returns whether the job holds its unique key. A dead letter or a moved job shows its key but does not hold it.
+    /// </summary>
     public static bool Holds(ModelJob job, long nowMs)
     {
         ArgumentNullException.ThrowIfNull(job);

@@ -3,7 +3,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>What was wrong with an answer fits a line, however long the answer is.</summary>
+/// <summary>A mismatch in a response is described in one line, however long the response is.</summary>
 public sealed class AnswerTextTests
 {
     private static readonly JobShot Job = new() { Sequence = 5, Queue = "q0", State = JobState.Leased, Attempt = 2, Version = 3, Payload = "{\"id\":\"p1\"}" };

@@ -2,7 +2,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>Fencing (P2) and acks that are final (P3).</summary>
+/// <summary>Tests for fencing (P2) and for the finality of acks (P3).</summary>
 public sealed partial class CheckerTests
 {
     [Fact]
@@ -50,7 +50,7 @@ public sealed partial class CheckerTests
         Fails("P2", "too early", FenceChecker.Check, longer);
         FenceChecker.Check(TwoLeases(
             secondAtMs: 120, beforeSecond: made => made.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, delayMs: 5)).Record());
-        // An open one may have shortened it.
+        // An extend with an unknown outcome may have shortened the lease.
         FenceChecker.Check(TwoLeases(
             secondAtMs: 120, beforeSecond: made => made.OnLease(OperationKind.Extend, 2, (90, 95), null, 2, delayMs: 5)).Record());
     }
@@ -72,7 +72,7 @@ public sealed partial class CheckerTests
     [Fact]
     public void P2AfterALeaseThatRanOutComesTheBackOff()
     {
-        // By the harness's clock nine tenths of 100 ms and 5 s.
+        // By the harness's clock, at least nine tenths of the 100 ms lease and the 5 s backoff must pass.
         Fails("P2", "too early", FenceChecker.Check, TwoLeases(secondAtMs: 4_600, backsOff: true));
         FenceChecker.Check(TwoLeases(secondAtMs: 4_700, backsOff: true).Record());
         Made replaced = TwoLeases(

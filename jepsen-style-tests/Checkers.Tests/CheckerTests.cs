@@ -2,7 +2,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>Each checker passes what holds and finds what does not, in histories made by hand.</summary>
+/// <summary>Verifies on handwritten histories that each checker accepts valid histories and reports violations.</summary>
 public sealed partial class CheckerTests
 {
     [Fact]
@@ -45,10 +45,10 @@ public sealed partial class CheckerTests
     {
         Made made = WholeLife();
         made.Final(2, (1, JobState.Succeeded, "p1"), (5, JobState.Dead, "ghost"));
-        Fails("P1", "nobody asked for", LossChecker.Check, made);
+        Fails("P1", "no client requested", LossChecker.Check, made);
         made = WholeLife();
         made.Lease(3, (90, 95), 12, 5, payload: "ghost");
-        Fails("P1", "nobody asked for", LossChecker.Check, made);
+        Fails("P1", "no client requested", LossChecker.Check, made);
     }
 
     [Fact]
@@ -57,11 +57,11 @@ public sealed partial class CheckerTests
         Made made = WholeLife();
         made.Enqueue(2, (50, 60), null).End = OperationEnd.NotApplied;
         made.Final(2, (1, JobState.Succeeded, "p1"), (2, JobState.Dead, "p2"));
-        Fails("P1", "though refused", LossChecker.Check, made);
+        Fails("P1", "although the request was rejected", LossChecker.Check, made);
         made = WholeLife();
         made.Enqueue(2, (50, 60), 9).Code = ResultCode.UniqueConflict;
         made.Final(2, (1, JobState.Succeeded, "p1"), (2, JobState.Dead, "p2"));
-        Fails("P1", "though refused", LossChecker.Check, made);
+        Fails("P1", "although the request was rejected", LossChecker.Check, made);
     }
 
     [Fact]
@@ -84,7 +84,7 @@ public sealed partial class CheckerTests
         made.Enqueue(2, (50, 60), 9);
         made.Final(1, (1, JobState.Succeeded, "p1"), (2, JobState.Succeeded, "p2"));
         made.Final(2);
-        Fails("P1", "though nobody asked for it", LossChecker.Check, Without(made, 2));
+        Fails("P1", "although no client requested it", LossChecker.Check, Without(made, 2));
     }
 
     [Fact]
@@ -186,7 +186,7 @@ public sealed partial class CheckerTests
         made.Enqueue(1, (20, 30), 2, payload: "other", unique: "u", created: false);
         UniqueChecker.Check(made.Record());
         made.Enqueue(7, (40, 50), 3, payload: "third", unique: "u", created: false);
-        Fails("P4", "nobody made", UniqueChecker.Check, made);
+        Fails("P4", "no call created", UniqueChecker.Check, made);
         Made finished = new();
         finished.Enqueue(1, (0, 10), 1, unique: "u");
         finished.Lease(1, (20, 30), 2, 1);
@@ -233,7 +233,7 @@ public sealed partial class CheckerTests
     [InlineData(9, 5_000, true)]
     public void P5ANackWithoutADelayWaitsForTheBackOff(long attempt, int backOffMs, bool holds)
     {
-        // By the harness's clock nine tenths of it.
+        // By the harness's clock, nine tenths of the backoff must pass.
         int secondAtMs = 100 + (backOffMs * 9 / 10);
         var retry = new RetryPolicy(BackoffKind.Exponential, 1_000, 5_000, 200_000);
         Made made = new();
@@ -278,7 +278,7 @@ public sealed partial class CheckerTests
         {
             Made made = new();
             foreach ((int at, string name) in new[] { (0, "a"), (20, "b"), (40, "c") }) made.Enqueue(at + 1, (at, at + 5), at + 1, queue: name);
-            // A queue whose only job nobody saw again may be gone.
+            // A queue may have been removed if its only job was never seen again.
             made.Enqueue(80, (50, 55), 60, queue: "bygone");
             made.Enqueue(90, (110, 120), 99, queue: "d");
             made.Final(1, (1, JobState.Succeeded, "p1"), (21, JobState.Dead, "p21"), (90, JobState.Dead, "p90"));
@@ -304,7 +304,7 @@ public sealed partial class CheckerTests
 
         ListingChecker.Check(Made(["a", "b"], ["c"]).Record());
         ListingChecker.Check(Made(["a", "b"], ["c", "d"], []).Record());
-        // Not at its end yet: the last page is full.
+        // The listing is not complete yet, because its last page is full.
         ListingChecker.Check(Made(["a", "b"]).Record());
         Fails("P6", "is not listed", ListingChecker.Check, Made(["a", "c"], []));
         Fails("P6", "is not listed", ListingChecker.Check, Made(["a"]));
@@ -386,7 +386,8 @@ public sealed partial class CheckerTests
         body.Enqueue(1, (20, 30), 2, key: "k", body: "another", replayed: true);
         Fails("P9", "another body", IdempotencyChecker.Check, body);
 
-        // After an hour it is new, also to a copy of the first call that a node sends again then; that one may be replayed.
+        // After an hour the key counts as new, even for a copy of the first call that a node resends then. That copy may be
+        // replayed.
         Made late = new();
         late.Enqueue(1, (0, 10), 1, key: "k", body: "b");
         late.Enqueue(2, (3_700_000, 3_700_010), 2, key: "k", body: "b", replayed: true);
@@ -402,7 +403,7 @@ public sealed partial class CheckerTests
             made.OnLease(kind, 2, (400, 410), 12, 2, key: "k", body: "b", replayed: true, expiresAtMs: 95);
             IdempotencyChecker.Check(made.Record());
             made.OnLease(kind, 2, (420, 430), 13, 2, TokenStatus.LeaseLost, key: "k", body: "b", replayed: true, expiresAtMs: 95);
-            Fails("P9", "something else of its leases", IdempotencyChecker.Check, made);
+            Fails("P9", "a different outcome for its leases", IdempotencyChecker.Check, made);
             Made twice = TwoLeases(secondAtMs: 300, beforeSecond: made => made.OnLease(kind, 2, (90, 95), 10, 2, key: "k", body: "b"));
             twice.OnLease(kind, 2, (400, 410), 12, 2, TokenStatus.LeaseLost, key: "k", body: "b");
             Fails("P9", "was new to", IdempotencyChecker.Check, twice);
@@ -410,7 +411,7 @@ public sealed partial class CheckerTests
 
         Made extended = TwoLeases(secondAtMs: 300, beforeSecond: made => made.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, key: "k", body: "b"));
         extended.OnLease(OperationKind.Extend, 2, (400, 410), 12, 2, key: "k", body: "b", replayed: true, expiresAtMs: 900);
-        Fails("P9", "something else of its leases", IdempotencyChecker.Check, extended);
+        Fails("P9", "a different outcome for its leases", IdempotencyChecker.Check, extended);
     }
 
     [Fact]
@@ -464,7 +465,10 @@ public sealed partial class CheckerTests
         return made;
     }
 
-    /// <summary>Job 2 is leased with fence 2 for 100 ms from 70 to 80 ms on, and with fence 3 later; it has no back-off, or the built-in one.</summary>
+    /// <summary>
+    /// Builds a history in which job 2 is leased for 100 ms with fence 2 by a call from 70 to 80 ms, and later with fence 3. The
+    /// job has either no backoff or the built-in one.
+    /// </summary>
     private static Made TwoLeases(int secondAtMs, Action<Made>? beforeSecond = null, bool backsOff = false)
     {
         Made made = new();
@@ -491,7 +495,7 @@ public sealed partial class CheckerTests
         else Fails("P4", "holds the key until", UniqueChecker.Check, made);
     }
 
-    /// <summary>The same with one node only.</summary>
+    /// <summary>Removes one node's final state from the history.</summary>
     private static Made Without(Made made, int node)
     {
         made.Forget(node);

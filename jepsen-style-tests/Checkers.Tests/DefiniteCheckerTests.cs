@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>What clients were told of leases, held against what the log grants; both made by hand.</summary>
+/// <summary>Compares the leases that clients received with those that the log granted. Both are handwritten.</summary>
 public sealed class DefiniteCheckerTests
 {
     private readonly Made _made = new();
@@ -27,7 +27,7 @@ public sealed class DefiniteCheckerTests
         Granted(open, fence: 1, index: 2, endedBy);
         Check(mayLetRunOut: true);
         if (endedBy == "revoke") Check();
-        else Fails("not given back");
+        else Fails("nor revoked");
     }
 
     [Theory]
@@ -50,7 +50,7 @@ public sealed class DefiniteCheckerTests
     {
         Granted(Empty(toldAt: 5), fence: 1, index, "revoke");
         if (holds) Check();
-        else Fails("that there is nothing", mayLetRunOut: true);
+        else Fails("an empty response", mayLetRunOut: true);
     }
 
     [Theory]
@@ -64,7 +64,7 @@ public sealed class DefiniteCheckerTests
         Granted(told, fence: 7, index: 5, "ack");
         Granted(told, fence, index, "expiry");
         if (holds) Check(mayLetRunOut: true);
-        else Fails("of others", mayLetRunOut: true);
+        else Fails("other leases", mayLetRunOut: true);
     }
 
     [Fact]
@@ -83,7 +83,7 @@ public sealed class DefiniteCheckerTests
         Granted(several, fence: 1, index: 2, "revoke");
         Check();
         Granted(several, fence: 2, index: 3, "expiry");
-        Fails("not given back");
+        Fails("nor revoked");
     }
 
     [Fact]
@@ -93,7 +93,7 @@ public sealed class DefiniteCheckerTests
         Check();
     }
 
-    /// <summary>The key goes with its leases.</summary>
+    /// <summary>The idempotency key expires together with its leases.</summary>
     [Theory]
     [InlineData(4, true)]
     [InlineData(6, false)]
@@ -101,7 +101,7 @@ public sealed class DefiniteCheckerTests
     {
         Granted(Empty(toldAt: 5, key: "k"), fence: 1, index: 2, "expiry", endIndex);
         if (holds) Check();
-        else Fails("that there is nothing");
+        else Fails("an empty response");
     }
 
     private Operation Empty(int toldAt, bool spansShards = false, string? key = null)

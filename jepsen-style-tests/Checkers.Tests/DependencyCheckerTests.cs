@@ -2,7 +2,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>"Jobs that must succeed first": job 2 depends on job 1.</summary>
+/// <summary>Tests for job dependencies. In each history, job 2 depends on job 1.</summary>
 public sealed class DependencyCheckerTests
 {
     [Theory]

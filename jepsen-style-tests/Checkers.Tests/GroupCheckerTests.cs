@@ -32,7 +32,7 @@ public sealed class GroupCheckerTests
 
     [Theory]
     [InlineData(2, false)]
-    [InlineData(1, true)] // it was retried by hand, perhaps
+    [InlineData(1, true)] // it may have been retried manually
     public void P7NothingStartsWhileAFailedJobWaits(int attempt, bool holds)
     {
         Made made = OfOneGroup("g");

@@ -4,7 +4,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>A history made by hand. Every call takes from one ms to another; a call without an index is open.</summary>
+/// <summary>
+/// Builds a handwritten history. Each call spans a range of milliseconds. A call without an index is open, which means that its
+/// outcome is unknown.
+/// </summary>
 internal sealed class Made
 {
     private readonly List<Operation> _calls = [];
@@ -149,13 +152,14 @@ internal sealed class Made
         return call;
     }
 
-    /// <summary>What a node has at the end.</summary>
+    /// <summary>Sets the jobs that a node has at the end of the run.</summary>
     public void Final(int node, params (int Job, JobState State, string Payload)[] jobs) => _final[node] =
         jobs.ToDictionary(job => Job(job.Job), job => Snapshot(job.State, 3, job.Payload));
 
     public void Forget(int node) => _final.Remove(node);
 
-    /// <param name="stamps">Of entries by their index, ms; null where the log is not known.</param>
+    /// <summary>Returns the run record for this history.</summary>
+    /// <param name="stamps">Returns the timestamp in milliseconds of the entry at an index. Null if the log is unknown.</param>
     public RunRecord Record(long? healedMs = null, long recoveryMs = 1_000_000, Func<long, long>? stamps = null) => new(new History(_calls))
     {
         Stamps = stamps is null ? null : (_, index) => stamps(index.Value),

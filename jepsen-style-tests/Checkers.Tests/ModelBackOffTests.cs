@@ -3,7 +3,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>The model's back-off, by the interface's page and docs/formats.md.</summary>
+/// <summary>Tests the reference model's backoff against the API documentation and docs/formats.md.</summary>
 public sealed class ModelBackOffTests
 {
     [Theory]
@@ -34,7 +34,7 @@ public sealed class ModelBackOffTests
         Assert.Equal((1_000, 1_200), (delays.Min(), delays.Max()));
         Assert.Equal((1_000, 1_200), (ModelBackOff.LeastMs(policy, 1), ModelBackOff.MostMs(policy, 1)));
         Assert.InRange(delays.Average(), 1_095, 1_105);
-        // What docs/formats.md gives as an example.
+        // This is the example in docs/formats.md.
         Assert.Equal(ExampleMs, ModelBackOff.DelayMs(ModelBackOff.BuiltIn, 1, 1));
     }
 

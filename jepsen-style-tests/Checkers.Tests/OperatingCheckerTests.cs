@@ -2,7 +2,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>What the checkers know of purges and redrives, where no log tells it.</summary>
+/// <summary>Tests how the checkers account for purges and redrives when no log is available.</summary>
 public sealed class OperatingCheckerTests
 {
     [Theory]

@@ -9,7 +9,9 @@ public sealed class QuorumCheckerTests
     private static readonly NodeId Two = new(2);
     private static readonly NodeId Three = new(3);
 
-    /// <summary>Node 3 comes in anew: a joint membership of three and two.</summary>
+    /// <summary>
+    /// Node 3 rejoins with a new incarnation, which gives a joint membership of three incoming and two outgoing voters.
+    /// </summary>
     private static readonly Halves Joint = new([(One, Life(1)), (Two, Life(2)), (Three, Life(9))], [(One, Life(1)), (Two, Life(2))]);
 
     private static readonly Halves Simple = new([(One, Life(1)), (Two, Life(2)), (Three, Life(3))], []);
@@ -51,7 +53,7 @@ public sealed class QuorumCheckerTests
         Assert.False(_checker.MayCommit(Shard, 3, One, ownDurable: 12, index: 12, Simple));
         Assert.True(_checker.MayCommit(Shard, 3, One, ownDurable: 11, index: 11, Simple));
         Assert.False(_checker.MayCommit(Shard, 3, One, ownDurable: 10, index: 11, Simple));
-        // Without its own disk, by the two others.
+        // The two followers form a majority without the leader's own disk.
         _checker.Acknowledges(Shard, 3, Three, Life(3), 11, durable: 11);
         Assert.True(_checker.MayCommit(Shard, 3, One, ownDurable: 10, index: 11, Simple));
     }
@@ -65,7 +67,7 @@ public sealed class QuorumCheckerTests
         Assert.True(_checker.MayCommit(Shard, 3, One, ownDurable: 12, index: 12, Joint));
     }
 
-    /// <summary>Its entry at 12 and the one that ends it at 13 are taken for committed in one step.</summary>
+    /// <summary>The joint membership at index 12 and the entry that ends it at 13 are committed in one step.</summary>
     [Fact]
     public void AlsoOfAJointMembershipThatComesAndGoesInOneStepBothHalvesAcknowledge()
     {
@@ -74,7 +76,7 @@ public sealed class QuorumCheckerTests
         _checker.Acknowledges(Shard, 3, Three, Life(9), 13, durable: 13);
         Fails(
             () => _checker.Commits(Shard, 3, One, ownDurable: 13, from: 11, to: 13, [(1, old), (12, Joint), (13, after)]),
-            "takes 13 for committed without a majority by the membership at 12");
+            "treats 13 as committed without a majority by the membership at 12");
         _checker.Acknowledges(Shard, 3, Two, Life(2), 12, durable: 12);
         _checker.Commits(Shard, 3, One, ownDurable: 13, from: 11, to: 13, [(1, old), (12, Joint), (13, after)]);
     }
@@ -85,11 +87,11 @@ public sealed class QuorumCheckerTests
         Halves old = new(Joint.Outgoing, []);
         _checker.Acknowledges(Shard, 3, Three, Life(9), 12, durable: 12);
         Fails(() => _checker.Commits(Shard, 3, One, 12, from: 11, to: 12, [(1, old)]), "without a majority by the membership at 1, (1:0000000000000001 2:0000000000000002)");
-        // Only the incoming half has it: that is enough once the membership is theirs alone.
+        // Only the incoming voters have the entry, which is sufficient once the membership consists of them alone.
         Fails(() => _checker.Commits(Shard, 3, One, 12, from: 11, to: 12, [(10, Joint)]), "by the membership at 10");
         _checker.Commits(Shard, 3, One, 12, from: 11, to: 12, [(10, Joint), (13, Joint with { Outgoing = [] })]);
         _checker.Commits(Shard, 3, One, 12, from: 11, to: 12, [(5, Joint), (10, Joint with { Outgoing = [] })]);
-        // What was replaced before the end counts nothing any more.
+        // A membership that was replaced before the last committed entry no longer counts.
         Halves alone = new([(One, Life(1))], []);
         Fails(() => _checker.Commits(Shard, 3, One, 14, from: 13, to: 14, [(12, alone), (13, Simple)]), "takes 14 for committed");
         _checker.Commits(Shard, 3, One, 14, from: 13, to: 14, [(12, Simple), (13, alone)]);
@@ -100,7 +102,7 @@ public sealed class QuorumCheckerTests
     {
         _checker.Acknowledges(Shard, 3, Two, Life(2), 11, durable: 12);
         _checker.Acknowledges(Shard, 3, Two, Life(2), 12, durable: null);
-        Fails(() => _checker.Acknowledges(Shard, 3, Two, Life(2), 13, durable: 12), "acknowledges shard 0 up to 13 in term 3, and has it durably up to 12");
+        Fails(() => _checker.Acknowledges(Shard, 3, Two, Life(2), 13, durable: 12), "acknowledges shard 0 up to 13 in term 3, but its log is durable only up to 12");
     }
 
     [Fact]

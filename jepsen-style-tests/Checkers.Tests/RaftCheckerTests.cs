@@ -28,7 +28,7 @@ public sealed class RaftCheckerTests
         _checker.Promises(Shard, life, One, 3, Two);
         _checker.Promises(Shard, life, One, 3, Two);
         Fails(() => _checker.Promises(Shard, life, One, 3, One), "voted for 2 and for 1");
-        // A wiped node is another.
+        // A wiped node is a different incarnation.
         _checker.Promises(Shard, new Incarnation(8), One, 3, One);
     }
 
@@ -64,7 +64,7 @@ public sealed class RaftCheckerTests
     {
         _checker.Committed(Shard, One, 5, 50);
         _checker.Committed(Shard, Two, 5, 50);
-        Fails(() => _checker.Committed(Shard, Two, 5, 51), "committed another entry 5");
+        Fails(() => _checker.Committed(Shard, Two, 5, 51), "committed a different entry 5");
     }
 
     [Fact]
@@ -75,8 +75,8 @@ public sealed class RaftCheckerTests
         _checker.Pages(Shard, One, 5, 50);
         Assert.False(_checker.Pages(Shard, One, 5, 50));
         Assert.True(_checker.Pages(Shard, Two, 5, 50));
-        Fails(() => _checker.Pages(Shard, Two, 5, 51), "node 2 has other pages at index 5");
-        Fails(() => _checker.Pages(Shard, NodeId.None, 5, 51), "the log replayed has other pages at index 5");
+        Fails(() => _checker.Pages(Shard, Two, 5, 51), "node 2 has different pages at index 5");
+        Fails(() => _checker.Pages(Shard, NodeId.None, 5, 51), "the replayed log has different pages at index 5");
     }
 
     private static void Fails(Action act, string says)

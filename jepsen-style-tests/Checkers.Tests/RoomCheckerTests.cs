@@ -10,7 +10,7 @@ public sealed class RoomCheckerTests
         RoomChecker.Requests(new NodeId(1), underWay: 8, room: 8);
         var violated = Assert.Throws<PropertyViolatedException>(() => RoomChecker.Requests(new NodeId(1), underWay: 9, room: 8));
         Assert.Equal("P11", violated.Property);
-        Assert.Contains("node 1 has 9 requests under way, and room for 8", violated.Message, StringComparison.Ordinal);
+        Assert.Contains("node 1 has 9 requests in flight, but its capacity is 8", violated.Message, StringComparison.Ordinal);
     }
 
     [Fact]

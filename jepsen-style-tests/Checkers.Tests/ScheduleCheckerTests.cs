@@ -2,7 +2,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>P12 for a schedule that is put at 100 ms with a period of a second. Entry N has the time N · 100 ms.</summary>
+/// <summary>
+/// Tests P12 for a schedule that is created at 100 ms with a period of one second. Entry N has the timestamp N · 100 ms.
+/// </summary>
 public sealed class ScheduleCheckerTests
 {
     private static readonly Operation Put = Call(OperationKind.PutSchedule, 1, everyMs: 1_000);

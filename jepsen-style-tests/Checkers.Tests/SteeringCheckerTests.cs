@@ -3,7 +3,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>What the checkers know of retries by hand and bulk changes, where no log tells it.</summary>
+/// <summary>Tests how the checkers account for manual retries and bulk changes when no log is available.</summary>
 public sealed class SteeringCheckerTests
 {
     [Fact]
@@ -22,7 +22,7 @@ public sealed class SteeringCheckerTests
             made.Enqueue(2, (50, 60), 8);
             Bulk(made, action, 70, index, queue);
             made.Final(1, (2, JobState.Cancelled, "p2"));
-            Judge(holds, "P1", "nobody asked for it", LossChecker.Check, made);
+            Judge(holds, "P1", "no client requested it", LossChecker.Check, made);
         }
     }
 

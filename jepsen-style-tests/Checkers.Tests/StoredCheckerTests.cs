@@ -17,7 +17,7 @@ public sealed class StoredCheckerTests
         _checker.Stores(Shard, life, 10);
         _checker.Starts(Shard, life, One, 12, mayVote: true);
         _checker.Starts(Shard, life, One, 11, mayVote: false);
-        // A wiped node is another, and other shards are others.
+        // A wiped node is a different incarnation, and each shard is tracked separately.
         _checker.Starts(Shard, new Incarnation(8), One, 0, mayVote: true);
         _checker.Starts(new ShardId(1), life, One, 0, mayVote: true);
         var violated = Assert.Throws<PropertyViolatedException>(() => _checker.Starts(Shard, life, One, 11, mayVote: true));

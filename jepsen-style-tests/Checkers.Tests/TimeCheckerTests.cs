@@ -18,7 +18,7 @@ public sealed class TimeCheckerTests
         Begins(Start + 20, last: Start - 500);
         Fails(() => Begins(Start - 1, last: Start - 500), "1 ms before what a majority's clocks show");
         Fails(() => Begins(Start + 21, last: Start - 500), "1 ms after what a majority's clocks show");
-        // The last leader was ahead: time waits for nobody, but it does not go back.
+        // The previous leader's clock was ahead. Cluster time may stall, but it must never go backward.
         Begins(Start + 9_000, last: Start + 9_000);
         Fails(() => Begins(Start + 8_999, last: Start + 9_000), "1 ms before the last stamp");
         Fails(() => Begins(Start + 9_001, last: Start + 9_000), "8981 ms after what a majority's clocks show");
@@ -47,7 +47,7 @@ public sealed class TimeCheckerTests
         Fails(() => Stamps(Start + 63_500, afterMs: 3_000, agreedMs: Start + 90_000), "more than corrections may add");
     }
 
-    /// <summary>The clocks that let it step may say something else when the next entry is stamped.</summary>
+    /// <summary>The clocks that allowed the step may have changed by the time the next entry is stamped.</summary>
     [Fact]
     public void AStepBetweenTwoEntriesIsJudgedWhenItHappens()
     {
@@ -58,7 +58,7 @@ public sealed class TimeCheckerTests
         Fails(() => Stamps(Start + 61_114, afterMs: 2_000), "1 ms more than corrections may add");
         Fails(() => Stamps(Start + 60_887, afterMs: 2_000), "1 ms less than corrections may leave");
         Stamps(Start + 61_000, afterMs: 2_000);
-        // Nobody agreed to this one.
+        // No majority agreed to this step.
         Shows(Start + 90_000, afterMs: 3_000, agreedMs: Start + 62_000);
         Fails(() => Stamps(Start + 91_000, afterMs: 4_000), "more than corrections may add");
     }
@@ -79,7 +79,7 @@ public sealed class TimeCheckerTests
         Fails(() => Look(9_000), "behind the median");
     }
 
-    /// <summary>Many small steps are no more than one large one.</summary>
+    /// <summary>Many small steps may not add up to more than one large step.</summary>
     [Fact]
     public void SmallStepsAddUp()
     {
@@ -104,7 +104,7 @@ public sealed class TimeCheckerTests
         Fails(() => Stamps(Start + 999, afterMs: 1_000), "time goes back");
     }
 
-    /// <summary>The first thing after a pause may be a membership, stamped before the pause is corrected.</summary>
+    /// <summary>The first entry after a pause may be a membership change that is stamped before the pause is corrected.</summary>
     [Fact]
     public void TheCorrectionOfAPauseMayComeAtOnce()
     {

@@ -14,7 +14,7 @@ public sealed class WatchTests
     [InlineData(10, 0, 0, false)] // due earlier
     [InlineData(30, 0, 0, true)] // due later
     [InlineData(10, 0, 1, true)] // not due while it waits for a dependency
-    [InlineData(500, 1, 0, false)] // failed, and was given a later time
+    [InlineData(500, 1, 0, false)] // failed, and was rescheduled for later
     public void AJobStartsOnlyIfNoJobOfItsGroupIsAhead(long otherRunAtMs, int otherAttempt, int otherDependencies, bool mayStart)
     {
         var other = new ModelJob { Queue = _queue, RunAt = otherRunAtMs, Attempt = otherAttempt, AwaitsDependencies = otherDependencies > 0 };

@@ -2,37 +2,39 @@ using System.Diagnostics;
 
 namespace RaftQueue.Harness;
 
-/// <summary>A cluster on this machine.</summary>
+/// <summary>A cluster of nodes on the local machine.</summary>
 internal sealed class Cluster : IDisposable
 {
     private const int Nodes = 3;
     private const int PeerPortsAbove = 1000;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    /// <summary>Three nodes on loopback.</summary>
-    /// <param name="program">The built command.</param>
-    /// <param name="directory">For data, settings and logs of all nodes.</param>
-    /// <param name="port">HTTP of the first node; the others follow, peers use those 1,000 above.</param>
-    /// <param name="settings">More settings of every node, JSON properties each ended by a comma.</param>
+    /// <summary>Creates a cluster of three nodes on the loopback interface.</summary>
+    /// <param name="program">The path of the built executable.</param>
+    /// <param name="directory">The directory for the data, settings and logs of all nodes.</param>
+    /// <param name="port">
+    /// The HTTP port of the first node. The other nodes use the following ports, and each peer port is 1,000 higher.
+    /// </param>
+    /// <param name="settings">Additional settings for every node, as JSON properties that each end with a comma.</param>
     public Cluster(string program, string directory, int port, string settings = "")
         : this(program, directory, [.. Enumerable.Range(port, Nodes).Select(http => new NodePlace("127.0.0.1", http, http + PeerPortsAbove))], settings)
     {
     }
 
-    /// <summary>A node at each of these places.</summary>
+    /// <summary>Creates a cluster with one node at each of the given addresses.</summary>
     public Cluster(string program, string directory, IReadOnlyList<NodePlace> places, string settings)
         : this([.. Enumerable.Range(1, places.Count).Select(id => new ProcessNode(program, directory, id, places, settings))]) =>
         Directory.CreateDirectory(directory);
 
-    /// <summary>Of nodes in the order of their ids.</summary>
+    /// <summary>Creates a cluster from nodes that are ordered by id.</summary>
     public Cluster(IReadOnlyList<ClusterNode> nodes) => All = nodes;
 
     public IReadOnlyList<ClusterNode> All { get; }
 
-    /// <summary>Those whose process is there.</summary>
+    /// <summary>The nodes whose process is running.</summary>
     public IReadOnlyList<ClusterNode> Running => [.. All.Where(node => node.IsRunning)];
 
-    /// <summary>Starts all nodes at once; gives the time until the last one is ready.</summary>
+    /// <summary>Starts all nodes concurrently and returns the time until the last one is ready.</summary>
     public TimeSpan Start()
     {
         long start = Stopwatch.GetTimestamp();
@@ -41,7 +43,7 @@ internal sealed class Cluster : IDisposable
         return Stopwatch.GetElapsedTime(start);
     }
 
-    /// <summary>Starts one node; gives the time until it is ready.</summary>
+    /// <summary>Starts one node and returns the time until it is ready.</summary>
     public static TimeSpan Start(ClusterNode node, TimeSpan? patience = null)
     {
         long start = Stopwatch.GetTimestamp();
@@ -50,7 +52,9 @@ internal sealed class Cluster : IDisposable
         return Stopwatch.GetElapsedTime(start);
     }
 
-    /// <summary>Waits until one node leads and all members have the whole log, so that trials do not disturb each other.</summary>
+    /// <summary>
+    /// Waits until there is a leader and all members have its complete log, so that one trial does not affect the next.
+    /// </summary>
     public ClusterNode WaitUntilEven(TimeSpan? patience = null)
     {
         TimeSpan most = patience ?? Patience;
@@ -61,11 +65,11 @@ internal sealed class Cluster : IDisposable
             Thread.Sleep(20);
         }
 
-        throw new IOException($"The nodes did not come to the same log within {most.TotalSeconds} s.");
+        throw new IOException($"The nodes' logs did not converge within {most.TotalSeconds} s.");
     }
 
-    /// <summary>Whom most nodes take for the leader; null when nobody says.</summary>
-    /// <param name="asked">Who is asked; null for all.</param>
+    /// <summary>Returns the node that most nodes report as the leader, or null if none reports a leader.</summary>
+    /// <param name="asked">The nodes to query; null for all nodes.</param>
     public ClusterNode? Leader(IEnumerable<ClusterNode>? asked = null)
     {
         int leader = (asked ?? All).Select(node => node.Cluster()?.Leader ?? 0).Where(id => id > 0).GroupBy(id => id).MaxBy(group => group.Count())?.Key ?? 0;

@@ -5,9 +5,9 @@ using RaftQueue.Bench;
 
 namespace RaftQueue.Harness;
 
-/// <summary>One node of a cluster, which can be started, signalled and asked.</summary>
-/// <param name="id">Its number, from 1.</param>
-/// <param name="address">Where it answers clients.</param>
+/// <summary>A cluster node that can be started, signalled and queried.</summary>
+/// <param name="id">The node id, starting at 1.</param>
+/// <param name="address">The address at which the node serves clients.</param>
 internal abstract class ClusterNode(int id, Uri address) : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
@@ -17,7 +17,7 @@ internal abstract class ClusterNode(int id, Uri address) : IDisposable
 
     public Uri Address => address;
 
-    /// <summary>Where the other nodes find it now; null for nowhere.</summary>
+    /// <summary>The address at which the other nodes currently reach this node, or null if it has none.</summary>
     public abstract NodePlace? Place { get; }
 
     public abstract string DataDirectory { get; }
@@ -32,12 +32,14 @@ internal abstract class ClusterNode(int id, Uri address) : IDisposable
 
     public abstract void Send(int signal);
 
-    /// <summary>Waits for the end of the process and gives its exit code.</summary>
+    /// <summary>Waits for the process to exit and returns its exit code.</summary>
     public abstract int WaitForEnd();
 
     public abstract void Dispose();
 
-    /// <summary>Polls until the node says that it is ready; false after <paramref name="patience"/>, or when it ended.</summary>
+    /// <summary>
+    /// Polls until the node reports that it is ready. Returns false if <paramref name="patience"/> elapses or the process exits.
+    /// </summary>
     public bool WaitUntilReady(TimeSpan patience)
     {
         long start = Stopwatch.GetTimestamp();
@@ -50,7 +52,7 @@ internal abstract class ClusterNode(int id, Uri address) : IDisposable
         return false;
     }
 
-    /// <summary>Null when the node does not answer.</summary>
+    /// <summary>Returns the node's view of the cluster, or null if the node does not respond.</summary>
     public ClusterView? Cluster()
     {
         if (!TryGet("/v1/cluster", out byte[] body)) return null;
@@ -64,7 +66,9 @@ internal abstract class ClusterNode(int id, Uri address) : IDisposable
         return new ClusterView(leader.ValueKind == JsonValueKind.Number ? leader.GetInt32() : 0, even);
     }
 
-    /// <summary>Its last entry, how far it has applied, and the state hash there, of shard 0; null when the node does not answer.</summary>
+    /// <summary>
+    /// Returns the last index, the applied index and the state hash of shard 0, or null if the node does not respond.
+    /// </summary>
     public (long Last, long Applied, string Hash)? State()
     {
         if (!TryGet("/v1/cluster", out byte[] body)) return null;
@@ -74,7 +78,7 @@ internal abstract class ClusterNode(int id, Uri address) : IDisposable
         return (shard.GetProperty("lastIndex").GetInt64(), hash.GetProperty("index").GetInt64(), hash.GetProperty("hash").GetString()!);
     }
 
-    /// <summary>How many jobs of a queue are in one of these states; null when the node does not tell.</summary>
+    /// <summary>Returns the number of jobs of a queue in the given states, or null if the request fails.</summary>
     public long? CountJobs(string queue, params string[] states)
     {
         if (!TryGet($"/v1/queues/{queue}", out byte[] body)) return null;

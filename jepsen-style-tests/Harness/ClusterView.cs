@@ -1,6 +1,6 @@
 namespace RaftQueue.Harness;
 
-/// <summary>What one node says about the cluster.</summary>
-/// <param name="Leader">The leader's id; 0 when the node knows none.</param>
-/// <param name="IsEven">This node leads and every member has all of its log.</param>
+/// <summary>One node's view of the cluster.</summary>
+/// <param name="Leader">The leader's id; 0 if the node knows no leader.</param>
+/// <param name="IsEven">Whether this node is the leader and every member has its complete log.</param>
 internal readonly record struct ClusterView(int Leader, bool IsEven);

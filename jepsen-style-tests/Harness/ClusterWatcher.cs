@@ -6,8 +6,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Harness;
 
 /// <summary>
-/// P10 from outside: asks every node again and again who leads which term and what its state hashes to, for <see cref="RaftChecker"/>. A
-/// thread of its own.
+/// Checks P10 from outside: polls every node for its role, term and state hash, and passes them to <see cref="RaftChecker"/>.
+/// Runs on its own thread.
 /// </summary>
 internal sealed class ClusterWatcher
 {
@@ -27,17 +27,18 @@ internal sealed class ClusterWatcher
         _thread.Start();
     }
 
-    /// <summary>How often two nodes told their state hash at one index.</summary>
+    /// <summary>The number of times that two nodes' state hashes were compared at the same index.</summary>
     public int Compared { get; private set; }
 
-    /// <summary>What was found; null when all is well.</summary>
+    /// <summary>The first violation found, or null if there is none.</summary>
     public string? Finding { get; private set; }
 
-    /// <summary>Of each node that ended by itself its last words.</summary>
+    /// <summary>The last log line of each node that exited unexpectedly.</summary>
     public List<string> Fallen { get; } = [];
 
     /// <summary>
-    /// Nobody ends nodes on purpose any more: one that ended by itself is started again, so that what clients were told is judged also then.
+    /// Restarts nodes that exit from now on, so that the history can still be checked. Call this once no more nodes are stopped
+    /// on purpose.
     /// </summary>
     public void StartFallen() => _startsFallen = true;
 
@@ -47,9 +48,8 @@ internal sealed class ClusterWatcher
         _thread.Join();
     }
 
-    /// <summary>
-    /// An answer of <c>GET /v1/cluster</c>; throws <see cref="PropertyViolatedException"/> for what must not be. Gives how many hashes it tells.
-    /// </summary>
+    /// <summary>Checks a response of <c>GET /v1/cluster</c> and returns the number of state hashes in it.</summary>
+    /// <exception cref="PropertyViolatedException">The response violates P10.</exception>
     public static int Judge(RaftChecker raft, ReadOnlyMemory<byte> body)
     {
         int hashes = 0;
@@ -73,7 +73,8 @@ internal sealed class ClusterWatcher
         while (!_stopping)
         {
             if (_startsFallen) StartWhoEnded();
-            // At where one of them was before: a node that is behind says nothing of it.
+            // Request the hash at an index that one of the nodes has already applied. A node that lags behind that index returns
+            // no hash.
             string path = string.Create(CultureInfo.InvariantCulture, $"/v1/cluster?hashAt={_index}");
             int told = 0;
             foreach (ClusterNode node in _nodes)
@@ -91,7 +92,7 @@ internal sealed class ClusterWatcher
     {
         foreach (ClusterNode node in _nodes.Where(node => !node.IsRunning))
         {
-            Fallen.Add($"node {node.Id} ended by itself: {File.ReadLines(node.LogFile).Last()}");
+            Fallen.Add($"node {node.Id} exited unexpectedly: {File.ReadLines(node.LogFile).Last()}");
             node.Start();
         }
     }

@@ -3,12 +3,14 @@ using RaftQueue.Checkers;
 namespace RaftQueue.Harness;
 
 /// <summary>
-/// How much of what each checker judges a history holds, once the log has settled its open calls. Of whatever there is none of, the checker
-/// could have found nothing.
+/// Counts the events in a history that each checker examines, after the log has resolved calls with an unknown outcome. If a
+/// count is zero, the checker could not have found anything.
 /// </summary>
 internal static class Evidence
 {
-    /// <summary>A node that refused new work so shortly before, and does so again as shortly after, has no room for it meanwhile.</summary>
+    /// <summary>
+    /// A node is considered full during a call if it rejected new work within this time both before and after the call.
+    /// </summary>
     private const long StillFullNs = 100_000_000;
 
     public static IReadOnlyList<(string What, int Count)> Of(History history)
@@ -26,11 +28,11 @@ internal static class Evidence
             ("P4 unique keys held again", created.Where(pair => pair.Asked.UniqueKey is not null).GroupBy(pair => (pair.Queue, pair.Asked.UniqueKey)).Count(key => key.Count() > 1)),
             ("P5 delayed jobs leased", created.Count(pair => pair.Asked.DelayMs > 0 && record.GrantsByJob[pair.Asked.Job!.Value with { Slot = 0 }].Any())),
             ("P6 reads compared with the log", reads.Sum(job => job.Count(read => read.Answer is not null))),
-            ("P6 listings over pages", calls.Count(call => call is { Kind: OperationKind.ListQueues, End: OperationEnd.Applied, FirstPage: > 0 })),
+            ("P6 listings with several pages", calls.Count(call => call is { Kind: OperationKind.ListQueues, End: OperationEnd.Applied, FirstPage: > 0 })),
             ("P8 jobs read in several versions", reads.Count(job => job.Select(read => read.Found!.Version).Distinct().Count() > 1)),
             ("P9 replays", calls.Count(call => call.Replayed)),
-            ("P10 open calls found in the log", calls.Count(call => call.FoundInLog)),
-            ("P11 calls that finished work where there was no room for new work", calls.Count(call => call is { IsFinishing: true, End: OperationEnd.Applied } && FoundFull(calls, call))),
+            ("P10 calls with an unknown outcome found in the log", calls.Count(call => call.FoundInLog)),
+            ("P11 calls that finished work while new work was rejected", calls.Count(call => call is { IsFinishing: true, End: OperationEnd.Applied } && FoundFull(calls, call))),
         ];
     }
 

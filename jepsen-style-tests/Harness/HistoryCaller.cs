@@ -8,14 +8,15 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Harness;
 
 /// <summary>
-/// Calls nodes over HTTP and notes every call in the history. A call is sent once: no connection is used for a second try. One thread at a time.
+/// Calls nodes over HTTP and records every call in the history. Each call is sent exactly once, without a retry on the
+/// connection. This type is not thread-safe.
 /// </summary>
 internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan patience) : IDisposable
 {
-    /// <summary>Whoever finds nobody comes again after a while.</summary>
+    /// <summary>The delay after a node could not be reached.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(40);
 
-    /// <summary>With the pauses half a minute.</summary>
+    /// <summary>With the pauses in between, these tries take half a minute.</summary>
     private const int MostTries = 750;
 
     private readonly Dictionary<int, HttpSocket> _sockets = [];
@@ -28,7 +29,7 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
         string retry = asked.Retry is not { } policy ? "" : string.Create(
             CultureInfo.InvariantCulture, $$""","retry":{"backoff":"{{Lower(policy.Backoff)}}","baseMs":{{policy.BaseMs}},"maxMs":{{policy.MaxMs}},"jitter":{{policy.JitterPpm / 1e6}}}""");
         string body = $"{{\"payload\":{asked.Payload}{unique}{delay}{retry}}}";
-        // The trace context goes into the job's headers, and is no part of the body that stands under a key.
+        // The trace context is stored in the job's headers but is not part of the body that an idempotency key covers.
         string trace = string.Create(CultureInfo.InvariantCulture, $"00-{client:x32}-{++_calls:x16}-01");
         return Call(node, "POST", $"/v1/queues/{queue}/jobs", body, history.Begin((id, ns) => new Operation
         {
@@ -48,7 +49,7 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
 
     public Operation Lease(ClusterNode node, string queue, int maxJobs, long leaseMs, long waitMs)
     {
-        // The log says for whom a grant was by the worker's name, which no other request has.
+        // The worker name is unique to this request, so it identifies the request's grants in the log.
         string worker = string.Create(CultureInfo.InvariantCulture, $"w{client}-{++_calls}");
         string body = string.Create(
             CultureInfo.InvariantCulture, $$"""{"queues":["{{queue}}"],"maxJobs":{{maxJobs}},"leaseMs":{{leaseMs}},"waitMs":{{waitMs}},"worker":"{{worker}}"}""");
@@ -68,7 +69,10 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
         }));
     }
 
-    /// <summary>Ack, nack, release, reschedule or extend; the delay is how long the job is left alone, or how long an extended lease is to be.</summary>
+    /// <summary>
+    /// Sends an ack, nack, release, reschedule or extend. <paramref name="delayMs"/> is the delay until the job is due again or,
+    /// for an extend, the new lease duration.
+    /// </summary>
     public Operation OnLease(ClusterNode node, OperationKind kind, Grant grant, long? delayMs)
     {
         string token = new LeaseToken(grant.Job, grant.Fence).ToString();
@@ -90,7 +94,7 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
             Job = grant.Job,
             Fence = grant.Fence,
             DelayMs = delayMs,
-            // An error is a string, the others are JSON.
+            // The error of a nack is a plain string; results and progress are JSON.
             Mark = kind == OperationKind.Nack ? mark?.Trim('"') : mark,
         }));
     }
@@ -104,7 +108,10 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
         return Call(node, "GET", path, "", history.Begin((id, ns) => OfJob(id, ns, OperationKind.Read, node, job, stale)));
     }
 
-    /// <summary>All queues by pages of so many, each page through the next node; ends early when one is not answered.</summary>
+    /// <summary>
+    /// Lists all queues in pages of <paramref name="limit"/>, requesting each page from the next node. Stops early if a request
+    /// fails.
+    /// </summary>
     public void ListQueues(IReadOnlyList<ClusterNode> nodes, int limit)
     {
         string? cursor = null;
@@ -136,7 +143,10 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
         while (cursor is not null);
     }
 
-    /// <summary>Every job as a node has it; what it does not know is left out. A node may be starting anew, because its state differed from the others'.</summary>
+    /// <summary>
+    /// Reads each job from a node's local state and omits jobs that the node does not have. Reads are retried because the node
+    /// may be restarting after its state diverged from the others'.
+    /// </summary>
     public Dictionary<JobId, JobSnapshot> ReadAll(ClusterNode node, IEnumerable<JobId> jobs)
     {
         var found = new Dictionary<JobId, JobSnapshot>();
@@ -149,7 +159,7 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
                 read = Read(node, job, stale: true);
             }
 
-            if (read.End != OperationEnd.Applied) throw new IOException($"Node {node.Id} does not tell of job {job}: {read.Refusal}");
+            if (read.End != OperationEnd.Applied) throw new IOException($"Could not read job {job} from node {node.Id}: {read.Refusal}");
             if (read.Found is { } its) found.Add(job with { Slot = 0 }, its);
         }
 
@@ -198,7 +208,7 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
         }
     }
 
-    /// <summary>What a call on a lease may say in words of its own.</summary>
+    /// <summary>Returns the name of the free-text field of a call on a lease, or null if it has none.</summary>
     private static string? TextName(OperationKind kind) => kind switch
     {
         OperationKind.Ack => "result",

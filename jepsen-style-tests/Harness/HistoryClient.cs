@@ -4,21 +4,22 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Harness;
 
-/// <summary>
-/// A client that does a bit of everything at any of the nodes until it is stopped: enqueues jobs that nobody else has, some under unique
-/// and idempotency keys, takes and finishes some, and looks. Or it only looks, at what others have just changed: whoever writes at a node that is
-/// cut off hangs in that, and does not see what it tells meanwhile. A thread of its own.
-/// </summary>
+/// <summary>A client that runs a mixed workload against random nodes on its own thread until it is stopped.</summary>
+/// <remarks>
+/// It enqueues jobs with distinct payloads, some with unique keys and idempotency keys, leases and finishes jobs, and reads. A
+/// read-only client instead reads jobs that others have just changed. This is needed because a client that writes to a
+/// partitioned node blocks, and so cannot observe what the node returns in the meantime.
+/// </remarks>
 internal sealed class HistoryClient
 {
     private const int MostTries = 5;
     private const int MostKnown = 200;
     private const int MostThinkMs = 20;
     private const int UniqueKeys = 6;
-    private const int PageOfQueues = 2; // less than there are
-    private const int ImpatientMs = 150; // gives up while its call goes on, and comes again
+    private const int PageOfQueues = 2; // fewer than the number of queues
+    private const int ImpatientMs = 150; // short enough to time out and retry while a call is still in progress
 
-    /// <summary>Short, so that jobs of leases that ran out come again, also to the drain.</summary>
+    /// <summary>A short backoff, so that jobs whose lease expired are soon delivered again, including during the drain.</summary>
     private static readonly RetryPolicy Retry = new(BackoffKind.Fixed, BaseMs: 200, MaxMs: 200, JitterPpm: 500_000);
 
     private readonly int _number;
@@ -32,11 +33,12 @@ internal sealed class HistoryClient
     private Exception? _failure;
     private int _made;
 
-    /// <param name="number">Different for each client; names its payloads and keys.</param>
-    /// <param name="nodes">Whom it asks.</param>
-    /// <param name="history">Where its calls are noted.</param>
-    /// <param name="seed">Of its choices.</param>
-    /// <param name="onlyReads">Whether it changes nothing.</param>
+    /// <summary>Starts a client.</summary>
+    /// <param name="number">A unique client number, which is used in its payloads and keys.</param>
+    /// <param name="nodes">The nodes that the client calls.</param>
+    /// <param name="history">The history in which calls are recorded.</param>
+    /// <param name="seed">The seed for the client's random choices.</param>
+    /// <param name="onlyReads">Whether the client is read-only.</param>
     public HistoryClient(int number, IReadOnlyList<ClusterNode> nodes, SharedHistory history, int seed, bool onlyReads = false)
     {
         (_number, _nodes, _history, _onlyReads) = (number, nodes, history, onlyReads);
@@ -45,13 +47,13 @@ internal sealed class HistoryClient
         _thread.Start();
     }
 
-    /// <summary>Longer than a node waits for a leader.</summary>
+    /// <summary>The request timeout, which is longer than a node waits for a leader.</summary>
     public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(4);
 
     /// <summary>The queues that clients use.</summary>
     public static IReadOnlyList<string> Queues { get; } = ["first", "second", "third"];
 
-    /// <summary>Ends it after the present step. Throws what went wrong in it.</summary>
+    /// <summary>Stops the client after its current step, and throws if its thread failed.</summary>
     public void Stop()
     {
         _stopping = true;
@@ -73,7 +75,7 @@ internal sealed class HistoryClient
         }
         catch (Exception exception)
         {
-            _failure = exception; // told by who stops it
+            _failure = exception; // rethrown by Stop
         }
     }
 
@@ -87,7 +89,9 @@ internal sealed class HistoryClient
         else caller.Cancel(Node(), Known());
     }
 
-    /// <summary>With a key it is sent again, to any node, until somebody says what became of it.</summary>
+    /// <summary>
+    /// Enqueues a job. A request with an idempotency key is retried on random nodes until its outcome is known.
+    /// </summary>
     private void Enqueue(HistoryCaller caller)
     {
         int number = ++_made;
@@ -117,7 +121,7 @@ internal sealed class HistoryClient
         }
     }
 
-    /// <summary>Takes some jobs and does with each what workers do: most often it is done, sometimes nobody hears of it again.</summary>
+    /// <summary>Leases some jobs and handles each as a worker would: most are acked, and some are abandoned.</summary>
     private void Work(HistoryCaller caller)
     {
         Operation lease = caller.Lease(
@@ -135,7 +139,7 @@ internal sealed class HistoryClient
         }
     }
 
-    /// <summary>A repeat of an ack is told the same: sent again until somebody says what became of it.</summary>
+    /// <summary>Retries an ack until its outcome is known. This is safe because a repeated ack gets the same response.</summary>
     private void Ack(HistoryCaller caller, Grant grant)
     {
         for (int tries = 0; tries < MostTries; tries++)

@@ -7,8 +7,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Harness;
 
 /// <summary>
-/// Clients do a bit of everything while somebody else makes faults; then everything drains, and the history, what each node has at the end,
-/// and the nodes' logs come before the simulator's judges.
+/// Runs clients with a mixed workload while the caller injects faults. Afterwards it drains the queues and passes the history,
+/// each node's final jobs and the nodes' logs to the simulator's checkers.
 /// </summary>
 internal sealed class HistoryRun : IDisposable
 {
@@ -24,13 +24,13 @@ internal sealed class HistoryRun : IDisposable
     private readonly ClusterWatcher _watcher;
     private readonly List<HistoryClient> _clients;
 
-    /// <summary>The clients begin.</summary>
-    /// <param name="cluster">Whose nodes are all there.</param>
-    /// <param name="verdict">What is not a property of the history is checked here.</param>
-    /// <param name="directory">Of the cluster.</param>
-    /// <param name="name">Begins every line that this run prints.</param>
-    /// <param name="seed">Of the clients' choices.</param>
-    /// <param name="nodesOf">For each client the nodes that it asks; besides, each node has one that only reads.</param>
+    /// <summary>Starts the clients.</summary>
+    /// <param name="cluster">A cluster whose nodes are all running.</param>
+    /// <param name="verdict">Receives the checks that are not properties of the history.</param>
+    /// <param name="directory">The cluster's directory.</param>
+    /// <param name="name">The prefix of every line that this run prints.</param>
+    /// <param name="seed">The seed for the clients' random choices.</param>
+    /// <param name="nodesOf">For each client, the nodes that it calls. In addition, each node gets a read-only client.</param>
     public HistoryRun(Cluster cluster, Verdict verdict, string directory, string name, int seed, IEnumerable<IReadOnlyList<ClusterNode>> nodesOf)
     {
         (_cluster, _verdict, _directory, _name, _seed) = (cluster, verdict, directory, name, seed);
@@ -40,11 +40,15 @@ internal sealed class HistoryRun : IDisposable
         foreach (ClusterNode node in cluster.All) _clients.Add(new HistoryClient(_clients.Count + 1, [node], Calls, random.Next(), onlyReads: true));
     }
 
-    /// <summary>Of all clients so far.</summary>
+    /// <summary>The calls of all clients so far.</summary>
     public SharedHistory Calls { get; } = new();
 
-    /// <summary>After the last fault: ends the clients, drains the queues, kills the nodes and judges.</summary>
-    /// <returns>The history, its open calls settled by the log, and what each property's checker says: null when it holds.</returns>
+    /// <summary>
+    /// Stops the clients, drains the queues, kills the nodes and checks the history. Call this after the last fault.
+    /// </summary>
+    /// <returns>
+    /// The history, with unknown outcomes resolved from the log, and each checker's finding, which is null if its property holds.
+    /// </returns>
     public (History History, IReadOnlyList<(string Property, string? Finding)> Findings) End()
     {
         long healedNs = Calls.NowNs();
@@ -59,19 +63,19 @@ internal sealed class HistoryRun : IDisposable
         (long last, ulong? hash) = WaitUntilSame();
         _watcher.Stop();
         foreach (string fallen in _watcher.Fallen) _verdict.Check($"{_name}: {fallen}", false);
-        _verdict.Check($"{_name}: two nodes told their state hash at one index", _watcher.Compared > 0);
+        _verdict.Check($"{_name}: two nodes reported their state hash at the same index", _watcher.Compared > 0);
         _cluster.KillAll();
         return Judge(finalJobs, healedNs, last, hash);
     }
 
-    /// <summary>Nobody calls the nodes any more, also when the run did not come to its end.</summary>
+    /// <summary>Stops all calls to the nodes, even if the run did not complete.</summary>
     public void Dispose()
     {
         _watcher.Stop();
         foreach (HistoryClient client in _clients) client.Stop();
     }
 
-    /// <summary>Takes and finishes everything, also what is leased or waits for its time.</summary>
+    /// <summary>Leases and acks all remaining jobs, including those that are currently leased or scheduled.</summary>
     private void Drain(HistoryCaller caller)
     {
         long start = Stopwatch.GetTimestamp();
@@ -88,7 +92,10 @@ internal sealed class HistoryRun : IDisposable
         }
     }
 
-    /// <summary>The last entry, and the state hash there of every node; null when they did not come to the same in time.</summary>
+    /// <summary>
+    /// Waits for the nodes to converge and returns the last index and their common state hash. The hash is null if they did not
+    /// converge in time.
+    /// </summary>
     private (long Last, ulong? Hash) WaitUntilSame()
     {
         _cluster.WaitUntilEven();
@@ -114,23 +121,24 @@ internal sealed class HistoryRun : IDisposable
         var logs = new Dictionary<int, IReadOnlyList<LogEntry>>();
         foreach (ClusterNode node in _cluster.All)
         {
-            if (LogFiles.Read(node.DataDirectory) is not { } log) continue; // a checkpoint took the place of its begin
-            _verdict.Check($"{_name}: the log of node {node.Id} holds every entry to {last}", log.Count >= last);
+            // the start of the log was replaced by a checkpoint
+            if (LogFiles.Read(node.DataDirectory) is not { } log) continue;
+            _verdict.Check($"{_name}: the log of node {node.Id} contains every entry up to {last}", log.Count >= last);
             logs.Add(node.Id, [.. log.TakeWhile(entry => entry.Index.Value <= last)]);
         }
 
-        if (logs.Count == 0) Console.WriteLine($"{_name}: no node has all of its log any more, so answers are judged without it");
+        if (logs.Count == 0) Console.WriteLine($"{_name}: no node has its complete log any more, so responses are checked without it");
         Tell(history.Operations, finalJobs, last);
         IReadOnlyList<(string Property, string? Finding)> findings =
         [
-            ("P10", hash is null ? "P10: the nodes did not come to the same state" : null),
+            ("P10", hash is null ? "P10: the nodes did not converge to the same state" : null),
             ("P10", _watcher.Finding),
             .. JudgedHistory.Judge(history, finalJobs, healedNs, logs, hash),
         ];
         if (findings.All(found => found.Finding is null)) return (history, findings);
         string kept = Path.Combine(Path.GetTempPath(), $"raftqueue-history-{_seed}.jsonl");
         File.Copy(file, kept, overwrite: true);
-        Console.WriteLine($"the history of the {_name}: {kept}");
+        Console.WriteLine($"the history of the {_name} was saved to {kept}");
         return (history, findings);
     }
 
@@ -138,7 +146,7 @@ internal sealed class HistoryRun : IDisposable
     {
         IEnumerable<string> kinds = calls.GroupBy(call => call.Kind).OrderBy(kind => kind.Key).Select(kind => $"{kind.Key} {kind.Count()}");
         Console.WriteLine(
-            $"{_name}: {calls.Count:N0} calls ({string.Join(", ", kinds)}), {calls.Count(call => call.Type == "info"):N0} of them without a definite answer, "
-            + $"{calls.Count(call => call.Type == "fail"):N0} refused, {calls.Count(call => call.Replayed):N0} replays, {entries:N0} entries, {finalJobs.Values.First().Count:N0} jobs on every node");
+            $"{_name}: {calls.Count:N0} calls ({string.Join(", ", kinds)}), {calls.Count(call => call.Type == "info"):N0} of them with an unknown outcome, "
+            + $"{calls.Count(call => call.Type == "fail"):N0} rejected, {calls.Count(call => call.Replayed):N0} replays, {entries:N0} entries, {finalJobs.Values.First().Count:N0} jobs on every node");
     }
 }

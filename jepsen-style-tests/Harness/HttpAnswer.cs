@@ -4,11 +4,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Harness;
 
-/// <summary>What came back for a request; nothing when the connection broke or nobody answered in time.</summary>
-/// <param name="Status">0 when nothing came.</param>
-/// <param name="Place">The shard and index of <c>RaftQueue-Index</c>; null without one, or with more than one.</param>
-/// <param name="Replayed">It is the first outcome of an idempotency key.</param>
-/// <param name="Body">Of the answer.</param>
+/// <summary>The response to an HTTP request. It is empty if the connection failed or the request timed out.</summary>
+/// <param name="Status">The status code, or 0 if there was no response.</param>
+/// <param name="Place">The shard and index from <c>RaftQueue-Index</c>; null unless there is exactly one.</param>
+/// <param name="Replayed">Whether the response replays the original outcome of an idempotency key.</param>
 internal sealed record HttpAnswer(int Status, (ShardId Shard, LogIndex Index)? Place, bool Replayed, ReadOnlyMemory<byte> Body)
 {
     private const string IndexHeader = "RaftQueue-Index";
@@ -17,7 +16,7 @@ internal sealed record HttpAnswer(int Status, (ShardId Shard, LogIndex Index)? P
 
     public static HttpAnswer None { get; } = new(0, null, false, default);
 
-    /// <summary>From an answer's status line and headers, and its body.</summary>
+    /// <summary>Parses a response from its status line, headers and body.</summary>
     public static HttpAnswer Read(int status, ReadOnlySpan<byte> head, ReadOnlySpan<byte> body)
     {
         (ShardId, LogIndex)? place = null;

@@ -6,10 +6,11 @@ using RaftQueue.Jobs.Views;
 
 namespace RaftQueue.Harness;
 
-/// <summary>
-/// What answers over HTTP say, noted in the history's calls. Without an answer, or with one that leaves it open (500, 504, one without a
-/// code), a call stays open; what was refused with a code and no place in the log had no effect.
-/// </summary>
+/// <summary>Records HTTP responses in the history's calls.</summary>
+/// <remarks>
+/// The outcome stays unknown if there is no response or it is indefinite (500, 504, or no error code). A rejection with an error
+/// code and without a log index had no effect.
+/// </remarks>
 internal static class HttpHistory
 {
     private const int Unavailable = 503;
@@ -26,7 +27,7 @@ internal static class HttpHistory
         }
     }
 
-    /// <summary>The cursor of a list's next page; null after the last one.</summary>
+    /// <summary>Returns the cursor for the next page of a list, or null after the last page.</summary>
     public static string? Next(HttpAnswer answer)
     {
         using JsonDocument? document = Parse(answer.Body);
@@ -35,7 +36,7 @@ internal static class HttpHistory
 
     private static void NoteDone(Operation call, HttpAnswer answer, JsonElement root)
     {
-        // Told when a node stops, or to nobody: the log does not say so.
+        // An empty response without an index, as sent by a node that is stopping, cannot be checked against the log.
         bool nothing = call.Kind == OperationKind.Lease && root.GetProperty("jobs").GetArrayLength() == 0;
         if (nothing && answer.Place is null) return;
         call.End = OperationEnd.Applied;
@@ -67,7 +68,10 @@ internal static class HttpHistory
         }
     }
 
-    /// <summary>Decided by the log when it has a place there, else certainly never applied; open without a code.</summary>
+    /// <summary>
+    /// Records a rejection. It was decided by the log if it has an index, and otherwise was definitely not applied. Without an
+    /// error code, the outcome stays unknown.
+    /// </summary>
     private static void NoteRefusal(Operation call, HttpAnswer answer, JsonElement root)
     {
         if (root.ValueKind != JsonValueKind.Object || !root.TryGetProperty("code", out JsonElement named)) return;
@@ -93,7 +97,9 @@ internal static class HttpHistory
         call.Answer = Answer(call, $"0 {call.Code} {holder}");
     }
 
-    /// <summary>As the simulator names refusals: <c>no_leader</c> is <c>NoLeader</c>.</summary>
+    /// <summary>
+    /// Converts an error code to the simulator's name for the rejection: <c>no_leader</c> becomes <c>NoLeader</c>.
+    /// </summary>
     private static string Word(string code) =>
         string.Concat(code.Split('_', StringSplitOptions.RemoveEmptyEntries).Select(part => char.ToUpperInvariant(part[0]) + part[1..]));
 
@@ -107,7 +113,7 @@ internal static class HttpHistory
         if (job.TryGetProperty("replaced", out JsonElement replaced)) asked.Replaced = replaced.GetBoolean();
     }
 
-    /// <summary>The answer does not repeat the payload, nor of which kind it is: clients send JSON.</summary>
+    /// <summary>The response contains neither the payload nor its kind, but these clients always send JSON.</summary>
     private static string EnqueuedRow(AskedJob asked, JsonElement job)
     {
         JobShot shot = HttpJob.Shot(job) with { PayloadKind = PayloadKind.Json };
@@ -156,7 +162,7 @@ internal static class HttpHistory
         }
         catch (JsonException)
         {
-            return null; // a proxy's page: it leaves the call open
+            return null; // for example a proxy's error page, which leaves the outcome unknown
         }
     }
 }

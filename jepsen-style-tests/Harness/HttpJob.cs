@@ -7,12 +7,14 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Harness;
 
-/// <summary>A job as the interface writes it, with the types and in the words of the model. A payload of <c>null</c> counts as none.</summary>
+/// <summary>
+/// Converts a job in the API's JSON format to the reference model's types. A payload of <c>null</c> counts as no payload.
+/// </summary>
 internal static class HttpJob
 {
-    /// <summary>All that an answer says of a job, for comparison with <see cref="ModelJob.Shot"/>.</summary>
-    /// <param name="job">The job; without payload, tags and headers in the answer to an enqueue.</param>
-    /// <param name="worker">To whom it is leased, where the answer goes to that worker and does not name it.</param>
+    /// <summary>Returns all fields of a job in a response, for comparison with <see cref="ModelJob.Shot"/>.</summary>
+    /// <param name="job">The job. In the response to an enqueue, it has no payload, tags or headers.</param>
+    /// <param name="worker">The worker that holds the lease, for a lease response, which omits the worker's name.</param>
     public static JobShot Shot(JsonElement job, string? worker = null)
     {
         (PayloadKind kind, string? payload) = Payload(job);
@@ -66,7 +68,7 @@ internal static class HttpJob
         TimeIfAny(job, "finishedAt"),
         [.. job.GetProperty("attempts").EnumerateArray().Select(attempt => new SeenAttempt(Text(attempt, "worker") ?? "", Outcome(attempt)))]);
 
-    /// <summary>Of a lease request's answer.</summary>
+    /// <summary>Reads a grant from a lease response.</summary>
     public static Grant Grant(JsonElement job, long leaseMs)
     {
         JsonElement lease = job.GetProperty("lease");
@@ -85,9 +87,9 @@ internal static class HttpJob
     public static JobId Id(JsonElement of, string name = "id") =>
         JobId.TryParse(Encoding.ASCII.GetBytes(of.GetProperty(name).GetString()!), out JobId id)
             ? id
-            : throw new FormatException($"no job: {of.GetProperty(name)}");
+            : throw new FormatException($"invalid job id: {of.GetProperty(name)}");
 
-    /// <summary>Unix ms.</summary>
+    /// <summary>Reads a timestamp as Unix ms.</summary>
     public static long Time(JsonElement of, string name) =>
         DateTimeOffset.Parse(of.GetProperty(name).GetString()!, CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();
 

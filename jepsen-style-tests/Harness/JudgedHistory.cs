@@ -5,18 +5,17 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Harness;
 
-/// <summary>A history of real processes before the judges of the simulator.</summary>
+/// <summary>Runs the simulator's checkers on a history recorded from real processes.</summary>
 internal static class JudgedHistory
 {
-    /// <summary>Within so long after the last fault something is acknowledged.</summary>
+    /// <summary>The time after the last fault within which a call must be acknowledged.</summary>
     private const long RecoveryNs = 20_000_000_000;
 
-    /// <summary>What each property's checker says: null when it holds.</summary>
-    /// <param name="history">All calls.</param>
-    /// <param name="finalJobs">By node: every job that any call named, after the drain.</param>
-    /// <param name="healedNs">When the last fault had ended.</param>
-    /// <param name="logs">By node: its log up to the last entry that is committed; none when only the history is known.</param>
-    /// <param name="stateHash">Of every node behind that entry; null where nobody asked.</param>
+    /// <summary>Returns each checker's finding, which is null if its property holds.</summary>
+    /// <param name="finalJobs">For each node, every job that any call named, as read after the drain.</param>
+    /// <param name="healedNs">The time at which the last fault ended.</param>
+    /// <param name="logs">Each node's log up to the last committed entry; empty if only the history is known.</param>
+    /// <param name="stateHash">The state hash of all nodes after that entry; null if it was not collected.</param>
     public static IReadOnlyList<(string Property, string? Finding)> Judge(
         History history,
         IReadOnlyDictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> finalJobs,
@@ -32,19 +31,19 @@ internal static class JudgedHistory
             found.Add(("P10", Try(() => CheckLogs(logs))));
             string? lost = Try(() => CheckAnswers(history, log.Count));
             found.Add(("P1", lost));
-            // Behind the end of the log there is nothing to compare answers with.
+            // Responses beyond the end of the log cannot be compared with the model.
             if (lost is null) found.Add(("P10", Try(() => truth = Truth.Replay(history, [[.. log.Select(entry => entry.Bytes)]]))));
             if (truth is not null && stateHash is { } hash) found.Add(("P10", Try(() => CheckState(truth, hash))));
         }
 
         var record = new RunRecord(history) { FinalJobs = finalJobs, HealedNs = healedNs, RecoveryNs = RecoveryNs, Truth = truth };
         found.AddRange(Verdicts.Of(record));
-        // Until the last fault has ended any node may have died before it gave a lease back.
+        // Before the last fault ended, any node may have died before it could revoke a lease.
         if (truth is not null) found.Add(("P2", Try(() => DefiniteChecker.Check(record, grant => healedNs is null || MayRunOut(grant.Call!, healedNs.Value)))));
         return found;
     }
 
-    /// <summary>Every job that a call or an answer named.</summary>
+    /// <summary>Returns every job named in a request or a response.</summary>
     public static IReadOnlySet<JobId> JobsOf(IEnumerable<Operation> calls)
     {
         var ids = new HashSet<JobId>();
@@ -62,14 +61,14 @@ internal static class JudgedHistory
         return ids;
     }
 
-    /// <summary>What was answered stands in the log.</summary>
+    /// <summary>Checks that no response refers to an index beyond the end of the log.</summary>
     private static void CheckAnswers(History history, long last)
     {
         foreach (Operation call in history.Operations)
             Require.That(call.Index.Value <= last, $"P1: the log ends at {last}: {call}");
     }
 
-    /// <summary>All logs are the same.</summary>
+    /// <summary>Checks that all nodes have identical logs.</summary>
     private static void CheckLogs(IReadOnlyDictionary<int, IReadOnlyList<LogEntry>> logs)
     {
         var raft = new RaftChecker();
@@ -80,9 +79,9 @@ internal static class JudgedHistory
         }
     }
 
-    /// <summary>The nodes have the state that their log makes.</summary>
+    /// <summary>Checks that the nodes' state equals the state produced by replaying their log.</summary>
     private static void CheckState(Truth truth, ulong hash) => Require.That(
-        truth.Shards[0].StateHash == hash, $"P10: the nodes' state hashes to {hash:x16} and the log replayed to {truth.Shards[0].StateHash:x16}");
+        truth.Shards[0].StateHash == hash, $"P10: the nodes' state hashes to {hash:x16}, but the replayed log hashes to {truth.Shards[0].StateHash:x16}");
 
     private static string? Try(Action check)
     {
@@ -98,7 +97,8 @@ internal static class JudgedHistory
     }
 
     /// <summary>
-    /// Of a client that left before it had the answer: a node gives the lease back only when no byte of the answer was on its way.
+    /// Returns whether a lease that its client never received may expire instead of being revoked. A node revokes the lease of a
+    /// disconnected client only if it has not sent any part of the response.
     /// </summary>
     private static bool MayRunOut(Operation call, long healedNs) => call.InvokedNs < healedNs || call.End == OperationEnd.Info;
 }

@@ -4,12 +4,12 @@ using RaftQueue.Storage;
 
 namespace RaftQueue.Harness;
 
-/// <summary>The log of a node that does not run any more, read as its next start would.</summary>
+/// <summary>Reads the log of a stopped node in the same way as the node would on its next start.</summary>
 internal static class LogFiles
 {
     private const long Batch = 16 * 1024 * 1024;
 
-    /// <summary>All entries of shard 0 from the first on; null when the log does not begin there any more.</summary>
+    /// <summary>Returns all entries of shard 0, or null if the log no longer starts at index 1.</summary>
     public static List<LogEntry>? Read(string dataDirectory)
     {
         using var wal = WriteAheadLog.Open(SystemDisk.Create(), new NoClock(), dataDirectory, new WalOptions());
@@ -24,7 +24,7 @@ internal static class LogFiles
         return entries;
     }
 
-    /// <summary>Reading needs no time.</summary>
+    /// <summary>A constant clock, because reading the log does not depend on time.</summary>
     private sealed class NoClock : IClock
     {
         public long MonotonicMicroseconds => 0;

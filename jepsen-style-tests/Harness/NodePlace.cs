@@ -1,10 +1,12 @@
 namespace RaftQueue.Harness;
 
-/// <summary>Where a node listens.</summary>
-/// <param name="Host">Its address, for clients and peers.</param>
-/// <param name="HttpPort">For clients.</param>
-/// <param name="PeerPort">For the other nodes.</param>
-/// <param name="NetworkNamespace">In which its process runs, as a file that <c>nsenter --net</c> takes; null for this program's own.</param>
+/// <summary>The addresses on which a node listens.</summary>
+/// <param name="Host">The host address for both clients and peers.</param>
+/// <param name="HttpPort">The port for clients.</param>
+/// <param name="PeerPort">The port for other nodes.</param>
+/// <param name="NetworkNamespace">
+/// The network namespace of the node's process, as a file for <c>nsenter --net</c>; null for the current namespace.
+/// </param>
 internal sealed record NodePlace(string Host, int HttpPort, int PeerPort, string? NetworkNamespace = null)
 {
     public string Http => $"http://{Host}:{HttpPort}";

@@ -4,13 +4,13 @@ using System.Text;
 namespace RaftQueue.Harness;
 
 /// <summary>
-/// One node as a process of its own. It sees the end of its standard input when this program ends, however that happens, and stops.
+/// A node that runs as a separate process. It stops when its standard input closes, which happens however this program exits.
 /// </summary>
-/// <param name="program">The built command.</param>
-/// <param name="directory">For data, settings and logs of all nodes.</param>
-/// <param name="id">Its number, from 1.</param>
-/// <param name="places">Of all nodes, in the order of their ids.</param>
-/// <param name="settings">More settings, JSON properties each ended by a comma.</param>
+/// <param name="program">The path of the built executable.</param>
+/// <param name="directory">The directory for the data, settings and logs of all nodes.</param>
+/// <param name="id">The node id, starting at 1.</param>
+/// <param name="places">The addresses of all nodes, ordered by id.</param>
+/// <param name="settings">Additional settings, as JSON properties that each end with a comma.</param>
 internal class ProcessNode(string program, string directory, int id, IReadOnlyList<NodePlace> places, string settings)
     : ClusterNode(id, new Uri(places[id - 1].Http))
 {
@@ -28,7 +28,7 @@ internal class ProcessNode(string program, string directory, int id, IReadOnlyLi
 
     public override void Start()
     {
-        // The shell only opens the log; exec makes the node the process that is signalled.
+        // The shell only opens the log file. Because of exec, signals go directly to the node.
         var start = new ProcessStartInfo("/bin/sh") { RedirectStandardInput = true, UseShellExecute = false };
         string inside = Place.NetworkNamespace is { } file ? $"nsenter --net={file} " : "";
         string command = $"exec {inside}\"$@\" >>\"$0\" 2>&1";
@@ -41,7 +41,7 @@ internal class ProcessNode(string program, string directory, int id, IReadOnlyLi
 
     public override int WaitForEnd()
     {
-        if (!_process!.WaitForExit(TimeSpan.FromSeconds(30))) throw new IOException($"Node {Id} did not end within 30 s.");
+        if (!_process!.WaitForExit(TimeSpan.FromSeconds(30))) throw new IOException($"Node {Id} did not exit within 30 s.");
         return _process.ExitCode;
     }
 
@@ -53,7 +53,7 @@ internal class ProcessNode(string program, string directory, int id, IReadOnlyLi
         _process.Dispose();
     }
 
-    /// <summary>The program and its arguments.</summary>
+    /// <summary>Returns the executable and its arguments.</summary>
     protected virtual IReadOnlyList<string> Command()
     {
         string config = Path.Combine(directory, $"node{Id}.json");

@@ -4,7 +4,9 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Harness;
 
-/// <summary>The calls of all clients in one order, with times of one monotonic clock, no two alike. Safe from any thread.</summary>
+/// <summary>
+/// The calls of all clients in a single order, with distinct timestamps from one monotonic clock. This type is thread-safe.
+/// </summary>
 internal sealed class SharedHistory
 {
     private readonly Lock _gate = new();
@@ -13,7 +15,7 @@ internal sealed class SharedHistory
 
     private JobId? _changed;
 
-    /// <summary>The job of the last answer to a call that changes one; null before the first.</summary>
+    /// <summary>The job affected by the most recently applied write, or null if there has been none.</summary>
     public JobId? Changed
     {
         get
@@ -22,7 +24,9 @@ internal sealed class SharedHistory
         }
     }
 
-    /// <summary>A call that is about to be made; <paramref name="make"/> gets its number and time.</summary>
+    /// <summary>
+    /// Records a call that is about to be sent. <paramref name="make"/> receives the call's id and invocation time.
+    /// </summary>
     public Operation Begin(Func<int, long, Operation> make)
     {
         lock (_gate)
@@ -33,7 +37,7 @@ internal sealed class SharedHistory
         }
     }
 
-    /// <summary>The call has been answered, or its client has given up; what became of it is noted.</summary>
+    /// <summary>Records that a call has returned or timed out. Its outcome must already be set.</summary>
     public void Ended(Operation call)
     {
         lock (_gate)
@@ -49,7 +53,7 @@ internal sealed class SharedHistory
         lock (_gate) return _history.NextNs();
     }
 
-    /// <summary>All calls so far.</summary>
+    /// <summary>Returns a snapshot of all calls so far.</summary>
     public IReadOnlyList<Operation> Calls()
     {
         lock (_gate) return [.. _history.Operations];

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace RaftQueue.Harness;
 
-/// <summary>Signals to processes that this program started.</summary>
+/// <summary>Sends signals to processes that this program started.</summary>
 internal static partial class Signals
 {
     public const int Kill = 9;

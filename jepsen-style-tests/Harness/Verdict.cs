@@ -1,13 +1,13 @@
 namespace RaftQueue.Harness;
 
-/// <summary>Counts what holds and says what does not.</summary>
+/// <summary>Counts the checks that pass and prints those that fail.</summary>
 internal sealed class Verdict
 {
     public int Passed { get; private set; }
 
     public int Failed => Failures.Count;
 
-    /// <summary>What does not hold.</summary>
+    /// <summary>The descriptions of the failed checks.</summary>
     public List<string> Failures { get; } = [];
 
     public void Check(string meaning, bool holds)

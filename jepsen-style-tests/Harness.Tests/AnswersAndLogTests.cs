@@ -4,7 +4,9 @@ using static RaftQueue.Harness.Tests.Told;
 
 namespace RaftQueue.Harness.Tests;
 
-/// <summary>What nodes answer over HTTP is compared with the model at the answer's place in the log, value by value.</summary>
+/// <summary>
+/// Tests that HTTP responses are compared, field by field, with the reference model at the log index of the response.
+/// </summary>
 public sealed class AnswersAndLogTests
 {
     private const string Mark = "00-00000000000000000000000000000001-0000000000000001-01";
@@ -94,8 +96,8 @@ public sealed class AnswersAndLogTests
     }
 
     /// <summary>
-    /// Whether its answer was on its way when the caller left, so that the node could not take the lease back, only the node knows; that it is
-    /// given back otherwise is judged by the simulator.
+    /// Only the node knows whether the response was already in flight when the caller disconnected, in which case the node could
+    /// not revoke the lease. The simulator checks that the lease is revoked in all other cases.
     /// </summary>
     [Fact]
     public void ALeaseWhoseCallerLeftMayRunOut()

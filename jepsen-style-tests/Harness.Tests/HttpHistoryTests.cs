@@ -4,7 +4,7 @@ using static RaftQueue.Harness.Tests.Told;
 
 namespace RaftQueue.Harness.Tests;
 
-/// <summary>Answers over HTTP say in the history what they say to a client, and no more.</summary>
+/// <summary>Tests that the history records exactly what an HTTP response reveals to a client.</summary>
 public sealed class HttpHistoryTests
 {
     private readonly Told _told = new();

@@ -7,7 +7,9 @@ using static RaftQueue.Harness.Tests.Told;
 
 namespace RaftQueue.Harness.Tests;
 
-/// <summary>The simulator's judges see in a history of real processes what they would see in a simulated one.</summary>
+/// <summary>
+/// Tests that the simulator's checkers find the same violations in a history of real processes as in a simulated history.
+/// </summary>
 public sealed class JudgedHistoryTests
 {
     [Fact]
@@ -116,7 +118,7 @@ public sealed class JudgedHistoryTests
         Dictionary<int, IReadOnlyList<LogEntry>> logs = new() { [1] = entries, [2] = entries };
         IReadOnlyList<(string Property, string? Finding)> judged = JudgedHistory.Judge(
             new History(told.Calls), new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(), null, logs);
-        Assert.Contains(judged, one => one.Property == "P10" && one.Finding?.Contains("does not stand in the log", StringComparison.Ordinal) == true);
+        Assert.Contains(judged, one => one.Property == "P10" && one.Finding?.Contains("is missing from the log", StringComparison.Ordinal) == true);
     }
 
     [Fact]
@@ -133,7 +135,7 @@ public sealed class JudgedHistoryTests
     public void LogsOfNodesAreTheSame()
     {
         Assert.Null(JudgedLogs([Start(1, 1), Start(2, 2)], [Start(1, 1), Start(2, 2)]));
-        Assert.Contains("another entry 2", JudgedLogs([Start(1, 1), Start(2, 2)], [Start(1, 1), Start(3, 2)]), StringComparison.Ordinal);
+        Assert.Contains("a different entry 2", JudgedLogs([Start(1, 1), Start(2, 2)], [Start(1, 1), Start(3, 2)]), StringComparison.Ordinal);
         Assert.Contains("others 2", JudgedLogs([Start(1, 1), Start(2, 2)], [Start(1, 1)]), StringComparison.Ordinal);
     }
 

@@ -2,7 +2,9 @@ using RaftQueue.Partition;
 
 namespace RaftQueue.Harness.Tests;
 
-/// <summary>The faults of jepsen-style-tests/faults/partition: drawn, written, read, and made few.</summary>
+/// <summary>
+/// Tests generating, formatting, parsing and shrinking the fault schedules of jepsen-style-tests/faults/partition.
+/// </summary>
 public sealed class ScheduleTests
 {
     private static readonly FaultKind[] Kinds = Enum.GetValues<FaultKind>();
@@ -46,7 +48,7 @@ public sealed class ScheduleTests
     public void WhatThreeNodesCannotDoIsRefused(string schedule) =>
         Assert.Throws<FormatException>(() => Options.Parse(["--schedule", schedule]));
 
-    /// <summary>Two of many faults together break something: they are left, after few runs.</summary>
+    /// <summary>If a failure needs two of many faults, shrinking leaves exactly those two after a few runs.</summary>
     [Fact]
     public void OnlyWhatTheFailureNeedsIsLeft()
     {
@@ -71,7 +73,9 @@ public sealed class ScheduleTests
         Assert.InRange(runs, 1, 6);
     }
 
-    /// <summary>A run that passes by chance, or because there is no time for it, takes nothing away from what was seen to fail.</summary>
+    /// <summary>
+    /// A run that passes by chance, or is skipped for lack of time, must not replace the last schedule that was seen to fail.
+    /// </summary>
     [Fact]
     public void WhatWasSeenToFailIsKept()
     {

@@ -5,7 +5,9 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Harness.Tests;
 
-/// <summary>A history of calls whose answers are written by hand, as nodes send them. Every call takes one ms, one after the other.</summary>
+/// <summary>
+/// Builds a history from hand-written responses in the format that nodes send. The calls are sequential and take 1 ms each.
+/// </summary>
 internal sealed class Told
 {
     private readonly List<Operation> _calls = [];
@@ -78,13 +80,13 @@ internal sealed class Told
         Job = Job(number),
     });
 
-    /// <summary>What a node has at the end.</summary>
+    /// <summary>Sets the jobs that a node has at the end of the run.</summary>
     public void Final(int node, params (int Number, string State)[] jobs) => _final[node] = jobs.ToDictionary(
         job => Job(job.Number) with { Slot = 0 },
         job => HttpJob.Snapshot(Encoding.UTF8.GetBytes(Text(Job(job.Number), job.State, job.Number, 3))));
 
-    /// <summary>The properties that do not hold, as read back from the history's file.</summary>
-    /// <param name="logs">By node; none when only the history is known.</param>
+    /// <summary>Writes the history to its file format, reads it back, and returns the properties that it violates.</summary>
+    /// <param name="logs">The log of each node; null if only the history is known.</param>
     public IReadOnlyList<string> Broken(IReadOnlyDictionary<int, IReadOnlyList<LogEntry>>? logs = null)
     {
         var file = new StringWriter();
@@ -96,7 +98,7 @@ internal sealed class Told
 
     private Operation Add(HttpAnswer answer, Func<int, long, Operation> make)
     {
-        long ns = 1 + (_calls.Count * 2_000_000L); // 0 is not written
+        long ns = 1 + (_calls.Count * 2_000_000L); // a time of 0 would be omitted from the file
         Operation call = make(_calls.Count + 1, ns);
         HttpHistory.Note(call, answer);
         call.ReturnedNs = ns + 1_000_000;

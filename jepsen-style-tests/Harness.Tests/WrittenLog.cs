@@ -8,15 +8,18 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Harness.Tests;
 
-/// <summary>A log of one shard, one command an entry behind the first; the entry at index n is stamped n seconds.</summary>
+/// <summary>
+/// Builds the log of one shard, with one command in each entry after the first. The entry at index n has a timestamp of n
+/// seconds.
+/// </summary>
 internal sealed class WrittenLog
 {
     private readonly List<LogEntry> _entries = [LogEntry.TermStart(default, new Term(1), new LogIndex(1), 1_000)];
 
-    /// <summary>The same on two nodes.</summary>
+    /// <summary>The same log on two nodes.</summary>
     public IReadOnlyDictionary<int, IReadOnlyList<LogEntry>> Nodes => new Dictionary<int, IReadOnlyList<LogEntry>> { [1] = _entries, [2] = _entries };
 
-    /// <summary>An enqueue of one job to queue q; gives its index.</summary>
+    /// <summary>Appends an enqueue of one job to queue q and returns its index.</summary>
     public int Enqueue(string payload, string mark)
     {
         using var body = new PooledBuffer();
@@ -26,7 +29,7 @@ internal sealed class WrittenLog
         return Add(CommandType.Enqueue, body.WrittenSpan);
     }
 
-    /// <summary>A lease request for one job of queue q, for 10 s; gives its index.</summary>
+    /// <summary>Appends a request to lease one job from queue q for 10 s and returns its index.</summary>
     public int Lease(string worker)
     {
         using var body = new PooledBuffer();

@@ -4,14 +4,14 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Many jobs of a queue of their own that are due, die and are forgotten at one time each: more than one entry of the log may carry out.
-/// Clients of their own call at just those times.
+/// A burst of jobs in a dedicated queue that all become due, expire and are removed at the same times, which is more work than
+/// one log entry may process. Dedicated clients make calls at exactly those times.
 /// </summary>
-/// <param name="AtMs">When they are enqueued, from the start.</param>
-/// <param name="Jobs">In a batch.</param>
-/// <param name="DueMs">When they are due, from then on.</param>
-/// <param name="LifeMs">How long after that they die, and leases and keys end.</param>
-/// <param name="KeepMs">How long after that they are forgotten.</param>
+/// <param name="AtMs">The time at which the jobs are enqueued, relative to the start of the run.</param>
+/// <param name="Jobs">The number of jobs per batch.</param>
+/// <param name="DueMs">The time from the enqueue until the jobs are due.</param>
+/// <param name="LifeMs">The time from then until the jobs expire and their leases and keys end.</param>
+/// <param name="KeepMs">The time from then until the jobs are removed.</param>
 internal sealed record Burst(long AtMs, int Jobs, long DueMs, long LifeMs, long KeepMs)
 {
     public const string Queue = "burst";
@@ -21,7 +21,9 @@ internal sealed record Burst(long AtMs, int Jobs, long DueMs, long LifeMs, long 
     private const long WaitLeadMs = 100;
     private const int StepsAtATime = 3;
 
-    /// <summary>Between the clients' calls: entries follow each other faster than a call is answered.</summary>
+    /// <summary>
+    /// The offset between the clients' calls, chosen so that entries follow each other faster than a call completes.
+    /// </summary>
     private const long StaggerMicroseconds = 250;
 
     public static Burst Draw(SplitMix64 random) => new(
@@ -31,10 +33,16 @@ internal sealed record Burst(long AtMs, int Jobs, long DueMs, long LifeMs, long 
         LifeMs: 300 + random.NextBelow(1_000),
         KeepMs: 200 + random.NextBelow(1_000));
 
-    /// <summary>A state with little room would take one batch, and then nothing.</summary>
+    /// <summary>
+    /// Returns whether the settings can hold a burst. A state with little capacity would accept one batch and then reject
+    /// everything.
+    /// </summary>
     public static bool HasRoom(ReplicatedSettings settings) => settings is { StateHighWaterPages: 0, MaxQueues: > 1_000 };
 
-    /// <summary>From when on a client makes a step of a kind, after the first batch was sent, microseconds; null for at once.</summary>
+    /// <summary>
+    /// Returns the earliest time for a client's step, in microseconds after the first batch was sent, or null if the step need
+    /// not wait.
+    /// </summary>
     public long? NotBefore(StepKind kind, int client)
     {
         long? ms = kind switch
@@ -48,7 +56,7 @@ internal sealed record Burst(long AtMs, int Jobs, long DueMs, long LifeMs, long 
         return (ms * 1_000) + (client % Clients * StaggerMicroseconds);
     }
 
-    /// <summary>What its clients do, in order.</summary>
+    /// <summary>Returns the steps of one of the burst's clients, in order.</summary>
     public IEnumerable<StepKind> Steps(int client)
     {
         if (client == 0)

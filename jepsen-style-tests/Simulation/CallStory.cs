@@ -6,12 +6,12 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// The calls that tell of a failure: those that its findings name (#N), others on the same jobs and keys, and where clients made few, as
-/// in a run that was made small, all of theirs.
+/// Selects and formats the calls that explain a failure: the calls that its findings name (#N) and other calls on the same jobs
+/// and keys. If there are few client calls, as in a shrunk run, all are included.
 /// </summary>
 internal sealed class CallStory
 {
-    /// <summary>So many calls of clients are a workload that somebody can read.</summary>
+    /// <summary>The largest number of client calls that is still readable as a whole.</summary>
     private const int FewCalls = 40;
 
     private const int MostNamed = 30;
@@ -29,7 +29,7 @@ internal sealed class CallStory
         IEnumerable<Operation> others;
         if (ofClients.Count <= FewCalls)
         {
-            _title = "all calls of clients";
+            _title = "all client calls";
             others = named.Count > 0 ? ofClients : ofClients.Concat(calls.TakeLast(LastCalls));
         }
         else if (named.Count > 0)
@@ -43,35 +43,37 @@ internal sealed class CallStory
             others = ofClients.TakeLast(LastCalls).Concat(calls.TakeLast(LastCalls));
         }
 
-        if (named.Count > 0) _title += ", > those that the findings name";
+        if (named.Count > 0) _title += " (> marks those named in the findings)";
         Calls = [.. named.Concat(others).DistinctBy(call => call.Id).OrderBy(call => call.InvokedNs)];
         long[] ends = [.. named.Select(call => call.ReturnedNs).Where(ns => ns != long.MaxValue)];
         EndedMicroseconds = ends.Length == 0 ? null : Microseconds(ends.Max());
     }
 
-    /// <summary>In the order in which they began.</summary>
+    /// <summary>The selected calls, in invocation order.</summary>
     public IReadOnlyList<Operation> Calls { get; }
 
-    /// <summary>When the last of those that are named had ended; null when none did.</summary>
+    /// <summary>The time at which the last named call returned, or null if none returned.</summary>
     public long? EndedMicroseconds { get; }
 
-    /// <summary>Where they stand among what happened to the nodes: short, as <see cref="ToString"/> says the rest.</summary>
+    /// <summary>
+    /// Returns short timeline entries for the calls, to interleave with node events. <see cref="ToString"/> provides the details.
+    /// </summary>
     public IReadOnlyList<TimelineEntry> Marks()
     {
         var marks = new List<TimelineEntry>();
         foreach (Operation call in Calls)
         {
             string who = $"{Mark(call)}#{call.Id} {CallText.Client(call)}";
-            marks.Add(new TimelineEntry(Microseconds(call.InvokedNs), call.InvokedNs, 0, $"{who} asks node {call.Node}: {call.Kind}{(call.Queue.Length == 0 ? "" : $" {call.Queue}")}{(call.Job is { } job ? $" job {job.Sequence}" : "")}"));
+            marks.Add(new TimelineEntry(Microseconds(call.InvokedNs), call.InvokedNs, 0, $"{who} calls node {call.Node}: {call.Kind}{(call.Queue.Length == 0 ? "" : $" {call.Queue}")}{(call.Job is { } job ? $" job {job.Sequence}" : "")}"));
             if (call.ReturnedNs == long.MaxValue) continue;
-            string end = call.End switch { OperationEnd.Info => "no answer", OperationEnd.NotApplied => $"{call.Refusal}", _ => $"{call.Code} at {call.Index}" };
+            string end = call.End switch { OperationEnd.Info => "no response", OperationEnd.NotApplied => $"{call.Refusal}", _ => $"{call.Code} at {call.Index}" };
             marks.Add(new TimelineEntry(Microseconds(call.ReturnedNs), call.ReturnedNs, 0, $"{who} from node {call.Node}: {end}"));
         }
 
         return marks;
     }
 
-    /// <summary>Two lines a call: when, who, and what was asked; then what was answered.</summary>
+    /// <summary>Formats each call as two lines: first the time, client and request, then the response.</summary>
     public override string ToString()
     {
         CultureInfo culture = CultureInfo.InvariantCulture;
@@ -91,7 +93,7 @@ internal sealed class CallStory
 
     private static long Microseconds(long ns) => ns / 1000;
 
-    /// <summary>N of every #N.</summary>
+    /// <summary>Returns the number N of every #N in the text.</summary>
     private static IEnumerable<int> NumbersIn(string text)
     {
         for (int at = text.IndexOf('#', StringComparison.Ordinal); at >= 0; at = text.IndexOf('#', at + 1))
@@ -103,8 +105,8 @@ internal sealed class CallStory
     }
 
     /// <summary>
-    /// Those that share a job or an idempotency key with one that is named go first, then those with a unique key of theirs; of each those
-    /// that are nearest in time.
+    /// Returns the calls related to the named calls. Calls that share a job or an idempotency key come first, followed by those
+    /// that share a unique key. Within each class, the nearest in time come first.
     /// </summary>
     private static IEnumerable<Operation> Tied(IReadOnlyList<Operation> calls, List<Operation> named)
     {

@@ -5,20 +5,20 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>A call in words: who asked whom, for what, and what came back.</summary>
+/// <summary>Formats a call for people: the client, the node, the request and the response.</summary>
 internal static class CallText
 {
     private const int MostJobs = 3;
     private const int LongestPayload = 24;
 
-    /// <summary>An answer with 30 jobs is some 10,000 characters long.</summary>
+    /// <summary>Responses are truncated because one with 30 jobs is about 10,000 characters long.</summary>
     private const int LongestAnswer = 600;
 
-    public static string Begins(Operation call) => $"#{call.Id} {Client(call)} asks node {call.Node}: {Request(call)}";
+    public static string Begins(Operation call) => $"#{call.Id} {Client(call)} calls node {call.Node}: {Request(call)}";
 
     public static string Ends(Operation call) => $"#{call.Id} {Client(call)} from node {call.Node}, {call.Kind}: {Answer(call)}";
 
-    public static string Client(Operation call) => call.Client < 0 ? "the end of the run" : $"client {call.Client}";
+    public static string Client(Operation call) => call.Client < 0 ? "the final drain" : $"client {call.Client}";
 
     public static string Request(Operation call)
     {
@@ -45,16 +45,16 @@ internal static class CallText
         Add(call.NewPayload is not null, $"payload {Short(call.NewPayload ?? "", LongestPayload)}");
         Add(call.IfVersion is not null, $"if version {call.IfVersion}");
         Add(call.Operated is not null && call.Kind == OperationKind.ReadOperation, $"{call.Operated?.Number}");
-        Add(call.Kind == OperationKind.ListQueues, $"behind '{call.After}', at most {(call.Limit == 0 ? "all" : $"{call.Limit}")}");
+        Add(call.Kind == OperationKind.ListQueues, $"after '{call.After}', limit {(call.Limit == 0 ? "all" : $"{call.Limit}")}");
         Add(call.Stale, $"stale");
-        Add(call.IdempotencyKey is not null, $"under key {call.IdempotencyKey} with body {call.KeyBody}");
+        Add(call.IdempotencyKey is not null, $"with key {call.IdempotencyKey} and body {call.KeyBody}");
         return string.Join(' ', words);
     }
 
     public static string Answer(Operation call) => call.End switch
     {
-        OperationEnd.Info when call.FoundInLog => $"no answer; took effect at {call.Index}: {call.Code}{Status(call)}",
-        OperationEnd.Info => call.ReturnedNs == long.MaxValue ? "not answered yet" : "no answer",
+        OperationEnd.Info when call.FoundInLog => $"no response; took effect at {call.Index}: {call.Code}{Status(call)}",
+        OperationEnd.Info => call.ReturnedNs == long.MaxValue ? "no response yet" : "no response",
         OperationEnd.NotApplied => $"refused, {call.Refusal}",
         _ when call.Answer is null => $"{call.Code} at {call.Index}{Status(call)}",
         _ when call.Kind is OperationKind.Read or OperationKind.ReadQueue or OperationKind.ListQueues or OperationKind.ReadOperation =>
@@ -67,14 +67,14 @@ internal static class CallText
     private static string Job(AskedJob job)
     {
         string text = job.Payload.Length == 0 ? "no payload" : Short(job.Payload, LongestPayload);
-        if (job.UniqueKey is not null) text += $" unique as {job.UniqueKey} until {job.Until}";
+        if (job.UniqueKey is not null) text += $" with unique key {job.UniqueKey} until {job.Until}";
         if (job.Until == UniqueUntil.Window) text += string.Create(CultureInfo.InvariantCulture, $" of {job.WindowMs} ms");
         if (job.DelayMs is not null) text += string.Create(CultureInfo.InvariantCulture, $" delayed by {job.DelayMs} ms");
         if (job.RunAtMs is not null) text += string.Create(CultureInfo.InvariantCulture, $" to run at {job.RunAtMs}");
-        if (job.ExpireAfterMs is not null) text += string.Create(CultureInfo.InvariantCulture, $" dying after {job.ExpireAfterMs} ms");
+        if (job.ExpireAfterMs is not null) text += string.Create(CultureInfo.InvariantCulture, $" expiring after {job.ExpireAfterMs} ms");
         return text;
     }
 
     private static string Short(string text, int longest) =>
-        text.Length <= longest ? text : string.Create(CultureInfo.InvariantCulture, $"{text[..longest]}... ({text.Length - longest} characters more)");
+        text.Length <= longest ? text : string.Create(CultureInfo.InvariantCulture, $"{text[..longest]}... ({text.Length - longest} more characters)");
 }

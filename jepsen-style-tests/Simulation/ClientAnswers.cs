@@ -9,7 +9,7 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Notes in a call what its answer says.</summary>
+/// <summary>Records the response to a call in its history entry.</summary>
 internal static class ClientAnswers
 {
     public static void Note(Operation operation, in CommandOutcome outcome)

@@ -3,7 +3,7 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>A call under way: of a command or of a read.</summary>
+/// <summary>A command or read that is in flight.</summary>
 internal sealed class ClientCall(Operation operation, Node node, CancellationTokenSource gone)
 {
     public Operation Operation => operation;
@@ -22,7 +22,7 @@ internal sealed class ClientCall(Operation operation, Node node, CancellationTok
         else ClientAnswers.Note(operation, Read!.GetAwaiter().GetResult());
     }
 
-    /// <summary>The client closes its connection; the node notices.</summary>
+    /// <summary>Closes the client's connection, which the node observes as a cancellation.</summary>
     public void GiveUp()
     {
         operation.End = OperationEnd.Info;

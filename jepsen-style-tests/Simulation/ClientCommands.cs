@@ -8,10 +8,10 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Bodies of the commands that simulated clients send.</summary>
+/// <summary>Encodes the commands that simulated clients send.</summary>
 internal static class ClientCommands
 {
-    /// <summary>Of the jobs in an answer to a lease request; with 0 it is one job.</summary>
+    /// <summary>The size limit for the jobs in a lease response. With a limit of 0, one job is returned.</summary>
     public const long LeaseBytes = 8 << 20;
 
     public static byte[] Enqueue(Operation operation, IReadOnlyList<PlainJob> jobs) => Encode((in MessagePackWriter writer) =>
@@ -27,7 +27,7 @@ internal static class ClientCommands
         LeaseCommand.WriteEnd(writer, maxJobs, operation.DelayMs, Encoding.UTF8.GetBytes(operation.Worker), operation.PullAheadMs, maxBytes);
     });
 
-    /// <summary>The body of a call on leases.</summary>
+    /// <summary>Encodes a call on leases.</summary>
     public static byte[] Tokens(Operation operation, IReadOnlyList<ModelItem> items) => Encode((in MessagePackWriter writer) =>
     {
         TokenCommand.WriteStart(writer, Envelope(operation), items.Count);
@@ -74,7 +74,7 @@ internal static class ClientCommands
         }
     }
 
-    /// <summary>A cancel or a retry of one job.</summary>
+    /// <summary>Encodes a cancel or retry of one job.</summary>
     public static byte[] Steer(Operation operation) => Encode((in MessagePackWriter writer) =>
         CancelOrRetryCommand.Write(writer, Envelope(operation), operation.Job!.Value, operation.IfVersion));
 
@@ -84,7 +84,7 @@ internal static class ClientCommands
         job.Write(writer);
     });
 
-    /// <summary>A purge, redrive, pause or resume.</summary>
+    /// <summary>Encodes a purge, redrive, pause or resume.</summary>
     public static byte[] Operate(Operation operation) => Encode((in MessagePackWriter writer) =>
         QueueCommand.Write(writer, Envelope(operation), Encoding.UTF8.GetBytes(operation.Queue)));
 
@@ -94,9 +94,7 @@ internal static class ClientCommands
     public static byte[] Bulk(Operation operation) => Encode((in MessagePackWriter writer) =>
         BulkCommand.Write(writer, Envelope(operation), operation.Action, operation.Filter!.Encoded(), Utf8(operation.To)));
 
-    /// <param name="operation">The call.</param>
-    /// <param name="name">The limit's.</param>
-    /// <param name="limit">Null takes it back.</param>
+    /// <summary>Encodes a command that sets a named limit, or removes it if <paramref name="limit"/> is null.</summary>
     public static byte[] PutLimit(Operation operation, string name, Limit? limit) => Encode((in MessagePackWriter writer) =>
         PutLimitCommand.Write(writer, Envelope(operation), Encoding.UTF8.GetBytes(name), limit));
 

@@ -6,13 +6,16 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Calls on a <see cref="Burst"/>.</summary>
+/// <summary>Calls that belong to a <see cref="Burst"/>.</summary>
 internal sealed partial class ClientRequests
 {
     private static readonly OperationKind[] OnBurstLeases =
         [OperationKind.Ack, OperationKind.Nack, OperationKind.Extend, OperationKind.Release, OperationKind.Reschedule];
 
-    /// <summary>One batch. All batches have the same time to run; every second job has a unique key, held for a window or until it is finished.</summary>
+    /// <summary>
+    /// Enqueues one batch. All batches have the same due time. Every second job has a unique key, which is held for a window or
+    /// until the job finishes.
+    /// </summary>
     private ClientCall BurstEnqueue(Burst burst)
     {
         long untilDueMs = UntilMs(burst.DueMs);
@@ -50,7 +53,7 @@ internal sealed partial class ClientRequests
         return Submit(operation, ClientCommands.Enqueue(operation, plain));
     }
 
-    /// <summary>Leases that end when the other jobs die.</summary>
+    /// <summary>Requests leases that expire at the same time as the other jobs of the burst.</summary>
     private ClientCall BurstLease(Burst burst, int most, long waitMs)
     {
         Operation operation = new()
@@ -88,9 +91,9 @@ internal sealed partial class ClientRequests
         })]);
     }
 
-    /// <summary>A key that some job of the first batches has, if nothing went wrong.</summary>
+    /// <summary>Returns a unique key that a job of the initial batches holds, provided that its enqueue succeeded.</summary>
     private string TakenKey(Burst burst) => $"b{(_random.NextBelow(Burst.Batches) * Workload.MostClients) + workload.Clients + 1}.{2 * _random.NextBelow(burst.Jobs / 2)}";
 
-    /// <summary>Ms from now to a time that is counted from the burst's first batch.</summary>
+    /// <summary>Converts a time relative to the burst's first batch to milliseconds from now.</summary>
     private long UntilMs(long ms) => ((shared.BurstSince(cluster.Clock.MonotonicMicroseconds) - cluster.Clock.MonotonicMicroseconds) / 1_000) + ms;
 }

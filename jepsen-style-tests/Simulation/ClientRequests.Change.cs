@@ -5,7 +5,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Other values for one job.</summary>
+/// <summary>Calls that update one job.</summary>
 internal sealed partial class ClientRequests
 {
     private ClientCall Change(JobId job, long? version)

@@ -5,15 +5,15 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Jobs that others must precede.</summary>
+/// <summary>Generates dependencies between jobs.</summary>
 internal sealed partial class ClientRequests
 {
-    /// <summary>A shard has not made so many jobs.</summary>
+    /// <summary>A sequence number that no shard reaches in a run.</summary>
     private const ulong StrangeSequence = 1_000_000_000;
 
     /// <summary>
-    /// One job of eight depends on one to three others: earlier ones of the same call, and any of any shard, mostly such that somebody heard of lately; some have
-    /// ended or are forgotten, and now and then one never was.
+    /// Gives one job in eight up to three dependencies: earlier jobs of the same call, or jobs of any shard, mostly recently seen
+    /// ones. Some of those have finished or been removed, and occasionally one never existed.
     /// </summary>
     private void Depend(List<PlainJob> jobs)
     {
@@ -33,7 +33,9 @@ internal sealed partial class ClientRequests
         if (jobs.Count > 1 && OneIn(4)) MakeFragileChain(jobs);
     }
 
-    /// <summary>Each job depends on the one before it, and the first fails easily, so that retries meet flows that have failed.</summary>
+    /// <summary>
+    /// Makes each job depend on its predecessor and makes the first job likely to fail, so that retries encounter failed flows.
+    /// </summary>
     private void MakeFragileChain(List<PlainJob> jobs)
     {
         jobs[0] = _random.NextBelow(3) switch

@@ -5,10 +5,12 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Calls on one lease or several: each token says something of its own, and the whole may have an idempotency key.</summary>
+/// <summary>
+/// Calls on one or more leases. Each token has its own arguments, and the call as a whole may have an idempotency key.
+/// </summary>
 internal sealed partial class ClientRequests
 {
-    /// <summary>A fence that never was.</summary>
+    /// <summary>An offset that produces a fence that was never granted.</summary>
     private const ulong StrangeFence = 1_000_000;
 
     private ClientCall UseLease(Grant grant)
@@ -26,7 +28,7 @@ internal sealed partial class ClientRequests
         return OnLeases(kind, OneIn(3) ? WithOthers(grant) : [grant], OneIn(4) ? OwnKey : null);
     }
 
-    /// <summary>Further leases of the same shard.</summary>
+    /// <summary>Returns the grant together with further grants from the same shard.</summary>
     private List<Grant> WithOthers(Grant first)
     {
         List<Grant> grants = [first];

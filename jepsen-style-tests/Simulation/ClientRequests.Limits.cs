@@ -7,7 +7,7 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Limits of queues, and named ones.</summary>
+/// <summary>Calls that set queue limits and named limits.</summary>
 internal sealed partial class ClientRequests
 {
     private const string RatedLimit = "rated";
@@ -20,14 +20,15 @@ internal sealed partial class ClientRequests
         return names.Length > 0 ? names : [NamedLimits[(int)_random.NextBelow(NamedLimits.Length)]];
     }
 
-    /// <summary>In one shard: a server sends it to every one.</summary>
+    /// <summary>Sets a named limit in one shard only. A real server sends the command to every shard.</summary>
     private ClientCall PutNamedLimit()
     {
         Operation operation = New(OperationKind.PutLimit, AnyQueue(), key: OneIn(4) ? OwnKey : null);
         string name = Workload.LimitSettings[(int)_random.NextBelow(Workload.LimitSettings.Count)];
         bool isRated = name == RatedLimit;
         long? concurrency = OneIn(4) ? null : OneIn(6) ? 0 : 1 + _random.NextBelow(3);
-        // So alike, and never taken back, that how long the store remembers an earlier rate does not show.
+        // The rates are similar and never removed, so the results do not depend on how long the store keeps an earlier rate's
+        // history.
         RateLimit? rate = isRated ? new RateLimit(4 + _random.NextBelow(2), 800, 1 + _random.NextBelow(3)) : null;
         return Submit(operation, ClientCommands.PutLimit(operation, name, !isRated && OneIn(5) ? null : new Limit(concurrency, rate)));
     }
@@ -50,7 +51,7 @@ internal sealed partial class ClientRequests
         return Submit(operation, ClientCommands.DeleteQueue(operation, force: !OneIn(3)));
     }
 
-    /// <summary>Half of these die within a second unless somebody leases them: there may be a dead letter queue.</summary>
+    /// <summary>Makes half of the jobs expire within a second unless they are leased, to exercise dead letter queues.</summary>
     private PlainJob Dying(PlainJob job) => OneIn(2) ? job with { ExpireAfterMs = 1 + _random.NextBelow(1_000) } : job;
 
     private ClientCall PutLimits()
@@ -71,14 +72,17 @@ internal sealed partial class ClientRequests
         return Submit(operation, ClientCommands.PutQueue(operation, patch));
     }
 
-    /// <summary>Any other queue, of the same shard or another; null for none.</summary>
+    /// <summary>Returns a random other queue in any shard, or null if there is none.</summary>
     private string? DeadLetterQueue(string queue)
     {
         string[] others = [.. workload.QueueNames.Where(name => name != queue)];
         return others.Length == 0 ? null : others[(int)_random.NextBelow(others.Length)];
     }
 
-    /// <summary>An enqueue that waits for room where the queue lets it, as those over HTTP do. In the log it is known by a header: its node may send it several times.</summary>
+    /// <summary>
+    /// Sends an enqueue that waits for capacity if the queue allows it, as enqueues over HTTP do. A header identifies it in the
+    /// log, because its node may send it several times.
+    /// </summary>
     private ClientCall EnqueueWithRoom(int count, string queue)
     {
         string mark = $"room {_step.Number}";

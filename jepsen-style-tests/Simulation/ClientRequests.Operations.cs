@@ -6,7 +6,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Purges, redrives and bulk changes, and how far they are.</summary>
+/// <summary>Purges, redrives and bulk changes, and reads of their progress.</summary>
 internal sealed partial class ClientRequests
 {
     private ClientCall Operate(OperationKind kind)
@@ -15,8 +15,11 @@ internal sealed partial class ClientRequests
         return Submit(operation, ClientCommands.Operate(operation));
     }
 
-    /// <summary>Of one queue or of all in a shard: a server sends the latter to every shard, and each is a call of its own here.</summary>
-    /// <param name="only">The shard that it has to be in; null for any.</param>
+    /// <summary>
+    /// Starts a bulk change on one queue or on all queues of a shard. A real server sends the latter to every shard; here each
+    /// shard gets a separate call.
+    /// </summary>
+    /// <param name="only">The required shard, or null for any shard.</param>
     /// <param name="key">The idempotency key, if any.</param>
     private ClientCall Bulk(ShardId? only, string? key)
     {
@@ -42,8 +45,9 @@ internal sealed partial class ClientRequests
         return Submit(change, ClientCommands.Bulk(change));
     }
 
-    /// <param name="queue">Null for all.</param>
-    /// <param name="isNarrow">It leaves most jobs to the others.</param>
+    /// <summary>Generates a random filter.</summary>
+    /// <param name="queue">The queue, or null for all queues.</param>
+    /// <param name="isNarrow">Whether the filter should match few jobs, leaving most for other calls.</param>
     private ModelFilter Filter(string? queue, bool isNarrow)
     {
         long now = cluster.Clock.WallUnixMs;

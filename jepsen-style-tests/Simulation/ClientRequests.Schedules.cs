@@ -8,7 +8,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Recurring schedules. Their jobs go to a queue of their own, where nobody leases them, and do not live for long.</summary>
+/// <summary>Calls on recurring schedules. Their jobs go to a dedicated queue, are never leased and expire quickly.</summary>
 internal sealed partial class ClientRequests
 {
     private const long LeastEveryMs = 1_000;
@@ -24,7 +24,7 @@ internal sealed partial class ClientRequests
             5 or 6 => OperationKind.RunSchedule,
             _ => OperationKind.PutSchedule,
         };
-        // The first is never paused or run by hand: all its times have to be there.
+        // The first schedule is never paused or run manually, so every one of its occurrences must have a job.
         if (name == Workload.Schedules[0] && kind != OperationKind.DeleteSchedule) kind = OperationKind.PutSchedule;
         long everyMs = LeastEveryMs + (500 * _random.NextBelow(4));
         string? key = kind == OperationKind.RunSchedule && OneIn(3) ? OwnKey : null;
@@ -32,7 +32,7 @@ internal sealed partial class ClientRequests
         return Submit(operation, BodyOf(operation));
     }
 
-    /// <summary>The body of a call on a schedule.</summary>
+    /// <summary>Encodes a call on a schedule.</summary>
     public static byte[] BodyOf(Operation operation)
     {
         using var body = new PooledBuffer();

@@ -5,7 +5,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Settings of queues: all that a queue may have by now, whole or changed in parts.</summary>
+/// <summary>Calls that replace or patch queue settings.</summary>
 internal sealed partial class ClientRequests
 {
     private static readonly string[] Backoffs = ["exponential", "linear", "fixed"];
@@ -59,7 +59,7 @@ internal sealed partial class ClientRequests
         return defaults;
     }
 
-    /// <summary>A part of a policy, which is merged into what is there.</summary>
+    /// <summary>Generates a partial retry policy, which is merged into the existing one.</summary>
     private ModelMap RetryDefault()
     {
         var retry = new ModelMap();

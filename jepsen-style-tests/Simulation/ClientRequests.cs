@@ -12,10 +12,10 @@ namespace RaftQueue.Simulation;
 /// <summary>Turns the steps of one client into calls.</summary>
 internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload workload, History history, ClientShared shared, int client)
 {
-    /// <summary>So many jobs fit into one lease answer however large they are.</summary>
+    /// <summary>The number of jobs that always fit into one lease response, whatever their size.</summary>
     public const int MostJobsOfALease = 30;
 
-    /// <summary>Unique keys: any UTF-8, of which two look the same and are not.</summary>
+    /// <summary>Unique keys with arbitrary UTF-8 text, including two that look identical but differ in their bytes.</summary>
     private static readonly string[] UniqueKeys = ["u0", "ключ", "鍵🔑", "caf\u00e9", "cafe\u0301"];
 
     private static readonly string[] Groups = ["g0", "группа", "g2"];
@@ -121,7 +121,7 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         };
     }
 
-    /// <summary>Forgotten within a second, unless somebody leases it.</summary>
+    /// <summary>Makes a job expire and be removed within a second unless it is leased.</summary>
     private PlainJob Passing(PlainJob job) => job with
     {
         DelayMs = null,
@@ -132,14 +132,17 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         KeepDeadMs = 0,
     };
 
-    /// <summary>By the built-in policy, 5 s and doubling, a run has time for a few attempts only.</summary>
+    /// <summary>
+    /// Generates a retry policy. The built-in policy (5 s, doubling) is used only for jobs with few attempts, because a run has
+    /// no time for more.
+    /// </summary>
     private RetryPolicy? Retry(int? maxAttempts) => maxAttempts <= 3 && OneIn(2) ? null : new RetryPolicy(
         (BackoffKind)_random.NextBelow(3),
         OneIn(10) ? 0 : 50 + _random.NextBelow(500),
         OneIn(8) ? _random.NextBelow(100) : 1_500,
         _random.NextBelow(4) switch { 0 => 0, 1 => 1_000_000, 2 => (int)_random.NextBelow(500_000), _ => 200_000 });
 
-    /// <summary>Half a second ago to three and a half from now.</summary>
+    /// <summary>Returns a random time between 0.5 s ago and 3.5 s from now.</summary>
     private long SomeTime() => cluster.Clock.WallUnixMs - 500 + _random.NextBelow(4_000);
 
     private static AskedJob Asked(PlainJob job) => new()
@@ -159,7 +162,9 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         IsDead = job.IsDead,
     };
 
-    /// <summary>The same call again, byte for byte, through whichever node is asked now; or now and then another one under its key.</summary>
+    /// <summary>
+    /// Repeats a call byte for byte through the current node, or occasionally sends a different request with the same key.
+    /// </summary>
     private ClientCall Repeat(Prepared first)
     {
         Operation call = first.Call;
@@ -172,7 +177,9 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         return again.Kind == OperationKind.Lease ? Lease(again, [new LeaseSegment(again.Shard, first.Body)]) : Submit(again, first.Body);
     }
 
-    /// <summary>Something else of the same kind under the key of a call; null when there is nothing to do it with.</summary>
+    /// <summary>
+    /// Sends a different request of the same kind with the key of an earlier call. Returns null if no such request can be built.
+    /// </summary>
     private ClientCall? OtherBody(Operation call)
     {
         string key = call.IdempotencyKey!;
@@ -201,7 +208,7 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
             if (!queues.Contains(other)) queues.Add(other);
         }
 
-        // Each segment has the queues of one shard that follow each other.
+        // Each segment contains consecutive queues of the same shard.
         var runs = new List<List<string>>();
         foreach (string queue in queues)
         {
@@ -210,7 +217,8 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         }
 
         bool keyed = runs.Count == 1 && OneIn(6);
-        // A shard that is asked twice, with another one in between, had nothing at two positions, and an answer names one: that is not judged.
+        // If a shard is queried twice with another shard in between, it was empty at two log positions but the response names
+        // only one. Such a response is not checked.
         bool isAskedTwice = runs.DistinctBy(run => ShardOf(run[0])).Count() < runs.Count;
         Operation operation = new()
         {
@@ -243,12 +251,12 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         var gone = new CancellationTokenSource();
         ulong before = node.Parts.Shared.LastRequestNumber;
         Task<CommandOutcome> asked = node.LeaseAsync(segments, operation.WaitMs, gone.Token).AsTask();
-        // A request over several shards sends more of them later: those are known by their worker.
+        // A request that spans shards sends further commands later. Those are identified by the worker name.
         if (segments.Count == 1) NoteRequest(operation, node, before);
         return new ClientCall(operation, node, gone) { Command = asked };
     }
 
-    /// <summary>A cancel or a retry.</summary>
+    /// <summary>Sends a cancel or a retry.</summary>
     private ClientCall Steer(OperationKind kind, JobId job, long? version)
     {
         Operation operation = New(kind, "", job, key: OneIn(4) ? OwnKey : null, ifVersion: OneIn(2) ? version : null);
@@ -265,7 +273,7 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         var gone = new CancellationTokenSource();
         ulong before = node.Parts.Shared.LastRequestNumber;
         Task<CommandOutcome> asked = node.SubmitAsync(operation.Shard, type, body, gone.Token).AsTask();
-        // Refused at once: what is under way is what was found.
+        // The call was rejected immediately, so the node's in-flight requests are still those that caused the rejection.
         if (asked.IsCompleted) operation.FoundNoRoom = FinishingRoom.IsTaken(node, body.Length);
         NoteRequest(operation, node, before);
         return new ClientCall(operation, node, gone) { Command = asked };
@@ -293,7 +301,7 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
             store.TryWriteQueue(name, new MessagePackWriter(into)));
     }
 
-    /// <summary>The next page of a listing that somebody began, or the first of a new one.</summary>
+    /// <summary>Requests the next page of a listing that any client started, or the first page of a new listing.</summary>
     private ClientCall ListQueues()
     {
         Operation? before = shared.TakeListing();
@@ -365,12 +373,12 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
     private static ReadConsistency Consistency(Operation operation) =>
         operation.Stale ? ReadConsistency.Stale : ReadConsistency.Linearizable;
 
-    /// <summary>The idempotency key of a call that is made for the first time.</summary>
+    /// <summary>The idempotency key for a call that is not a repeat.</summary>
     private string OwnKey => $"k{_step.Number}";
 
     private string AnyQueue() => workload.Limits && OneIn(3) ? AnyLimited() : OneIn(16) ? Workload.Passing[(int)_random.NextBelow(Workload.Passing.Count)] : $"q{_random.NextBelow(workload.Queues)}";
 
-    /// <summary>Any lease, now and then one of those with which more can go wrong.</summary>
+    /// <summary>Returns a random grant, occasionally one that is likely to hit an edge case.</summary>
     private Grant? TakeGrant() => (OneIn(4) ? shared.TakeOddGrant(cluster.Clock.WallUnixMs) : null) ?? shared.TakeGrant(_random);
 
     private ShardId ShardOf(string queue) => QueueName.ShardOf(Encoding.UTF8.GetBytes(queue), workload.Shards);

@@ -4,7 +4,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>What the clients of a run know together: leases to use, also used ones again, jobs to ask about, keyed calls to repeat.</summary>
+/// <summary>
+/// The knowledge that all clients of a run share: leases to use (including already used ones), jobs to query, and calls with
+/// idempotency keys to repeat.
+/// </summary>
 internal sealed class ClientShared
 {
     private readonly List<Grant> _grants = [];
@@ -57,7 +60,7 @@ internal sealed class ClientShared
                 continue;
             }
 
-            // Some workers never come back; some call twice.
+            // Some workers never use their lease, and some use it twice.
             if (random.NextBelow(8) > 0) _grants.Add(grant);
             if (random.NextBelow(6) == 0) _grants.Add(grant);
         }
@@ -75,29 +78,31 @@ internal sealed class ClientShared
 
     public void Remember(Prepared keyed) => _keyed.Add(keyed);
 
-    /// <summary>Nobody heard what became of the call.</summary>
+    /// <summary>Records that the outcome of a call is unknown.</summary>
     public void Lost(Operation call)
     {
         if (call.IdempotencyKey is not null && _keyed.FindLast(keyed => keyed.Call == call) is { } prepared) _lost.Add(prepared);
     }
 
-    /// <summary>Of the burst; used again and again.</summary>
+    /// <summary>Returns a random grant from the burst. Grants stay available for reuse.</summary>
     public Grant? AnyBurstGrant(SplitMix64 random) => _burstGrants.Count == 0 ? null : _burstGrants[(int)random.NextBelow(_burstGrants.Count)];
 
     public JobId? AnyBurstJob(SplitMix64 random) => _burstJobs.Count == 0 ? null : _burstJobs[(int)random.NextBelow(_burstJobs.Count)];
 
-    /// <summary>When the first of the burst was sent: it is, now, unless it was before. Microseconds.</summary>
+    /// <summary>
+    /// Returns the time in microseconds at which the burst's first batch was sent. The first call sets it to the current time.
+    /// </summary>
     public long BurstSince(long nowMicroseconds) => _burstSince ??= nowMicroseconds;
 
-    /// <summary>From when on a step may be made, microseconds.</summary>
+    /// <summary>Returns the earliest time at which a step may run, in microseconds.</summary>
     public long NotBefore(ClientStep step, Burst? burst) =>
         _burstSince is { } since && burst?.NotBefore(step.Kind, step.Client) is { } after ? since + after : 0;
 
-    /// <summary>One of the last purges, redrives and bulk changes that were accepted.</summary>
+    /// <summary>Returns one of the most recently accepted purges, redrives and bulk changes.</summary>
     public OperationId? AnyOperation(SplitMix64 random) =>
         _operations.Count == 0 ? null : _operations[_operations.Count - 1 - (int)random.NextBelow(Math.Min(_operations.Count, 4))];
 
-    /// <summary>A page of a listing behind which there are more; anybody may go on with it, through any node.</summary>
+    /// <summary>Returns a listing page that has a successor. Any client may continue the listing through any node.</summary>
     public Operation? TakeListing() => _listings.TryDequeue(out Operation? page) ? page : null;
 
     public Grant? TakeGrant(SplitMix64 random)
@@ -110,8 +115,8 @@ internal sealed class ClientShared
     }
 
     /// <summary>
-    /// One whose job got another payload since, else one that was pulled ahead of its time, else the one whose lease ran out last, if no call had
-    /// made it longer.
+    /// Returns an edge-case grant. In order of preference: one whose job's payload has since changed, one that was pulled ahead,
+    /// or the most recently expired one (ignoring extends).
     /// </summary>
     public Grant? TakeOddGrant(long nowMs)
     {
@@ -122,7 +127,9 @@ internal sealed class ClientShared
         return odd;
     }
 
-    /// <summary>Often one heard of lately, so that reads meet writes; with its version where a read told it.</summary>
+    /// <summary>
+    /// Returns a random job, often a recently seen one so that reads overlap with writes, with its version if a read returned it.
+    /// </summary>
     public (JobId Job, long? Version)? AnyJob(SplitMix64 random)
     {
         if (_jobs.Count == 0) return null;
@@ -130,16 +137,23 @@ internal sealed class ClientShared
         return _jobs[_jobs.Count - 1 - (int)random.NextBelow(among)];
     }
 
-    /// <summary>Every second one holds, or held, a unique key that others wait for.</summary>
+    /// <summary>
+    /// Returns a job to cancel. Half of the time it is a job that holds or held a unique key that other jobs compete for.
+    /// </summary>
     public (JobId Job, long? Version)? AnyJobToCancel(SplitMix64 random) =>
         _unique.Count > 0 && random.NextBelow(2) == 0 ? _unique[_unique.Count - 1 - (int)random.NextBelow(Math.Min(_unique.Count, 5))] : AnyJob(random);
 
-    /// <summary>A recent job of a flow, or mostly a job that finished recently; with its version if a read returned it.</summary>
+    /// <summary>
+    /// Returns a recent job of a flow or, more often, a recently finished job, with its version if a read returned it.
+    /// </summary>
     public (JobId Job, long? Version)? AnyJobToRetry(SplitMix64 random) =>
         _flows.Count > 0 && random.NextBelow(3) == 0 ? _flows[_flows.Count - 1 - (int)random.NextBelow(Math.Min(_flows.Count, 12))]
         : _finished.Count > 0 && random.NextBelow(6) > 0 ? _finished[_finished.Count - 1 - (int)random.NextBelow(Math.Min(_finished.Count, 8))] : AnyJob(random);
 
-    /// <summary>One whose answer was lost, one of the last, which may be under way, or any, whose key's window may be over.</summary>
+    /// <summary>
+    /// Returns a call with an idempotency key to repeat: one whose response was lost, a recent one that may still be in flight,
+    /// or any one, whose key may have expired.
+    /// </summary>
     public Prepared? AnyKeyed(SplitMix64 random)
     {
         long way = random.NextBelow(3);

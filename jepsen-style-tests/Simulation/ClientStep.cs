@@ -1,12 +1,11 @@
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// One step of one client. All its choices are drawn from its own seed, so that a workload with steps left out makes the others as
-/// before, but for what they find.
+/// One step of one client. All its random choices come from its own seed, so omitting steps from a workload changes the remaining
+/// steps only through the state that they encounter.
 /// </summary>
-/// <param name="Number">Unique in a workload; names its payloads, keys and worker.</param>
-/// <param name="Client">Who makes it, from 0.</param>
-/// <param name="ThinkMs">How long the client waits before it.</param>
-/// <param name="Kind">What it does.</param>
-/// <param name="Seed">Where its choices come from.</param>
+/// <param name="Number">A number that is unique in the workload and is used in the step's payloads, keys and worker name.</param>
+/// <param name="Client">The client that runs the step, counted from 0.</param>
+/// <param name="ThinkMs">How long the client waits before the step.</param>
+/// <param name="Seed">The seed for the step's random choices.</param>
 internal sealed record ClientStep(int Number, int Client, long ThinkMs, StepKind Kind, ulong Seed);

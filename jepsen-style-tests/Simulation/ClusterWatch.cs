@@ -9,21 +9,27 @@ using RaftQueue.Transport;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Looks into every node that did something after every step, and at every vote that is told (P10), at what changed since: one leader a term, who has all
-/// that is committed; votes once; terms that never fall; logs that match; what is committed never changes; equal index means equal
-/// state and equal pages; and cluster time is never ahead of the true time (P5).
+/// Checks Raft's invariants (P10) on every vote that is sent, and after every step on each node that did any work.
 /// </summary>
+/// <remarks>
+/// There is one leader per term, and it has all committed entries. A node votes once per term, terms never decrease, logs match,
+/// and committed entries never change. Equal indexes imply equal state and equal pages. Cluster time is never ahead of real time
+/// (P5).
+/// </remarks>
 internal sealed class ClusterWatch
 {
-    /// <summary>How far rounding to milliseconds may bring a stamp ahead.</summary>
+    /// <summary>How far rounding to milliseconds may move a timestamp ahead.</summary>
     public const long StampToleranceMs = 2;
 
-    /// <summary>What a leader knows of other clocks may be so old (LeaderClock), and its own has run on at its own speed since.</summary>
+    /// <summary>
+    /// The maximum age of a leader's samples of other clocks (see LeaderClock). Since the sample, the leader's own clock has
+    /// advanced at its own rate.
+    /// </summary>
     private const long OldestSampleMs = 11_000;
 
     private const int MostBytesOfASmallFrame = 1_024;
 
-    /// <summary>Findings in one life of a node, after which it is not looked at any more.</summary>
+    /// <summary>The number of findings after which a node's process is no longer checked.</summary>
     private const int MostOfALife = 3;
 
     private readonly SimulatedCluster _cluster;
@@ -51,28 +57,34 @@ internal sealed class ClusterWatch
         cluster.Network.Sent = NoteSent;
     }
 
-    /// <summary>Committed entries in all.</summary>
+    /// <summary>The total number of committed entries.</summary>
     public int Entries => _committed.Sum(log => log.Count);
 
-    /// <summary>Compares what nodes have at one index.</summary>
+    /// <summary>Compares the nodes' pages at equal indexes.</summary>
     public PageWatch Pages { get; }
 
-    /// <summary>Asks the disks.</summary>
+    /// <summary>Checks the nodes' durability claims against their disks.</summary>
     public DiskWatch Disks { get; }
 
-    /// <summary>Some node was not looked at to the end: more may be committed than is known.</summary>
+    /// <summary>
+    /// Whether checking of some node was cut short, so that more entries may be committed than the watch knows.
+    /// </summary>
     public bool IsBlind { get; private set; }
 
-    /// <summary>Lives of nodes that were followed by others.</summary>
+    /// <summary>The number of node processes that ended and were followed by a restart.</summary>
     public int LivesEnded { get; private set; }
 
-    /// <summary>Those of which the last step was not looked at: stopped in good order, or by the disk in the middle of a slice of the replica or apply loop.</summary>
+    /// <summary>
+    /// The number of ended processes whose last step was not checked, because they shut down gracefully or a disk error stopped
+    /// them in the middle of a slice of the replica or apply loop.
+    /// </summary>
     public int LivesUnseen { get; private set; }
 
-    /// <summary>
-    /// What is found of one node is noted, and the others are looked at all the same. What is planned to fail fails only for the nodes
-    /// themselves, and damage that was done and that the watch meets before the node does is no finding.
-    /// </summary>
+    /// <summary>Checks every node. A violation on one node is recorded and does not prevent checking the others.</summary>
+    /// <remarks>
+    /// Injected disk errors affect only the nodes' own operations, not the watch. Injected corruption that the watch encounters
+    /// before the node does is not a finding.
+    /// </remarks>
     public void AfterStep()
     {
         _time.Note();
@@ -80,21 +92,22 @@ internal sealed class ClusterWatch
     }
 
     /// <summary>
-    /// A node stops in the middle of a slice, and what it did before in this step is looked at now. The replica loop and the apply loop
-    /// leave nothing whole behind in the middle of theirs; those of the disk touch nothing of what these hold.
+    /// Checks the last step of a node that is stopping in the middle of a slice. This is possible only if a disk loop was
+    /// running, because those loops do not touch the replica and apply state, which is inconsistent in the middle of its own
+    /// slices.
     /// </summary>
     public void Stops(SimulatedNode node)
     {
         if (node.Loops?.LastLoop is Loop.Log or Loop.Segments or Loop.Checkpoint or Loop.Eviction) LookAt(node);
     }
 
-    /// <summary>The entries of a shard from the first one to <paramref name="end"/>.</summary>
+    /// <summary>Returns the committed entries of a shard from index 1 through <paramref name="end"/>.</summary>
     public IReadOnlyList<ReadOnlyMemory<byte>> Log(int shard, LogIndex end) => _committed[shard].To(end);
 
-    /// <summary>By how much an entry's stamp was behind the true time when it was first seen anywhere.</summary>
+    /// <summary>Returns how far an entry's timestamp lagged real time when the entry was first seen on any node.</summary>
     public long LagMs(ShardId shard, LogIndex index) => _committed[shard.Value].LagMs(index) + AheadMs;
 
-    /// <summary>No monotonic clock is wrong by more than so many millionths.</summary>
+    /// <summary>The maximum drift of any monotonic clock, in parts per million.</summary>
     public long MostDriftPpm
     {
         get => _mostDriftPpm;
@@ -105,16 +118,16 @@ internal sealed class ClusterWatch
         }
     }
 
-    /// <summary>By how much a message may be late or come again.</summary>
+    /// <summary>The maximum time by which a message may be delayed or replayed.</summary>
     public long MostLateMs
     {
         set => _time.LateMs = value;
     }
 
-    /// <summary>By how much drifting clocks may bring cluster time ahead.</summary>
+    /// <summary>How far drifting clocks may move cluster time ahead.</summary>
     private long AheadMs => MostDriftPpm * OldestSampleMs / 1_000_000;
 
-    /// <summary>All that is committed is known up to here.</summary>
+    /// <summary>Returns the index through which all committed entries are known.</summary>
     public LogIndex CommittedTo(int shard) => _committed[shard].KnownTo;
 
     public ulong? StateHashAt(ShardId shard, LogIndex index) => _raft.StateAt(shard, index.Value);
@@ -125,7 +138,7 @@ internal sealed class ClusterWatch
         if (life.SlicesSeen != life.Loops.Slices && life.Findings < MostOfALife) LivesUnseen++;
     }
 
-    /// <summary>Null when there is nothing to look at: what no loop has touched is as it was.</summary>
+    /// <summary>Returns null if there is nothing to check, because a node is unchanged if none of its loops has run.</summary>
     private Life? LifeOf(SimulatedNode simulated, Node node)
     {
         if (!_lives.TryGetValue(simulated.Id, out Life? life) || life.Node != node)
@@ -153,7 +166,7 @@ internal sealed class ClusterWatch
         }
         catch (Exception exception) when (exception is StorageDamagedException or RaftQueue.Pages.CheckpointDamagedException && node.Damaged != DamagedParts.None)
         {
-            _cluster.Tell($"not seen of node {node.Id}: {exception.Message}");
+            _cluster.Tell($"could not inspect node {node.Id}: {exception.Message}");
         }
         catch (PropertyViolatedException violated)
         {
@@ -169,7 +182,7 @@ internal sealed class ClusterWatch
 
     private void Look(SimulatedNode simulated, Node node, Life life)
     {
-        // Only its loop makes a checkpoint the newest one.
+        // Only the checkpoint loop can change which checkpoint is the newest.
         long checkpointSlices = life.Loops.SlicesOf(Loop.Checkpoint);
         bool hasCheckpoint = life.CheckpointSlicesSeen != checkpointSlices || _cluster.Spoiled.Any;
         foreach (ShardReplica replica in node.Parts.Replica.Shards)
@@ -192,12 +205,12 @@ internal sealed class ClusterWatch
         RaftNode raft = replica.Raft;
         CommittedLog committed = _committed[shard.Value];
 
-        // Just started behind a checkpoint that its log does not reach: what is stored is dropped before anybody reads it.
+        // The node has just started from a checkpoint beyond the end of its log. The stored log is discarded before it is read.
         if (raft.Effects.LogRestart is not null) return;
         if (raft.LastIndex != view.LastIndex || raft.LastTerm != view.LastTerm) NoteEntries(simulated, replica, view);
         LookAtLeader(id, raft, shard, view);
         if (raft.Role == Role.Leader && raft.Membership is not null) _time.Leads(simulated, replica);
-        Require.That(raft.CommitIndex >= view.CommitIndex, $"P10: node {id} went back from commit {view.CommitIndex} to {raft.CommitIndex} of shard {shard}");
+        Require.That(raft.CommitIndex >= view.CommitIndex, $"P10: the commit index of node {id} went back from {view.CommitIndex} to {raft.CommitIndex} in shard {shard}");
         if (raft.CommitIndex > view.CommitIndex) NoteCommitted(id, raft, shard, view, committed);
         AppliedView applied = replica.Link.Applied;
         if (applied.Index == view.AppliedIndex) return;
@@ -206,10 +219,12 @@ internal sealed class ClusterWatch
         if (!_cluster.Spoiled.Has(id, shard)) Pages.Applied(id, replica, applied.Index);
     }
 
-    /// <summary>
-    /// Nobody else leads its term: what it commits in a term that it has led it has counted, also when it is no leader any more, because that took
-    /// it out. Where the term began in this step that is so of what ends with an entry of the term.
-    /// </summary>
+    /// <summary>Checks a leader's election and commits.</summary>
+    /// <remarks>
+    /// A term has only one leader, so whatever a node commits in a term that it has led, it committed by counting replicas. This
+    /// holds even if that commit removed it from leadership. If the term started in this step, it holds only for a commit that
+    /// ends with an entry of the term.
+    /// </remarks>
     private void LookAtLeader(NodeId id, RaftNode raft, ShardId shard, ReplicaView view)
     {
         if (raft.Membership is not { } membership) return;
@@ -231,7 +246,10 @@ internal sealed class ClusterWatch
     private static Halves HalvesOf(MembershipRecord membership) => new(
         [.. membership.Voters.Select(member => (member.Id, member.Incarnation))], [.. membership.Outgoing.Select(member => (member.Id, member.Incarnation))]);
 
-    /// <summary>By every membership that stood in its log since it leads: also one that came and went within this step.</summary>
+    /// <summary>
+    /// Checks a commit against every membership that was in the log since the node became leader, including one that was appended
+    /// and superseded within this step.
+    /// </summary>
     private void CheckCounted(NodeId id, RaftNode raft, ShardId shard, ReplicaView view)
     {
         long to = raft.CommitIndex.Value;
@@ -252,7 +270,7 @@ internal sealed class ClusterWatch
             _raft.Holds(shard, id, entry.Term.Value, entry.Index.Value, ReplicaView.ChecksumOf(entry), ReplicaView.ChecksumOf(before));
         bool isNew = _committed[shard.Value].Saw(entry, _cluster.Clock.WallUnixMs);
         long ahead = entry.Header.TimestampMs - _cluster.Clock.WallUnixMs;
-        Require.That(!isNew || ahead <= StampToleranceMs + AheadMs, $"P5: entry {entry.Index} of shard {shard} is stamped {ahead} ms ahead of time");
+        Require.That(!isNew || ahead <= StampToleranceMs + AheadMs, $"P5: the timestamp of entry {entry.Index} of shard {shard} is {ahead} ms ahead of real time");
         if (replica.Raft.Role == Role.Leader && replica.Raft.Term == entry.Term) _time.Stamped(simulated, replica, entry, before);
     }
 
@@ -260,7 +278,7 @@ internal sealed class ClusterWatch
     {
         for (long at = view.CommitIndex.Value + 1; at <= raft.CommitIndex.Value; at++)
         {
-            // What lies in front of the log stands in a checkpoint.
+            // Entries before the start of the log are covered by a checkpoint.
             if (view.Find(new LogIndex(at)) is not { } entry) continue;
             _raft.Committed(shard, id, at, ReplicaView.ChecksumOf(entry));
             committed.Add(entry, raft.Term);
@@ -269,13 +287,16 @@ internal sealed class ClusterWatch
         view.CommitIndex = raft.CommitIndex;
     }
 
-    /// <summary>By log matching it is enough to look at the newest entry that is known to have been committed in an earlier term.</summary>
+    /// <summary>
+    /// Checks leader completeness. Because of log matching, it is enough to check the newest entry known to have been committed
+    /// in an earlier term.
+    /// </summary>
     private void CheckComplete(NodeId id, ShardId shard, Term term, ReplicaView view)
     {
         if (_committed[shard.Value].LastBefore(term) is not { } last) return;
         bool has = view.FirstIndex > last.Index
             || (view.Find(last.Index) is { } own && ReplicaView.ChecksumOf(own) == ReplicaView.ChecksumOf(last));
-        Require.That(has, $"P10: node {id} leads term {term} of shard {shard} without {last}, which was committed");
+        Require.That(has, $"P10: node {id} leads term {term} of shard {shard} but lacks the committed entry {last}");
     }
 
     private void NoteSent(NodeId from, Incarnation sender, FrameKind kind, bool urgent, ReadOnlySpan<byte> payload)
@@ -286,18 +307,18 @@ internal sealed class ClusterWatch
         }
         catch (PropertyViolatedException violated)
         {
-            // It is the judge's, not the node's.
+            // Record the violation here so that the exception does not propagate into the sending node.
             _findings.Note(violated);
         }
     }
 
-    /// <summary>What a node says in a term is a promise: it has it on its disk.</summary>
+    /// <summary>A node must have persisted the term and vote of every message that it sends.</summary>
     private void NotePromises(NodeId from, Incarnation sender, FrameKind kind, bool urgent, ReadOnlySpan<byte> payload)
     {
-        // Urgent frames carry no entries: what has to be seen stands in these.
+        // Skip large non-urgent frames, which carry entries. The messages of interest are in urgent or small frames.
         if (kind != FrameKind.Raft || (!urgent && payload.Length > MostBytesOfASmallFrame)) return;
         _messages.Clear();
-        Require.That(MessageCodec.TryDecode(payload.ToArray(), _messages), $"P10: node {from} sends messages that can be read");
+        Require.That(MessageCodec.TryDecode(payload.ToArray(), _messages), $"P10: node {from} sent messages that cannot be decoded");
         foreach (Message message in _messages)
         {
             if (message.Kind is MessageKind.PreVote or MessageKind.PreVoteReply) continue;
@@ -316,11 +337,14 @@ internal sealed class ClusterWatch
         }
     }
 
-    /// <summary>Null when the node has gone on to another term since, in which its log may have been cut.</summary>
+    /// <summary>
+    /// Returns the node's durable index, or null if the node has since moved to another term, in which its log may have been
+    /// truncated.
+    /// </summary>
     private long? DurableOf(NodeId from, Message message) =>
         _cluster[from.Value].Node?.Parts.Replica.Shards[message.Shard.Value].Raft is { } raft && raft.Term == message.Term ? raft.DurableIndex.Value : null;
 
-    /// <summary>One life of a node as it was seen last.</summary>
+    /// <summary>The most recent observation of one process of a node.</summary>
     private sealed class Life(Node node, ManualLoopHost loops, ReplicaView[] views)
     {
         public ManualLoopHost Loops => loops;
@@ -331,7 +355,7 @@ internal sealed class ClusterWatch
 
         public long SlicesSeen { get; set; } = -1;
 
-        /// <summary>Of these, of the checkpoint loop.</summary>
+        /// <summary>The number of slices of the checkpoint loop that have been observed.</summary>
         public long CheckpointSlicesSeen { get; set; } = -1;
 
         public int Findings { get; set; }

@@ -2,13 +2,17 @@ using System.Globalization;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Does what the command line asks for.</summary>
+/// <summary>Dispatches the command line to the requested command.</summary>
 internal static class CommandLine
 {
-    /// <summary>Continuations run inside what completes them; with too little stack they would go to another thread.</summary>
+    /// <summary>
+    /// Continuations run inline on the thread that completes their task. With too little stack, the runtime would move them to
+    /// another thread.
+    /// </summary>
     public const int StackBytes = 16 * 1024 * 1024;
 
-    /// <summary>The exit code. <see cref="InputException"/> for what cannot be used.</summary>
+    /// <summary>Runs the command and returns the exit code.</summary>
+    /// <exception cref="InputException">An input is invalid.</exception>
     public static int Run(RunnerOptions options)
     {
         if (options.Planted is { } bugs) return MutantBuild.Run(bugs, options.Plain, options.Workers);
@@ -30,7 +34,10 @@ internal static class CommandLine
         return OnOwnThread(options, () => CaseCommands.Replay(left, path, options.Verbose));
     }
 
-    /// <summary>A thread like the runner's: the same stack for the same run. A mistake is planted on one thread.</summary>
+    /// <summary>
+    /// Runs on a thread with the same stack size as the runner's threads, so that a run behaves identically. A mutant is
+    /// activated per thread.
+    /// </summary>
     private static int OnOwnThread(RunnerOptions options, Func<int> act)
     {
         int code = 0;

@@ -4,20 +4,22 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>What is committed in one shard, gathered from all nodes, and when each entry was first seen.</summary>
+/// <summary>
+/// The committed entries of one shard, collected from all nodes, and the time at which each entry was first seen.
+/// </summary>
 internal sealed class CommittedLog
 {
     private readonly List<LogEntry?> _entries = [];
     private readonly Dictionary<(Term Term, LogIndex Index), (LogEntry Entry, long AtMs)> _seen = [];
 
-    // The newest entry that was committed by the time of a term, for the terms in which anything was.
+    // For each term in which anything was committed, the newest entry committed by then.
     private readonly SortedList<long, LogEntry> _lastByTerm = [];
 
     private readonly SortedList<long, MembershipRecord> _memberships = [];
 
     public int Count => _entries.Count;
 
-    /// <summary>Every entry up to here is known.</summary>
+    /// <summary>The index through which every entry is known.</summary>
     public LogIndex KnownTo
     {
         get
@@ -27,13 +29,13 @@ internal sealed class CommittedLog
         }
     }
 
-    /// <summary>True when no node was known to have this entry before.</summary>
+    /// <summary>Records that a node has an entry. Returns true if the entry had not been seen on any node before.</summary>
     public bool Saw(LogEntry entry, long nowMs) => _seen.TryAdd((entry.Term, entry.Index), (entry, nowMs));
 
-    /// <summary>The entry, committed or not, that some node had.</summary>
+    /// <summary>Returns an entry that was seen on some node, whether or not it was committed.</summary>
     public LogEntry? Find(Term term, LogIndex index) => _seen.TryGetValue((term, index), out (LogEntry Entry, long AtMs) seen) ? seen.Entry : null;
 
-    /// <summary>The newest entry that was committed in a term before this one.</summary>
+    /// <summary>Returns the newest entry that was committed in a term before this one.</summary>
     public LogEntry? LastBefore(Term term)
     {
         for (int place = _lastByTerm.Count - 1; place >= 0; place--)
@@ -44,7 +46,7 @@ internal sealed class CommittedLog
         return null;
     }
 
-    /// <summary>The newest committed membership at or before an index.</summary>
+    /// <summary>Returns the newest committed membership at or before an index.</summary>
     public MembershipRecord? MembershipAt(LogIndex index)
     {
         for (int place = _memberships.Count - 1; place >= 0; place--)
@@ -55,7 +57,7 @@ internal sealed class CommittedLog
         return null;
     }
 
-    /// <summary>A node of this term knows that the entry is committed.</summary>
+    /// <summary>Records that a node in the given term knows the entry to be committed.</summary>
     public void Add(LogEntry entry, Term term)
     {
         int place = (int)entry.Index.Value - 1;
@@ -72,7 +74,7 @@ internal sealed class CommittedLog
         for (int place = 0; place < end.Value; place++)
         {
             LogEntry? entry = place < _entries.Count ? _entries[place] : null;
-            Require.That(entry is not null, $"P10: entry {place + 1} was seen to be committed on some node");
+            Require.That(entry is not null, $"P10: entry {place + 1} was not seen to be committed on any node");
             entries.Add(entry.Bytes);
         }
 
@@ -81,7 +83,7 @@ internal sealed class CommittedLog
 
     public long LagMs(LogIndex index)
     {
-        // Of a run that went wrong: an answer may name what nobody committed.
+        // In a failing run, a response may refer to an index that no node committed.
         if (index.Value > _entries.Count || index.Value < 1 || _entries[(int)index.Value - 1] is not { } entry) return 0;
         return Math.Max(0, _seen[(entry.Term, index)].AtMs - entry.Header.TimestampMs);
     }

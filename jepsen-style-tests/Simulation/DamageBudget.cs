@@ -6,32 +6,36 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Keeps account of whose copies are whole, so that a run never does more damage than the promise covers. README.md in this folder
-/// states the rule and why it is enough.
+/// Tracks which nodes have intact copies, so that a run never injects more corruption than the guarantees cover. README.md in
+/// this folder states the rule and why it is sufficient.
 /// </summary>
 internal sealed class DamageBudget(SimulatedCluster cluster, int shards)
 {
     private readonly LogIndex[] _committed = new LogIndex[shards];
 
-    /// <summary>At first everybody: who never held the first entry cannot vote for the cluster that it is a member of.</summary>
+    /// <summary>
+    /// Initially no node counts as intact, because a node that never had the first entry cannot vote in its cluster.
+    /// </summary>
     private readonly Dictionary<NodeId, Wound> _wounds = cluster.Nodes.ToDictionary(node => node.Id, _ => new Wound(0, 0));
     private readonly Dictionary<NodeId, LogIndex[]> _lastKnown = [];
     private readonly Dictionary<(NodeId Node, int Shard), MembershipRecord> _memberships = [];
 
-    /// <summary>Nodes count entries as stored that a power loss takes: <see cref="Durability.QuorumMemory"/>.</summary>
+    /// <summary>
+    /// Whether nodes acknowledge entries that a power loss can still destroy (<see cref="Durability.QuorumMemory"/>).
+    /// </summary>
     public bool RepliesFromMemory { get; set; }
 
-    /// <summary>So often nodes lost power before they had synced all that they had written.</summary>
+    /// <summary>The number of times that a node lost power with unsynced writes.</summary>
     public int TailsLost { get; private set; }
 
-    /// <summary>Once a majority held everything.</summary>
+    /// <summary>Whether a majority of the nodes has been intact at some point.</summary>
     public bool HasBegun { get; private set; }
 
     private int Majority => (cluster.Nodes.Count / 2) + 1;
 
     /// <summary>
-    /// Before a node ends in any way, and before every decision: what any node knows to be committed has to survive, whoever
-    /// remembers it.
+    /// Updates the highest commit indexes. Called before a node stops in any way and before every decision, because an entry that
+    /// any node knew to be committed must survive even if that node is gone.
     /// </summary>
     public void Observe()
     {
@@ -57,10 +61,14 @@ internal sealed class DamageBudget(SimulatedCluster cluster, int shards)
         HasBegun |= cluster.Nodes.Count(IsIntact) >= Majority;
     }
 
-    /// <summary>No part of what this node stored is in doubt, nor is the state that it made of it.</summary>
+    /// <summary>
+    /// Returns whether both the node's stored data and the state derived from it are free of possible corruption.
+    /// </summary>
     public bool IsIntact(SimulatedNode node) => !_wounds.ContainsKey(node.Id) && !cluster.Spoiled.Has(node.Id);
 
-    /// <summary>These nodes are a majority by every membership that any node has, or had when it was seen last: nobody else is needed.</summary>
+    /// <summary>
+    /// Returns whether these nodes alone form a majority in every membership that any node has or was last seen with.
+    /// </summary>
     public bool MayDecide(IEnumerable<SimulatedNode> nodes)
     {
         HashSet<NodeId> ids = [.. nodes.Select(node => node.Id)];
@@ -69,7 +77,8 @@ internal sealed class DamageBudget(SimulatedCluster cluster, int shards)
     }
 
     /// <summary>
-    /// Null when a voter may be taken out of a shard: most of those that stay are intact. Else the reason.
+    /// Returns null if a voter may be removed from a shard because a majority of the remaining voters is intact; otherwise the
+    /// reason why not.
     /// </summary>
     public string? RefusesRemoval(MembershipRecord membership, NodeId removed)
     {
@@ -78,10 +87,11 @@ internal sealed class DamageBudget(SimulatedCluster cluster, int shards)
         return rest.Count(voter => IsIntact(cluster[voter.Id.Value])) > rest.Count / 2 ? null : "too few of those that stay are intact";
     }
 
-    /// <summary>
-    /// Null when what the victim stores may be damaged: a majority of the members, without it, hold intact and durable copies of
-    /// all that is committed; and all that the victim's own log holds is committed. Else the reason.
-    /// </summary>
+    /// <summary>Returns null if the victim's data may be corrupted; otherwise the reason why not.</summary>
+    /// <remarks>
+    /// A majority of the members, excluding the victim, must have intact and durable copies of all committed entries, and every
+    /// entry in the victim's log must be committed.
+    /// </remarks>
     public string? Refuses(SimulatedNode victim)
     {
         Observe();
@@ -93,18 +103,22 @@ internal sealed class DamageBudget(SimulatedCluster cluster, int shards)
     }
 
     /// <summary>
-    /// The same for damage to what lies on its disk. With replies from memory no batch calls the newest ones synced yet: a bad one would pass for a
-    /// torn tail, with all that is written behind it.
+    /// Like <c>Refuses</c>, for corruption of data on the victim's disk. If nodes reply from memory, the log must also be synced:
+    /// no batch marks the newest batches as synced yet, so a corrupt one and everything after it would be mistaken for a torn
+    /// tail.
     /// </summary>
     public string? RefusesDamage(SimulatedNode victim) => LosesTail(victim) ? "its log is not synced" : Refuses(victim);
 
     /// <summary>
-    /// Null when the victim may lose power. With replies from memory that takes entries which it has acknowledged: the promise covers it only
-    /// where others hold what is lost, as with damage. Else the reason.
+    /// Returns null if the victim may lose power; otherwise the reason why not. If nodes reply from memory, a power loss destroys
+    /// acknowledged entries. As with corruption, the guarantees cover this only if other nodes have those entries.
     /// </summary>
     public string? RefusesPowerLoss(SimulatedNode victim) => LosesTail(victim) ? Refuses(victim) : null;
 
-    /// <summary>Right before it does: it is not intact until it holds everything again.</summary>
+    /// <summary>
+    /// Call immediately before a power loss. If the node loses entries, it is not intact until it has all committed entries
+    /// again.
+    /// </summary>
     public void LosesPower(SimulatedNode victim)
     {
         if (!LosesTail(victim)) return;
@@ -115,9 +129,13 @@ internal sealed class DamageBudget(SimulatedCluster cluster, int shards)
     private bool LosesTail(SimulatedNode victim) => RepliesFromMemory && StoredCopies.HasUnsyncedLog(victim.Disk);
 
     /// <summary>
-    /// Null when a start still finds the newest promises, or that they may be lost: the newest copy in one file may become anything while the other
-    /// file has it too, and may go bad where that one is bad already. Else the reason: an older copy would be taken for the newest.
+    /// Returns null if, after this corruption, a start would still find the newest hard state or detect that it may be lost.
+    /// Otherwise returns the reason: an older copy would be mistaken for the newest.
     /// </summary>
+    /// <remarks>
+    /// The newest copy in one file may be corrupted in any way while the other file also has it, and may be invalidated if the
+    /// other copy is already invalid.
+    /// </remarks>
     public static string? RefusesHardState(FakeDisk disk, HardStateDamage damage)
     {
         long newest = 0;
@@ -131,10 +149,16 @@ internal sealed class DamageBudget(SimulatedCluster cluster, int shards)
         return other == newest || (other == 0 && damage.IsNoticed) ? null : "an older copy of the hard state would count";
     }
 
-    /// <summary>Its log was damaged in more than one place since it was whole: it may be a sync mark and what that proves.</summary>
+    /// <summary>
+    /// Returns whether the node's log was corrupted more than once since it was last intact. This may have destroyed both a sync
+    /// mark and the data that the mark covers.
+    /// </summary>
     public bool IsLogDamagedTwice(SimulatedNode node) => _wounds.TryGetValue(node.Id, out Wound? wound) && wound.TimesOfLog > 1;
 
-    /// <summary>A part of what this node stores is wrong, until it was started again, holds everything, and has written over what a start does not read.</summary>
+    /// <summary>
+    /// Records corruption of a node's data. The node is not intact until it has restarted, has all committed entries, and has
+    /// overwritten any corrupt data that a start does not read.
+    /// </summary>
     public void Damage(SimulatedNode victim, DamagedParts part)
     {
         int times = _wounds.TryGetValue(victim.Id, out Wound? old) ? old.TimesOfLog : 0;
@@ -142,14 +166,17 @@ internal sealed class DamageBudget(SimulatedCluster cluster, int shards)
         victim.Damaged |= part;
     }
 
-    /// <summary>It begins anew with an empty disk: no old damage is left on it, and nothing else.</summary>
+    /// <summary>Records that a node restarts with an empty disk, which has neither the old corruption nor any data.</summary>
     public void Wiped(SimulatedNode victim)
     {
         _wounds[victim.Id] = new Wound(victim.Lives, 0);
         victim.Damaged = DamagedParts.None;
     }
 
-    /// <summary>In a page of a checkpoint, or in one of two copies. All of the log was read.</summary>
+    /// <summary>
+    /// Returns whether corruption remains in a checkpoint page or in one of two redundant copies. The log is excluded because a
+    /// start reads all of it.
+    /// </summary>
     private static bool HasHiddenDamage(SimulatedNode node) => (StoredCopies.DamageOn(node.Disk) & ~DamagedParts.Log) != DamagedParts.None;
 
     private bool HoldsWhatIsCommitted(SimulatedNode node)

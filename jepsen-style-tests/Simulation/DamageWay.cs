@@ -1,20 +1,20 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>How what lies on a disk comes to be something else.</summary>
+/// <summary>The ways in which data on a disk is corrupted.</summary>
 internal enum DamageWay
 {
-    /// <summary>A bit is another one.</summary>
+    /// <summary>One bit is flipped.</summary>
     Flipped,
 
-    /// <summary>The front is what was written last, the rest what stood there before.</summary>
+    /// <summary>A torn write: the first part has the new data and the rest has the previous data.</summary>
     Torn,
 
-    /// <summary>What was written for another place stands there.</summary>
+    /// <summary>A misdirected write: the location contains data that was written for another location.</summary>
     Misdirected,
 
-    /// <summary>There are zeros.</summary>
+    /// <summary>The data is replaced with zeros.</summary>
     Zeroed,
 
-    /// <summary>What stood there before the last write does so again.</summary>
+    /// <summary>A lost write: the location contains the data from before the last write.</summary>
     Stale,
 }

@@ -2,15 +2,16 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>
-/// When everything has healed: nodes with damage on their disks, of which a start reads all but the pages of checkpoints. Each is asked to read
-/// the whole state too. What is damaged ends it, and it has to come back by itself, with pages from its peers, until all can be read.
-/// </summary>
+/// <summary>Checks nodes with corrupt disks after all faults have healed.</summary>
+/// <remarks>
+/// A start reads everything except checkpoint pages, so each node is also made to read its entire state. A corrupt page stops the
+/// node, which must then recover by itself with pages from its peers until everything is readable.
+/// </remarks>
 internal sealed class DamagedDisks(int shards)
 {
     private readonly Dictionary<(SimulatedNode Node, int Shard), (int Life, Task<ReadOutcome>? Read)> _unread = [];
 
-    /// <summary>Nodes that had to.</summary>
+    /// <summary>The number of nodes that had to be checked.</summary>
     public int Count { get; private set; }
 
     public void Add(SimulatedNode node)
@@ -19,7 +20,10 @@ internal sealed class DamagedDisks(int shards)
         Count++;
     }
 
-    /// <summary>Every state was read to its end. Begins anew what was not, because the node ended or had no room for it.</summary>
+    /// <summary>
+    /// Returns whether every state has been read completely. Restarts reads that failed because the node stopped or had no
+    /// capacity for them.
+    /// </summary>
     public bool AreRead()
     {
         foreach (((SimulatedNode node, int shard), (int life, Task<ReadOutcome>? read)) in _unread.ToList())

@@ -1,20 +1,20 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>What was damaged of what lies on a disk.</summary>
+/// <summary>The parts of a node's disk that were corrupted.</summary>
 [Flags]
 internal enum DamagedParts
 {
     None = 0,
 
-    /// <summary>Found by the next start, which reads all of it.</summary>
+    /// <summary>The log. The next start detects the corruption because it reads the entire log.</summary>
     Log = 1,
 
-    /// <summary>Perhaps met much later.</summary>
+    /// <summary>A checkpoint. The corruption may be detected much later.</summary>
     Checkpoints = 2,
 
-    /// <summary>One copy: met when the other one is lost.</summary>
+    /// <summary>One copy of the hard state. The corruption matters only if the other copy is lost.</summary>
     HardState = 4,
 
-    /// <summary>The same.</summary>
+    /// <summary>One copy of the identity. The corruption matters only if the other copy is lost.</summary>
     Identity = 8,
 }

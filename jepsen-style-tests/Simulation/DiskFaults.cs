@@ -4,7 +4,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>What goes wrong on disks beside crashes: errors, no space, slowness, and damage to what lies on them.</summary>
+/// <summary>Injects disk faults other than crashes: errors, lack of space, slowness and corruption of stored data.</summary>
 internal sealed class DiskFaults(FaultContext context)
 {
     private const int SectorBytes = 512;
@@ -14,10 +14,10 @@ internal sealed class DiskFaults(FaultContext context)
 
     private readonly Dictionary<NodeId, (FaultKind Kind, long At)> _damaged = [];
 
-    /// <summary>What was done to copies of the hard state, by name.</summary>
+    /// <summary>The number of hard state corruptions, by kind.</summary>
     public SortedDictionary<string, int> HardStates { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Null when it was done, else why it cannot be.</summary>
+    /// <summary>Injects a fault. Returns null on success, or the reason why it cannot be injected.</summary>
     public string? Make(FaultEvent fault, SimulatedNode node)
     {
         switch (fault.Kind)
@@ -73,7 +73,7 @@ internal sealed class DiskFaults(FaultContext context)
         return null;
     }
 
-    /// <summary>By the node's own clock.</summary>
+    /// <summary>Returns the end of the fault on the node's own clock.</summary>
     private long EndOf(FaultEvent fault, SimulatedNode node) => node.Clock.ToOwn(context.Now + (fault.DurationMs * 1000));
 
     private string? Fail(DiskOperation operation, FaultEvent fault, SimulatedNode node)
@@ -111,7 +111,7 @@ internal sealed class DiskFaults(FaultContext context)
 
     private string? Damage(FaultEvent fault, SimulatedNode node)
     {
-        // Tries are drawn in a row, because at first it often cannot be done.
+        // The schedule contains several attempts in a row, because the first often cannot be carried out.
         bool isDone = _damaged.TryGetValue(node.Id, out (FaultKind Kind, long At) last) && last.Kind == fault.Kind
             && context.Now - last.At < TriesMicroseconds;
         if (isDone) return "an earlier try has done it";
@@ -122,7 +122,7 @@ internal sealed class DiskFaults(FaultContext context)
             FaultKind.DamageLog => Drawn(node, $"{Directory}/wal", name => name.EndsWith(".seg", StringComparison.Ordinal), random),
             FaultKind.DamageCheckpoint => Drawn(node, $"{Directory}/shard-{fault.Amount}", name => name == "checkpoint", random),
             FaultKind.DamageIdentity => Drawn(node, Directory, name => name.StartsWith("identity", StringComparison.Ordinal), random),
-            _ => throw new InvalidOperationException($"nothing is made for {fault.Kind}"),
+            _ => throw new InvalidOperationException($"unsupported disk fault kind {fault.Kind}"),
         };
         long used = path is null ? 0 : node.Disk.UsedLengthOf(path);
         if (used == 0) return "there is nothing to damage";

@@ -9,10 +9,13 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// P10, of disks: what a node holds for durable is asked of its simulated disk, and not of the node. Entries that count as durable
-/// stand on the medium, and so do a term and a vote before anybody is told of them, and all that a superblock leads to before it is
-/// written; and what was stored is there after a start (docs/formats.md says where).
+/// P10 for disks: checks what a node considers durable against its simulated disk instead of trusting the node.
 /// </summary>
+/// <remarks>
+/// Entries that count as durable must be on the medium. So must a term and a vote before they are sent to any node, and
+/// everything that a superblock references before the superblock is written. Stored data must still be present after a restart.
+/// docs/formats.md describes the file layout.
+/// </remarks>
 internal sealed class DiskWatch
 {
     private const int MostEntries = 16;
@@ -30,8 +33,8 @@ internal sealed class DiskWatch
         foreach (SimulatedNode node in cluster.Nodes) Attach(node);
     }
 
-    /// <summary>After every step, for every running node that did anything.</summary>
-    /// <param name="hasCheckpoint">A checkpoint of it may be new.</param>
+    /// <summary>Checks a running node after each step in which it did any work.</summary>
+    /// <param name="hasCheckpoint">Whether the node may have a new checkpoint.</param>
     public void Look(SimulatedNode node, Node running, bool hasCheckpoint)
     {
         bool grew = false;
@@ -47,7 +50,8 @@ internal sealed class DiskWatch
             if (hasCheckpoint) LookAtCheckpoint(node, running.Parts.Files[replica.Shard], running, replica.Shard);
             LogIndex durable = replica.Raft.DurableIndex;
             if (replica.Raft.Effects.LogRestart is not null || durable == seen.Durable) continue;
-            // Written is enough there, and no later batch says that it was synced.
+            // In quorum-memory mode, an entry counts as durable once it is written, and later batches do not prove that it was
+            // synced.
             bool isWritten = running.Parts.Shared.Options.Durability == Durability.QuorumMemory;
             bool isFirst = seen.Durable == LogIndex.Zero;
             grew |= !isWritten && LookAtEntries(node, running, replica.Shard, seen.Durable, durable) && !isFirst;
@@ -57,7 +61,7 @@ internal sealed class DiskWatch
         NoteStored(node, running, grew);
     }
 
-    /// <summary>A node says something in a term, and perhaps that it voted.</summary>
+    /// <summary>Checks that the term of a message, and its vote if any, are on the sender's medium.</summary>
     public void Promises(NodeId from, Incarnation life, ShardId shard, Term term, NodeId vote)
     {
         if (!_promised.TryGetValue((life, shard), out (Term Term, NodeId Vote) known)) known = default;
@@ -69,20 +73,23 @@ internal sealed class DiskWatch
             bool has = held is { } copy && (copy.Term > term || (copy.Term == term && (vote.IsNone || copy.Vote == vote)));
             Require.That(
                 has || node.Disk.DamagedFiles().Contains(path),
-                $"P10: node {from} speaks in term {term} of shard {shard}{(vote.IsNone ? "" : $" and votes for {vote}")}, and the medium has {(held is null ? "no whole copy" : $"term {held.Value.Term} and vote {held.Value.Vote}")} in {path}");
+                $"P10: node {from} sends a message in term {term} of shard {shard}{(vote.IsNone ? "" : $" and votes for {vote}")}, but the medium has {(held is null ? "no intact copy" : $"term {held.Value.Term} and vote {held.Value.Vote}")} in {path}");
         }
 
         _promised[(life, shard)] = (term, vote.IsNone && known.Term == term ? known.Vote : vote);
     }
 
-    /// <summary>A node has just been started: it holds what it had stored, or would not vote.</summary>
+    /// <summary>Checks that a node that has just started either has the entries that it had stored or does not vote.</summary>
     public void Starts(SimulatedNode node)
     {
         foreach (ShardReplica shard in node.Node!.Parts.Replica.Shards)
             _stored.Starts(shard.Shard, node.Node.Parts.Shared.Incarnation, node.Id, shard.Raft.LastIndex.Value, shard.Raft.CanVote);
     }
 
-    /// <summary>A node has just been started: what it ever told of terms and votes it holds to, or has forgotten all of it and says so.</summary>
+    /// <summary>
+    /// Checks that a node that has just started either retains every term and vote that it has sent, or reports that it lost its
+    /// hard state.
+    /// </summary>
     public void KeepsPromises(SimulatedNode node)
     {
         Incarnation life = node.Node!.Parts.Shared.Incarnation;
@@ -91,7 +98,7 @@ internal sealed class DiskWatch
             if (node.Node.Parts.Shared.Wal.Recovered(replica.Shard).HardState is not { } held) continue;
             if (!_promised.TryGetValue((life, replica.Shard), out (Term Term, NodeId Vote) told)) continue;
             bool keeps = held.Term > told.Term || (held.Term == told.Term && (told.Vote.IsNone || held.Vote == told.Vote));
-            Require.That(keeps, $"P10: node {node.Id} told of term {told.Term} and vote {told.Vote} in shard {replica.Shard}, and starts with term {held.Term} and vote {held.Vote}");
+            Require.That(keeps, $"P10: node {node.Id} had sent term {told.Term} and vote {told.Vote} in shard {replica.Shard}, but starts with term {held.Term} and vote {held.Vote}");
         }
     }
 
@@ -115,7 +122,7 @@ internal sealed class DiskWatch
         };
     }
 
-    /// <summary>Whether an entry of the log came to be durable.</summary>
+    /// <summary>Checks that newly durable entries are on the medium. Returns whether the log contains any such entry.</summary>
     private static bool LookAtEntries(SimulatedNode node, Node running, ShardId shard, LogIndex from, LogIndex to)
     {
         bool found = false;
@@ -123,7 +130,7 @@ internal sealed class DiskWatch
         {
             if (running.Parts.Shared.Wal.PlaceOf(shard, new LogIndex(at)) is not { } place) continue;
             bool isDurable = place.Path is not null && node.Disk.IsDurable(place.Path, place.Offset, place.Bytes);
-            Require.That(isDurable, $"P10: node {node.Id} holds entry {at} of shard {shard} for durable, and the medium does not have it at {place}");
+            Require.That(isDurable, $"P10: node {node.Id} considers entry {at} of shard {shard} durable, but the medium does not have it at {place}");
             found = true;
         }
 
@@ -131,8 +138,8 @@ internal sealed class DiskWatch
     }
 
     /// <summary>
-    /// What every start finds, or it finds that it is damaged: all in front of a sync mark, and in front of a batch that is durable itself,
-    /// because its header says so.
+    /// Records the entries that every later start must either find or report as corrupt: those before a sync mark, and those
+    /// before a durable batch, whose header marks them as synced.
     /// </summary>
     private void NoteStored(SimulatedNode node, Node running, bool grew)
     {
@@ -155,11 +162,12 @@ internal sealed class DiskWatch
         string path = running.Parts.Shared.Options.DataDirectory + $"/shard-{shard.Value}/checkpoint";
         if (!_unsyncedAtSuperblock.TryGetValue((node.Id, path, newest.Place), out IReadOnlySet<long>? unsynced)) return;
         long? missing = unsynced.Where(page => newest.Map.Contains((uint)page)).Select(page => (long?)page).FirstOrDefault();
-        Require.That(missing is null, $"P10: node {node.Id} wrote the superblock of shard {shard} at {newest.Superblock.Info.Index} before the medium had slot {missing}");
+        Require.That(missing is null, $"P10: node {node.Id} wrote the superblock of shard {shard} at {newest.Superblock.Info.Index} before slot {missing} was on the medium");
     }
 
-    /// <param name="Replica">In one life.</param>
-    /// <param name="Durable">As it was seen last.</param>
-    /// <param name="Before">As it was when a batch was seen to become durable before.</param>
+    /// <summary>The most recent observation of a replica.</summary>
+    /// <param name="Replica">The replica of the node's current process.</param>
+    /// <param name="Durable">The durable index at the last observation.</param>
+    /// <param name="Before">The durable index when a batch was previously seen to become durable.</param>
     private readonly record struct Seen(ShardReplica Replica, LogIndex Durable, LogIndex Before);
 }

@@ -2,8 +2,10 @@ using RaftQueue.Checkers;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>What makes faults works on.</summary>
-/// <param name="Later">Does something after so many milliseconds, unless everything has healed by then.</param>
+/// <summary>The environment in which faults are injected.</summary>
+/// <param name="Later">
+/// Schedules an action after a number of milliseconds. The action is dropped if all faults heal first.
+/// </param>
 /// <param name="Replace">Gives a node an empty disk.</param>
 internal sealed record FaultContext(
     SimulatedCluster Cluster, History History, DamageBudget Budget, Action<long, Action> Later, Action<SimulatedNode> Replace)

@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Draws the faults of a run from its plan's weights.</summary>
+/// <summary>Generates the faults of a run from the weights in its plan.</summary>
 internal sealed class FaultDraw(SeedPlan plan, RandomStreams streams)
 {
     private const long HourMs = 3_600_000;
@@ -25,7 +25,7 @@ internal sealed class FaultDraw(SeedPlan plan, RandomStreams streams)
 
         if (plan.SpoilsState) AddSpoiledState();
 
-        // Rows of events overlap: the order is by time, among equals by drawing.
+        // Sequences of events overlap, so sort by time. Events with equal times stay in generation order.
         return new FaultSchedule([.. _events.OrderBy(fault => fault.AtMs)]);
     }
 
@@ -57,7 +57,7 @@ internal sealed class FaultDraw(SeedPlan plan, RandomStreams streams)
             case FaultPattern.Wipe:
                 FaultTarget wiped = FaultTarget.Node(1 + (int)Below(plan.Nodes));
                 long emptyMs = 1 + Below(3_000);
-                // Refused while the others do not hold everything: tried again.
+                // A wipe is rejected while the other nodes lack committed entries, so schedule several attempts.
                 for (int attempt = 0; attempt < 4; attempt++) Add(FaultKind.Wipe, wiped, emptyMs, afterMs: attempt * 120);
                 break;
             case FaultPattern.Clog:
@@ -218,7 +218,7 @@ internal sealed class FaultDraw(SeedPlan plan, RandomStreams streams)
 
                 break;
             default:
-                throw new InvalidOperationException($"nothing is drawn for {pattern}");
+                throw new InvalidOperationException($"unsupported fault pattern {pattern}");
         }
     }
 
@@ -232,20 +232,24 @@ internal sealed class FaultDraw(SeedPlan plan, RandomStreams streams)
             3 or 4 or 5 => FaultKind.DamageCheckpoint,
             _ => FaultKind.DamageLog,
         };
-        // It often cannot be done at the first moment, because the node's newest entries are under way.
+        // The first attempt often fails because the node's newest entries are still in flight.
         for (int attempt = 0; attempt < 4; attempt++)
             Add(kind, node, DownMs(), kind == FaultKind.DamageCheckpoint ? Below(plan.Shards) : 0, afterMs: attempt * 37);
         if (!OneIn(4)) Add(OneIn(2) ? FaultKind.Die : FaultKind.LosePower, node, DownMs(), amount: Below(2), afterMs: 150 + Below(400));
     }
 
-    /// <summary>In the first half, because a doubt takes 30 s. Those who could say who is right are most often away for longer.</summary>
+    /// <summary>
+    /// Corrupts a node's state in the first half of the run, because an unresolved divergence lasts 30 s. The nodes that could
+    /// break the tie are usually down for longer than that.
+    /// </summary>
     private void AddSpoiledState()
     {
         _random = streams.Open("spoiled state faults");
         _atMs = 2_000 + Below(plan.DurationMs / 2);
         int spoiled = 1 + (int)Below(plan.Nodes);
         long shard = Below(plan.Shards);
-        // Refused while the others do not hold everything: tried again. It shows when the others are away.
+        // The fault is rejected while the other nodes lack committed entries, so schedule several attempts. The divergence is
+        // revealed while the other nodes are down.
         const long TriesMs = 3_000;
         long shownMs = TriesMs + Below(2_000);
         for (long afterMs = 0; afterMs < TriesMs; afterMs += 150) Add(FaultKind.SpoilState, FaultTarget.Node(spoiled), shownMs, shard, afterMs: afterMs);
@@ -254,7 +258,7 @@ internal sealed class FaultDraw(SeedPlan plan, RandomStreams streams)
             Add(FaultKind.Die, FaultTarget.Node(((spoiled - 1 + i) % plan.Nodes) + 1), 36_000 + Below(12_000), afterMs: TriesMs);
     }
 
-    /// <summary>Some happen only while a node starts, or begins with an empty directory.</summary>
+    /// <summary>Some of these operations occur only while a node starts or initializes an empty directory.</summary>
     private void AddRareDiskError()
     {
         FaultKind[] kinds =
@@ -275,7 +279,9 @@ internal sealed class FaultDraw(SeedPlan plan, RandomStreams streams)
         Add(kind, node, amount: amount, afterMs: downMs / 2);
     }
 
-    /// <summary>The leader may be none at the moment, or have another change under way: each step is asked for several times.</summary>
+    /// <summary>
+    /// Each step is requested several times, because there may be no leader or another change may be in progress.
+    /// </summary>
     private void AddMembershipChanges()
     {
         int shard = (int)Below(plan.Shards);
@@ -290,11 +296,11 @@ internal sealed class FaultDraw(SeedPlan plan, RandomStreams streams)
             new FaultEvent(_atMs + afterMs, kind, FaultTarget.LeaderOf(shard), node, Amount: (2 * shard) + more, Salt: _random.NextUInt64()));
     }
 
-    /// <summary>Its peers see the connections close, or nothing at all.</summary>
+    /// <summary>The node's peers either see their connections close or notice nothing.</summary>
     private void AddPowerLoss(FaultTarget node, long afterMs = 0) =>
         Add(FaultKind.LosePower, node, DownMs(), amount: Below(2), afterMs: afterMs);
 
-    /// <summary>The number of a <see cref="FaultKind.Partition"/>.</summary>
+    /// <summary>Returns the bit mask of cut links for a <see cref="FaultKind.Partition"/>.</summary>
     private long Ways(FaultPattern pattern)
     {
         bool oneWay = pattern == FaultPattern.Ring && (plan.Nodes == 3 || OneIn(3));
@@ -305,7 +311,7 @@ internal sealed class FaultDraw(SeedPlan plan, RandomStreams streams)
         {
             for (int to = 0; to < n; to++)
             {
-                // Places in a circle that begins anywhere.
+                // Positions on a ring with a random starting point.
                 int a = (int)((from + turn) % n);
                 int b = (int)((to + turn) % n);
                 int apart = Math.Min((a - b + n) % n, (b - a + n) % n);
@@ -324,11 +330,12 @@ internal sealed class FaultDraw(SeedPlan plan, RandomStreams streams)
     }
 
     /// <summary>
-    /// Of two wrong clocks the second is only ever behind: with both ahead, and two others not heard, the median would be ahead as well.
+    /// If two clocks are wrong, the second is only ever behind. If both were ahead and two other nodes were unreachable, the
+    /// median would be ahead too.
     /// </summary>
     private long Allowed(FaultTarget wrong, long byMs) => wrong.Number == plan.WrongClocks[0] ? byMs : -Math.Abs(byMs);
 
-    /// <summary>A minority's clocks may be wrong: with two of three even the median would be.</summary>
+    /// <summary>Only a minority's clocks may be wrong. With two of three, even the median would be wrong.</summary>
     private FaultTarget WrongClock => FaultTarget.Node(plan.WrongClocks[(int)Below(plan.WrongClocks.Count)]);
 
     private void AddPair(FaultKind kind, long durationMs, long amount = 0)
@@ -351,10 +358,10 @@ internal sealed class FaultDraw(SeedPlan plan, RandomStreams streams)
             at -= weight;
         }
 
-        throw new InvalidOperationException("weights add up to their sum");
+        throw new InvalidOperationException("a value below the total weight must select a pattern");
     }
 
-    /// <summary>Now and then on purpose whoever leads: most faults matter there.</summary>
+    /// <summary>Picks a random node, or sometimes deliberately a leader, because most faults matter most there.</summary>
     private FaultTarget Pick() =>
         OneIn(3) ? FaultTarget.LeaderOf((int)Below(plan.Shards)) : FaultTarget.Node(1 + (int)Below(plan.Nodes));
 

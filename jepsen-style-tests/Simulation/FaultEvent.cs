@@ -2,22 +2,23 @@ using System.Globalization;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>
-/// One fault of a <see cref="FaultSchedule"/>. <see cref="AtMs"/> counts from the start of the run, <see cref="DurationMs"/> is how
-/// long it lasts (for a crash: until the node is started again), <see cref="Amount"/> is the kind's own number, and all chance inside
-/// the fault (which sectors a power loss keeps) comes from <see cref="Salt"/> alone.
-/// </summary>
+/// <summary>One fault of a <see cref="FaultSchedule"/>.</summary>
+/// <remarks>
+/// <see cref="AtMs"/> is relative to the start of the run. <see cref="DurationMs"/> is how long the fault lasts; for a crash, the
+/// time until the node restarts. The meaning of <see cref="Amount"/> depends on the kind. All randomness within the fault, such
+/// as which sectors survive a power loss, comes from <see cref="Salt"/> alone.
+/// </remarks>
 internal sealed record FaultEvent(
     long AtMs, FaultKind Kind, FaultTarget Node, FaultTarget Other = default, long DurationMs = 0, long Amount = 0, ulong Salt = 0)
 {
-    /// <summary>Reads what <see cref="ToString"/> wrote.</summary>
+    /// <summary>Parses the output of <see cref="ToString"/>.</summary>
     public static FaultEvent Parse(string line)
     {
         var fields = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (string field in line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         {
             int split = field.IndexOf('=', StringComparison.Ordinal);
-            if (split < 0) throw new FormatException($"not a fault: '{line}'");
+            if (split < 0) throw new FormatException($"invalid fault: '{line}'");
             fields[field[..split]] = field[(split + 1)..];
         }
 

@@ -5,16 +5,22 @@ using RaftQueue.Consensus;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// FsCheck's generators of faults: each kind with its own targets, times and amounts, alone or in rows that mean something together.
-/// What they make is as fair as what a seed draws: only the plan's clocks are wrong, and no clock runs worse than is promised for.
+/// FsCheck generators for faults. Each kind has its own targets, durations and amounts, and appears alone or in a meaningful
+/// sequence.
 /// </summary>
+/// <remarks>
+/// The faults stay within the same fault model as seeded runs: only the clocks named in the plan are wrong, and no clock drifts
+/// more than the guarantees allow.
+/// </remarks>
 internal static class FaultGenerator
 {
     private const int HourMs = 3_600_000;
 
     private static readonly FaultKind[] Kinds = [.. Enum.GetValues<FaultKind>().Where(kind => kind != FaultKind.SpoilState)];
 
-    /// <summary>As many rows as the size says, at most, anywhere in the run, in the order of their times.</summary>
+    /// <summary>
+    /// Generates schedules of at most FsCheck's size in fault sequences, placed anywhere in the run and sorted by time.
+    /// </summary>
     public static Gen<FaultSchedule> Schedules(SeedPlan plan) =>
         from rows in Gen.ListOf(
             from atMs in Gen.Choose(0, (int)plan.DurationMs - 1)
@@ -22,7 +28,7 @@ internal static class FaultGenerator
             select row.Select(fault => fault with { AtMs = fault.AtMs + atMs }))
         select new FaultSchedule([.. rows.SelectMany(row => row).OrderBy(fault => fault.AtMs)]);
 
-    /// <summary>One fault of any kind: for what it is, not when.</summary>
+    /// <summary>Generates one fault of any kind, at time 0.</summary>
     public static Gen<FaultEvent> Fault(SeedPlan plan) => Gen.Elements(Kinds).SelectMany(kind => Of(kind, plan));
 
     private static Gen<FaultEvent[]> Row(SeedPlan plan) => Gen.Frequency(
@@ -94,8 +100,8 @@ internal static class FaultGenerator
     };
 
     /// <summary>
-    /// The number of a <see cref="FaultKind.Partition"/>: any ways, or two sides that do not hear each other, perhaps in one direction, perhaps
-    /// with a node that both hear.
+    /// Generates the bit mask of cut links for a <see cref="FaultKind.Partition"/>: either arbitrary links, or two sides that are
+    /// separated, possibly in one direction only and possibly with a bridge node that reaches both.
     /// </summary>
     private static Gen<long> Ways(SeedPlan plan) => Gen.Frequency(
         (1, Gen.ArrayOf(Gen.Elements(false, true), plan.Nodes * plan.Nodes).Select(cut => Ways(plan, (from, to) => cut[(from * plan.Nodes) + to]))),
@@ -105,7 +111,10 @@ internal static class FaultGenerator
             from bridge in Gen.Choose(-plan.Nodes, plan.Nodes - 1)
             select Ways(plan, side, oneWay, bridge)));
 
-    /// <summary>What the first side says (and, unless one way only, what the other one does) does not arrive; the bridge, if it is a node, hears all.</summary>
+    /// <summary>
+    /// Cuts the links from the first side to the second and, unless <paramref name="oneWay"/> is set, the reverse links. The
+    /// bridge, if it is a valid node, keeps all its links.
+    /// </summary>
     private static long Ways(SeedPlan plan, int side, bool oneWay, int bridge)
     {
         bool IsIn(int node) => (side >> node & 1) == 1;
@@ -126,7 +135,10 @@ internal static class FaultGenerator
         return ways;
     }
 
-    /// <summary>Of two wrong clocks the second is only ever behind: with both ahead, and two others not heard, the median would be ahead as well.</summary>
+    /// <summary>
+    /// If two clocks are wrong, the second is only ever behind. If both were ahead and two other nodes were unreachable, the
+    /// median would be ahead too.
+    /// </summary>
     private static Gen<FaultEvent> JumpWall(SeedPlan plan) =>
         from node in Gen.Elements<int>(plan.WrongClocks)
         from byMs in Gen.Frequency((1, Gen.Constant(0L)), (1, Between(-2_000, 2_000)), (1, Between(-HourMs, HourMs)))
@@ -147,14 +159,14 @@ internal static class FaultGenerator
             Amount: kind == FaultKind.HandOver ? shard : (2 * shard) + more,
             Salt: salt);
 
-    /// <summary>The same of every node, all at once or with a time between them.</summary>
+    /// <summary>Generates the same kind of fault on every node, either simultaneously or staggered.</summary>
     private static Gen<FaultEvent[]> OneAfterTheOther(SeedPlan plan, FaultKind kind) =>
         from gapMs in Gen.Frequency((1, Gen.Constant(0)), (1, Gen.Choose(1, 400)), (1, Gen.Choose(200, 3_000)))
         from faults in Gen.CollectToArray(Enumerable.Range(1, plan.Nodes), number => Of(kind, plan).Select(fault =>
             fault with { AtMs = (number - 1) * gapMs, Node = FaultTarget.Node(number) }))
         select faults;
 
-    /// <summary>While it is down, or shortly after it is back.</summary>
+    /// <summary>Generates a crash followed by a power loss while the node is down or shortly after it restarts.</summary>
     private static Gen<FaultEvent[]> DiesThenLosesPower(SeedPlan plan) =>
         from number in Gen.Choose(1, plan.Nodes)
         from dies in Of(FaultKind.Die, plan)
@@ -162,7 +174,10 @@ internal static class FaultGenerator
         from afterMs in Gen.Choose(0, (int)dies.DurationMs + 300)
         select (FaultEvent[])[dies with { Node = FaultTarget.Node(number) }, power with { Node = FaultTarget.Node(number), AtMs = afterMs }];
 
-    /// <summary>Tried again while the others do not hold everything, then most often read, because the node starts again.</summary>
+    /// <summary>
+    /// Generates several corruption attempts, because they are rejected while the other nodes lack committed entries. A crash
+    /// usually follows, so that the restart reads the corrupt data.
+    /// </summary>
     private static Gen<FaultEvent[]> Damage(SeedPlan plan) =>
         from kind in Gen.Elements(FaultKind.DamageLog, FaultKind.DamageLog, FaultKind.DamageCheckpoint, FaultKind.DamageHardState, FaultKind.DamageIdentity)
         from tries in Tries(plan, kind, 37)
@@ -176,7 +191,7 @@ internal static class FaultGenerator
         from fault in Of(kind, plan)
         select Enumerable.Range(0, 4).Select(place => fault with { Node = FaultTarget.Node(number), AtMs = place * gapMs }).ToArray();
 
-    /// <summary>Some errors happen only then.</summary>
+    /// <summary>Generates a disk error during startup, because some operations occur only then.</summary>
     private static Gen<FaultEvent[]> FailsWhileItStarts(SeedPlan plan) =>
         from number in Gen.Choose(1, plan.Nodes)
         from down in Gen.Elements(FaultKind.Die, FaultKind.Die, FaultKind.Wipe).SelectMany(kind => Of(kind, plan))
@@ -187,14 +202,17 @@ internal static class FaultGenerator
             error with { Node = FaultTarget.Node(number), AtMs = down.DurationMs / 2 },
         ];
 
-    /// <summary>A wall clock that jumps to and fro.</summary>
+    /// <summary>Generates a wall clock that jumps back and forth.</summary>
     private static Gen<FaultEvent[]> Strobe(SeedPlan plan) =>
         from jump in JumpWall(plan)
         from beatMs in Gen.Choose(5, 400)
         from beats in Gen.Choose(3, 20)
         select Enumerable.Range(0, beats).Select(beat => jump with { AtMs = (long)beat * beatMs, Amount = beat % 2 == 0 ? jump.Amount : 0 }).ToArray();
 
-    /// <summary>One is taken out and put back, as an operator does; the leader may be none at the moment, so that each step is asked for again.</summary>
+    /// <summary>
+    /// Removes a member and adds it back, as an operator would. Each step is requested several times because there may be no
+    /// leader.
+    /// </summary>
     private static Gen<FaultEvent[]> Membership(SeedPlan plan) =>
         from removal in OfLeader(FaultKind.RemoveMember, plan)
         from backMs in Gen.Choose(200, 6_000)

@@ -6,10 +6,11 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>
-/// Makes the faults of a schedule when their time comes and ends them after a while. It decides nothing by chance: an event that
-/// cannot happen (its node is down, nobody leads, the <see cref="DamageBudget"/> refuses) is left out and counted.
-/// </summary>
+/// <summary>Injects the faults of a schedule at their times and ends them after their durations.</summary>
+/// <remarks>
+/// The injector makes no random decisions. An event that cannot happen, because its node is down, there is no leader or the
+/// <see cref="DamageBudget"/> rejects it, is skipped and counted.
+/// </remarks>
 internal sealed class FaultInjector
 {
     private const long RetryMs = 500;
@@ -46,15 +47,17 @@ internal sealed class FaultInjector
         cluster.NodeFailed = NodeFailed;
         cluster.Network.PageLacking = id =>
             Require.That(
-                StartJudge.MayLackPages(cluster[id.Value]), $"P10: node {id} lacks a page of the checkpoint it gives, and nothing was done to its disk");
+                StartJudge.MayLackPages(cluster[id.Value]), $"P10: node {id} lacks a page of the checkpoint that it is sending, although no fault was injected into its disk");
     }
 
     public DamageBudget Budget { get; }
 
-    /// <summary>Told of a node that something made stop in the middle of a slice, while all else of it is still there.</summary>
+    /// <summary>
+    /// Called for a node that is being stopped in the middle of a slice, while its state can still be inspected.
+    /// </summary>
     public Action<SimulatedNode>? Stops { get; set; }
 
-    /// <summary>When something is to happen next, monotonic microseconds.</summary>
+    /// <summary>The time of the next event, in monotonic microseconds.</summary>
     public long NextMicroseconds
     {
         get
@@ -64,22 +67,22 @@ internal sealed class FaultInjector
         }
     }
 
-    /// <summary>How many faults of each kind happened.</summary>
+    /// <summary>The number of injected faults of each kind.</summary>
     public IReadOnlyDictionary<FaultKind, int> Made => _made;
 
     public StartJudge Starts { get; }
 
     public DiskFaults Disks { get; }
 
-    /// <summary>What was damaged when everything healed.</summary>
+    /// <summary>The disks that were still corrupt when all faults healed.</summary>
     public DamagedDisks Damaged { get; }
 
-    /// <summary>How many could not happen.</summary>
+    /// <summary>The number of skipped faults of each kind.</summary>
     public IReadOnlyDictionary<FaultKind, int> LeftOut => _leftOut;
 
     private long Now => _cluster.Clock.MonotonicMicroseconds;
 
-    /// <summary>True when anything was done.</summary>
+    /// <summary>Starts and ends the faults that are due. Returns true if anything was done.</summary>
     public bool RunDue()
     {
         bool worked = ReapStopped();
@@ -104,7 +107,7 @@ internal sealed class FaultInjector
         return worked;
     }
 
-    /// <summary>Ends all faults: everybody runs, everything is connected.</summary>
+    /// <summary>Ends all faults, so that every node can run and all nodes are connected.</summary>
     public void HealAll()
     {
         _history.Fault("everything heals");
@@ -114,7 +117,7 @@ internal sealed class FaultInjector
         {
             if (StoredCopies.DamageOn(node.Disk) != DamagedParts.None)
             {
-                // What a start reads is read now.
+                // Restart the node so that its startup checks read the corrupt data now.
                 Damaged.Add(node);
                 if (node.IsRunning) Crash(node, CrashMode.ProcessDeath, new FaultEvent(0, FaultKind.Die, default, DurationMs: RetryMs));
             }
@@ -126,8 +129,8 @@ internal sealed class FaultInjector
     }
 
     /// <summary>
-    /// Ends the faults of some nodes and of the ways between them. Everything else stays as bad as it is for ever: who is down
-    /// stays down, who is cut off stays cut off, and the weather goes on there.
+    /// Ends the faults of some nodes and of the links between them. All other faults become permanent: stopped nodes stay down,
+    /// partitioned nodes stay cut off, and their network conditions persist.
     /// </summary>
     public void Heal(IReadOnlySet<NodeId> healed)
     {
@@ -160,7 +163,10 @@ internal sealed class FaultInjector
         }
     }
 
-    /// <summary>After <see cref="Heal"/>, until it says that all of those run and have noticed that there is room: starts who does not.</summary>
+    /// <summary>
+    /// Starts the healed nodes that are down. After <see cref="Heal"/>, call this repeatedly until it returns true, which means
+    /// that all of them are running and have noticed that their disks have space.
+    /// </summary>
     public bool StartHealed()
     {
         ReapStopped();
@@ -173,16 +179,18 @@ internal sealed class FaultInjector
         return _cluster.Nodes.TrueForAll(node => !IsHealed(node) || (node.Node is { } running && !_stopping.ContainsKey(node.Id) && !running.Parts.Shared.IsDiskFull)) && _endings.Count == 0;
     }
 
-    /// <summary>After <see cref="HealAll"/>: whoever was taken out of a shard is put back, step by step.</summary>
+    /// <summary>Adds removed members back to their shards, one step per call. Call this after <see cref="HealAll"/>.</summary>
     public void RestoreMembers() => _members.Restore();
 
-    /// <summary>Everybody has healed and was looked at: old damage is no excuse for anything any more.</summary>
+    /// <summary>
+    /// Clears the record of corruption once all nodes have healed and been checked, so that it no longer excuses any failure.
+    /// </summary>
     public void NothingIsDamaged()
     {
         foreach (SimulatedNode node in _cluster.Nodes) node.Damaged = DamagedParts.None;
     }
 
-    /// <summary>A node is in this state from now on, and nothing ends it.</summary>
+    /// <summary>Injects a permanent fault into a node.</summary>
     public void Afflict(FaultKind kind, SimulatedNode node, ulong salt)
     {
         FaultEvent fault = new(0, kind, FaultTarget.Node(node.Id.Value), DurationMs: long.MaxValue / 4000, Salt: salt);
@@ -192,7 +200,7 @@ internal sealed class FaultInjector
 
     private bool IsHealed(SimulatedNode node) => _healed?.Contains(node.Id) ?? true;
 
-    /// <summary>Null when it was done, else why it cannot be.</summary>
+    /// <summary>Injects a fault. Returns null on success, or the reason why it cannot be injected.</summary>
     private string? Make(FaultEvent fault)
     {
         if (fault.Node.In(_cluster) is not { } node) return $"nobody is {fault.Node}";
@@ -209,7 +217,7 @@ internal sealed class FaultInjector
                 _history.Fault($"node {node.Id}: monotonic clock runs too fast by {fault.Amount} ppm");
                 return null;
             case FaultKind.CrashInDisk:
-                // Of a node that is down: while it starts.
+                // If the node is down, it crashes while it starts.
                 if (_stopping.ContainsKey(node.Id)) return "the node is stopping";
                 _armed[node.Id] = fault;
                 node.Disk.CrashAtOperation = node.Disk.Operations + fault.Amount;
@@ -223,7 +231,7 @@ internal sealed class FaultInjector
                 return null;
             case FaultKind.DamageLog or FaultKind.DamageCheckpoint or FaultKind.DamageHardState or FaultKind.DamageIdentity:
             case >= FaultKind.FailCreate and <= FaultKind.BreakDisk:
-                // Of a node that is down: when it starts.
+                // If the node is down, the fault takes effect when it starts.
                 return _stopping.ContainsKey(node.Id) ? "the node is stopping" : Disks.Make(fault, node);
             case FaultKind.CutClients:
                 return CutClients(fault, node);
@@ -272,7 +280,9 @@ internal sealed class FaultInjector
         }
     }
 
-    /// <summary>An exception left a loop of a node. True when that is what a fault had to lead to: then the process is gone.</summary>
+    /// <summary>
+    /// Handles an exception that escaped from a node's loop. If an injected fault explains it, crashes the node and returns true.
+    /// </summary>
     private bool NodeFailed(SimulatedNode node, Exception exception)
     {
         bool planned = exception is SimulatedCrashException && _armed.ContainsKey(node.Id);
@@ -286,8 +296,8 @@ internal sealed class FaultInjector
     }
 
     /// <summary>
-    /// What of a disk may lead to such an end: an error of an operation in this very life, or what was damaged before. An error ends with the
-    /// process that met it: the next one finds whatever a process leaves behind that dies at this place.
+    /// Returns whether a disk fault explains the exception: either an operation failed in this process, or the data was corrupted
+    /// earlier. An I/O error does not excuse later processes, which find only what a crash at that point would have left behind.
     /// </summary>
     private static bool MayEnd(SimulatedNode node, Exception exception) => exception switch
     {
@@ -344,7 +354,7 @@ internal sealed class FaultInjector
             return;
         }
 
-        // What an operator does who reads that the node has forgotten its promises.
+        // Replace the data directory, as an operator would after reading that the node has lost its hard state.
         if (Starts.Succeeds(node)) Later(RetryMs, () => Replace(node));
     }
 
@@ -359,19 +369,19 @@ internal sealed class FaultInjector
             return;
         }
 
-        // Errors of the moment pass, a full disk too; a directory that cannot be used any more is replaced.
+        // Transient errors and a full disk go away, so the start is retried. A directory that is no longer usable is replaced.
         _cluster.Network.Leave(node.Id);
         node.Disk.Crash(CrashMode.ProcessDeath);
         if (!IsHealed(node)) return;
         Later(RetryMs, () =>
         {
-            // Others may have tried as well meanwhile, and one empty directory is enough.
+            // Another attempt may have started the node in the meantime, and one replacement is enough.
             if (!isLost) Start(node);
             else if (!node.IsRunning) Replace(node);
         });
     }
 
-    /// <summary>Everything on a node's disk is lost.</summary>
+    /// <summary>Erases a node's disk.</summary>
     private string? Wipe(FaultEvent fault, SimulatedNode victim)
     {
         if (_stopping.ContainsKey(victim.Id)) return "the node is stopping";
@@ -382,7 +392,9 @@ internal sealed class FaultInjector
         return null;
     }
 
-    /// <summary>The directory of a node whose damage cannot be repaired is taken away; it joins again as a new one.</summary>
+    /// <summary>
+    /// Replaces the data directory of a node whose corruption cannot be repaired. The node rejoins as a new incarnation.
+    /// </summary>
     private void Replace(SimulatedNode node)
     {
         _history.Fault($"node {node.Id} gets an empty directory");
@@ -402,7 +414,7 @@ internal sealed class FaultInjector
         Budget.Wiped(node);
     }
 
-    /// <summary>Who was asked to stop and has done so is down from now on. True when anybody is.</summary>
+    /// <summary>Marks nodes that have completed a requested shutdown as down. Returns true if there were any.</summary>
     public bool ReapStopped()
     {
         if (_stopping.Count == 0) return false;
@@ -410,7 +422,7 @@ internal sealed class FaultInjector
         foreach ((NodeId id, (Task stopped, long downMs)) in _stopping.ToList())
         {
             if (!stopped.IsCompleted) continue;
-            Require.That(stopped.IsCompletedSuccessfully, $"node {id} stops without an error: {stopped.Exception}");
+            Require.That(stopped.IsCompletedSuccessfully, $"node {id} must stop without an error: {stopped.Exception}");
             _stopping.Remove(id);
             SimulatedNode node = _cluster[id.Value];
             Budget.Observe();

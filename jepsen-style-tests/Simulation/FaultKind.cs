@@ -1,99 +1,113 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>One thing that goes wrong, as <see cref="FaultInjector"/> makes it. What is made of several is a <see cref="FaultPattern"/>.</summary>
+/// <summary>
+/// A single fault that <see cref="FaultInjector"/> can inject. A <see cref="FaultPattern"/> combines several of them.
+/// </summary>
 internal enum FaultKind
 {
-    /// <summary>Nothing passes to or from the node. Of this and the other cuts, those with an odd salt break connections as well.</summary>
+    /// <summary>
+    /// Blocks all traffic to and from the node. For this and the other cuts, an odd salt also breaks the connections.
+    /// </summary>
     Isolate,
 
-    /// <summary>Nothing reaches the node; what it sends arrives.</summary>
+    /// <summary>Blocks traffic to the node; its outgoing traffic still arrives.</summary>
     Deafen,
 
-    /// <summary>Nothing that the node sends arrives; it hears everything.</summary>
+    /// <summary>Blocks traffic from the node; it still receives everything.</summary>
     Mute,
 
-    /// <summary>Nothing passes between two nodes.</summary>
+    /// <summary>Blocks traffic between two nodes in both directions.</summary>
     CutPair,
 
-    /// <summary>Nothing passes from the node to the other; the way back is open.</summary>
+    /// <summary>Blocks traffic from the node to the other node; the reverse direction stays open.</summary>
     CutOneWay,
 
-    /// <summary>The ways that the amount names (see <see cref="NetworkFaults.Width"/>) are cut: halves, bridges, rings.</summary>
+    /// <summary>
+    /// Cuts the directed links encoded in the amount (see <see cref="NetworkFaults.Width"/>), to form halves, bridges or rings.
+    /// </summary>
     Partition,
 
-    /// <summary>The connection of two nodes breaks with all that is under way; it may be made anew at once.</summary>
+    /// <summary>Breaks the connection between two nodes and drops everything in flight. They may reconnect immediately.</summary>
     Disconnect,
 
-    /// <summary>Nothing arrives from the node at the other for a while, and then everything does.</summary>
+    /// <summary>Holds back all traffic from the node to the other node for a while, then delivers it.</summary>
     Clog,
 
-    /// <summary>Consensus messages of the kind that the amount names are lost on their way from the node.</summary>
+    /// <summary>Drops the node's outgoing consensus messages of the kind given by the amount.</summary>
     LoseMessages,
 
-    /// <summary>Transfers of checkpoints from the node break off.</summary>
+    /// <summary>Aborts checkpoint transfers from the node.</summary>
     BreakTransfers,
 
-    /// <summary>Transfers of checkpoints from the node carry wrong bytes in whole frames.</summary>
+    /// <summary>Corrupts the data in checkpoint transfers from the node, while the frames stay valid.</summary>
     SpoilTransfers,
 
-    /// <summary>Nothing passes between the node and clients; peers hear it. With an odd salt, clients see their connections break.</summary>
+    /// <summary>
+    /// Blocks traffic between the node and its clients, but not its peers. With an odd salt, client connections also break.
+    /// </summary>
     CutClients,
 
-    /// <summary>The process dies: what it wrote can be read, synced or not.</summary>
+    /// <summary>Kills the process. Everything it wrote remains readable, whether or not it was synced.</summary>
     Die,
 
     /// <summary>
-    /// The machine loses power: what was not synced is kept, lost or torn. Also for a node that does not run. With an amount nobody is told:
-    /// its connections stay open at the other ends, silent, until it is back.
+    /// Cuts the machine's power, even if the node is not running: unsynced data is kept, lost or torn. With a nonzero amount the
+    /// peers are not notified, and their connections stay open but silent until the node returns.
     /// </summary>
     LosePower,
 
-    /// <summary>At one of its next disk operations, perhaps in the middle of a write, the node dies or loses power.</summary>
+    /// <summary>
+    /// Kills the node or cuts its power during one of its next disk operations, possibly in the middle of a write.
+    /// </summary>
     CrashInDisk,
 
-    /// <summary>The process is stopped and goes on later.</summary>
+    /// <summary>Suspends the process and resumes it later.</summary>
     Pause,
 
-    /// <summary>The same of a machine that sleeps: its monotonic clock stands still meanwhile.</summary>
+    /// <summary>Suspends the whole machine. Unlike in a pause, its monotonic clock also stops.</summary>
     Sleep,
 
-    /// <summary>The node is asked to stop, and is started again.</summary>
+    /// <summary>Shuts the node down gracefully and restarts it.</summary>
     Stop,
 
-    /// <summary>The leader of a shard (the amount) is asked to hand over to the other node.</summary>
+    /// <summary>Asks the leader of a shard (given by the amount) to transfer leadership to the other node.</summary>
     HandOver,
 
-    /// <summary>The leader of a shard is asked to take the other node out of it. See <see cref="MembershipFaults"/> for the amount.</summary>
+    /// <summary>
+    /// Asks the leader of a shard to remove the other node. See <see cref="MembershipFaults"/> for the meaning of the amount.
+    /// </summary>
     RemoveMember,
 
-    /// <summary>The leader of a shard is asked to take the other node in as a learner.</summary>
+    /// <summary>Asks the leader of a shard to add the other node as a learner.</summary>
     AddLearner,
 
-    /// <summary>The leader of a shard is asked to make a voter of the other node, a learner.</summary>
+    /// <summary>Asks the leader of a shard to promote the other node from learner to voter.</summary>
     PromoteLearner,
 
-    /// <summary>The wall clock of a node is wrong from now on.</summary>
+    /// <summary>Offsets the node's wall clock from now on.</summary>
     JumpWall,
 
-    /// <summary>The monotonic clock of a node runs too fast (or, negative, too slow) by so many millionths from now on.</summary>
+    /// <summary>Makes the node's monotonic clock run fast (or slow, if negative) by the amount, in parts per million.</summary>
     DriftClock,
 
-    /// <summary>The loop that writes the log stands still in the disk.</summary>
+    /// <summary>Hangs the log writer in a disk operation.</summary>
     HangLog,
 
-    /// <summary>The loops that write checkpoints and evicted pages and prepare segments of the log stand still in the disk.</summary>
+    /// <summary>
+    /// Hangs the loops that write checkpoints, write evicted pages and prepare log segments, each in a disk operation.
+    /// </summary>
     HangCheckpoint,
 
-    /// <summary>Every slice of the loops that write takes so many microseconds.</summary>
+    /// <summary>Makes every slice of the writing loops take the amount, in microseconds.</summary>
     SlowDisk,
 
-    /// <summary>The loop that applies entries and answers reads stands still in the middle of a slice.</summary>
+    /// <summary>Hangs the loop that applies entries and serves reads, in the middle of a slice.</summary>
     HangApply,
 
-    /// <summary>Every slice of that loop takes so many microseconds.</summary>
+    /// <summary>Makes every slice of the apply loop take the amount, in microseconds.</summary>
     SlowApply,
 
-    /// <summary>An fsync fails (EIO): the node has to stop.</summary>
+    /// <summary>An fsync fails (EIO), which must stop the node.</summary>
     FailSync,
 
     /// <summary>A write fails (EIO).</summary>
@@ -102,10 +116,13 @@ internal enum FaultKind
     /// <summary>A read fails (EIO).</summary>
     FailRead,
 
-    /// <summary>Making a file fails (EIO). As with all errors of single operations, the amount says which one of its kind from now on.</summary>
+    /// <summary>
+    /// Creating a file fails (EIO). As for all single-operation errors, the amount selects which of the next operations of that
+    /// kind fails.
+    /// </summary>
     FailCreate,
 
-    /// <summary>Taking space for a file fails (EIO).</summary>
+    /// <summary>Allocating space for a file fails (EIO).</summary>
     FailAllocate,
 
     /// <summary>Changing the length of a file fails (EIO).</summary>
@@ -121,32 +138,32 @@ internal enum FaultKind
     FailSyncDirectory,
 
     /// <summary>
-    /// Every write and sync fails from now on (EIO), with an amount that is not even every read as well. After a while the device works
-    /// again, or, with an odd salt and where the promise covers it, is replaced by an empty one.
+    /// Every write and sync fails from now on (EIO); with an odd amount, so does every read. Later the device recovers or, if the
+    /// salt is odd and the guarantees cover the loss, is replaced by an empty one.
     /// </summary>
     BreakDisk,
 
-    /// <summary>No more than the amount of bytes can be taken for a while.</summary>
+    /// <summary>Limits the disk to the amount, in bytes, for a while.</summary>
     FullDisk,
 
-    /// <summary>In a segment of the log a bit flips, a block is that of another place, or what was written never was.</summary>
+    /// <summary>Corrupts a log segment with a bit flip, a misdirected block or a lost write.</summary>
     DamageLog,
 
-    /// <summary>The same in a shard's checkpoint file (the amount says which).</summary>
+    /// <summary>Corrupts a shard's checkpoint file in the same ways. The amount selects the shard.</summary>
     DamageCheckpoint,
 
-    /// <summary>One copy of the hard state is not what was written last: see <see cref="DamageWay"/>.</summary>
+    /// <summary>Corrupts one copy of the hard state; see <see cref="DamageWay"/>.</summary>
     DamageHardState,
 
-    /// <summary>A bit of one copy of the identity flips.</summary>
+    /// <summary>Flips a bit in one copy of the identity.</summary>
     DamageIdentity,
 
-    /// <summary>Everything the node ever stored is gone.</summary>
+    /// <summary>Erases everything the node has stored.</summary>
     Wipe,
 
     /// <summary>
-    /// A bit flips in the state of a shard (the amount) that the node has in memory. After the duration the leader names a checkpoint position,
-    /// at which it shows.
+    /// Flips a bit in the node's in-memory state of a shard (given by the amount). After the duration, the leader proposes a
+    /// checkpoint position, which exposes the divergence.
     /// </summary>
     SpoilState,
 }

@@ -1,19 +1,22 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>What a seed draws by weight: a single <see cref="FaultKind"/> or a row of them.</summary>
+/// <summary>A single <see cref="FaultKind"/> or a sequence of them. Each seed picks patterns at random, by weight.</summary>
 internal enum FaultPattern
 {
     Isolate,
     OneWay,
     CutPair,
 
-    /// <summary>Two sides that do not hear each other.</summary>
+    /// <summary>Splits the cluster into two sides that cannot reach each other.</summary>
     Halves,
 
-    /// <summary>Two sides that have one node in common.</summary>
+    /// <summary>Splits the cluster into two sides that have one node in common.</summary>
     Bridge,
 
-    /// <summary>Every node hears a majority, no two the same; of three in one direction only. Of five now and then the next one only.</summary>
+    /// <summary>
+    /// Every node reaches a different majority. With three nodes the links are one-way; with five, each node sometimes reaches
+    /// only the next.
+    /// </summary>
     Ring,
     Disconnect,
     Clog,
@@ -23,23 +26,23 @@ internal enum FaultPattern
     LosePower,
     CrashInDisk,
 
-    /// <summary>The process dies, and the machine loses power while it is down or shortly after it is back.</summary>
+    /// <summary>The process dies, and the machine loses power while it is down or shortly after it restarts.</summary>
     DieThenLosePower,
 
     /// <summary>All nodes lose power, one after the other.</summary>
     PowerRound,
 
-    /// <summary>All nodes die or lose power at once.</summary>
+    /// <summary>All nodes die or lose power at the same time.</summary>
     AllCrash,
     Pause,
     Stop,
 
-    /// <summary>All nodes are stopped and started, one after the other.</summary>
+    /// <summary>All nodes are restarted gracefully, one after the other.</summary>
     RollingRestart,
     HandOver,
     JumpWall,
 
-    /// <summary>A wall clock that jumps to and fro.</summary>
+    /// <summary>A wall clock jumps back and forth.</summary>
     StrobeWall,
     HangLog,
     HangCheckpoint,
@@ -47,29 +50,29 @@ internal enum FaultPattern
     DiskError,
     FullDisk,
 
-    /// <summary>Damage to what lies on a disk, most often followed by a crash, so that it is read.</summary>
+    /// <summary>Corrupts data on disk, usually followed by a crash so that the node has to read that data.</summary>
     Damage,
     Wipe,
     HangApply,
     SlowApply,
 
-    /// <summary>The apply loops of all nodes are slow at once.</summary>
+    /// <summary>The apply loops of all nodes are slow at the same time.</summary>
     SlowApplies,
 
-    /// <summary>Errors of the rarer operations, also while a node starts.</summary>
+    /// <summary>Fails the less common disk operations, including during startup.</summary>
     RareDiskError,
     BreakDisk,
     CutClients,
 
-    /// <summary>The monotonic clock of one node, or those of all, run at another speed.</summary>
+    /// <summary>The monotonic clock of one node, or of all nodes, runs at the wrong rate.</summary>
     DriftClock,
 
-    /// <summary>A voter is taken out of a shard and put back after a while, as an operator does.</summary>
+    /// <summary>Removes a voter from a shard and adds it back later, as an operator would.</summary>
     ChangeMembers,
 
-    /// <summary>One machine sleeps for a while, or all do.</summary>
+    /// <summary>Suspends one machine, or all machines, for a while.</summary>
     Sleep,
 
-    /// <summary>All wall clocks are set back, and right again after a while.</summary>
+    /// <summary>Sets all wall clocks back and corrects them later.</summary>
     SetWalls,
 }

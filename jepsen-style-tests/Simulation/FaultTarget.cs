@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Which node a fault is for: one by its number ("n2"), or whoever leads a shard when the fault happens ("leader0").</summary>
+/// <summary>
+/// The node that a fault applies to: either a fixed node ("n2") or the leader of a shard at the time of the fault ("leader0").
+/// </summary>
 internal readonly record struct FaultTarget(bool IsLeader, int Number)
 {
     private const string LeaderPrefix = "leader";
@@ -15,7 +17,7 @@ internal readonly record struct FaultTarget(bool IsLeader, int Number)
         ? LeaderOf(int.Parse(text.AsSpan(LeaderPrefix.Length), CultureInfo.InvariantCulture))
         : Node(int.Parse(text.AsSpan(1), CultureInfo.InvariantCulture));
 
-    /// <summary>The node at this moment; null when nobody leads the shard.</summary>
+    /// <summary>Returns the node that is currently targeted, or null if the shard has no leader.</summary>
     public SimulatedNode? In(SimulatedCluster cluster)
     {
         if (!IsLeader) return cluster[Number];
@@ -23,7 +25,7 @@ internal readonly record struct FaultTarget(bool IsLeader, int Number)
         foreach (SimulatedNode node in cluster.Nodes)
         {
             if (node.Node?.Parts.Replica.Shards[Number].Raft is not { Role: Consensus.Role.Leader } raft) continue;
-            // A leader that was cut off may believe in an older term.
+            // A partitioned leader may still consider itself the leader of an older term.
             if (found is null || raft.Term > found.Node!.Parts.Replica.Shards[Number].Raft.Term) found = node;
         }
 

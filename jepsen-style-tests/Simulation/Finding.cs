@@ -3,15 +3,15 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>One thing that is wrong with a run.</summary>
-/// <param name="Property">P1 to P17, "invariant" for one that the program itself holds, else the exception's type.</param>
-/// <param name="Message">What was seen.</param>
-/// <param name="Place">Where in the program.</param>
+/// <summary>One violation found in a run.</summary>
+/// <param name="Property">P1 to P17, "invariant" for an invariant of the server itself, or else the exception's type.</param>
+/// <param name="Message">What was observed.</param>
+/// <param name="Place">The stack trace.</param>
 internal sealed record Finding(string Property, string Message, string Place)
 {
     private const string InvariantName = "invariant";
 
-    /// <summary>The property and the whole first line of what was seen.</summary>
+    /// <summary>The property and the full first line of the message.</summary>
     public string Headline
     {
         get
@@ -21,13 +21,15 @@ internal sealed record Finding(string Property, string Message, string Place)
         }
     }
 
-    /// <summary>An invariant that the program states in release builds.</summary>
+    /// <summary>Whether this violates an invariant that the server checks in release builds.</summary>
     public bool IsInvariant => Property == InvariantName;
 
-    /// <summary>A property of the promise or an invariant that the program states: nobody counts a crash as a judge's work.</summary>
+    /// <summary>
+    /// Whether this violates a guaranteed property or a server invariant. A plain crash does not count as detection by a checker.
+    /// </summary>
     public bool IsNamed => IsInvariant || (Property.Length is 2 or 3 && Property[0] == 'P' && char.IsAsciiDigit(Property[1]));
 
-    /// <summary>What an exception that left the run or a judge says.</summary>
+    /// <summary>Creates a finding from an exception thrown by the run or by a checker.</summary>
     public static Finding Of(Exception exception)
     {
         for (Exception? at = exception; at is not null; at = at.InnerException)

@@ -1,8 +1,8 @@
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// All that is wrong with a run, in the order in which it was seen: a judge that finds something does not keep the others from judging.
-/// Of each property the first few; what happened last is kept as it was at the first of all.
+/// The violations of a run, in the order they were found. A failing checker does not prevent the others from running. Only the
+/// first few findings per property are kept, and the report is captured at the very first finding.
 /// </summary>
 internal sealed class Findings(Func<Finding, string> story)
 {
@@ -12,7 +12,9 @@ internal sealed class Findings(Func<Finding, string> story)
 
     public IReadOnlyList<Finding> All => _all;
 
-    /// <summary>Plan, timeline of the last events and state of the nodes when something was found first; else empty.</summary>
+    /// <summary>
+    /// The plan, the timeline of recent events and the node states at the first finding; empty if there is none.
+    /// </summary>
     public string Story { get; private set; } = "";
 
     public void Note(Exception exception)
@@ -22,7 +24,7 @@ internal sealed class Findings(Func<Finding, string> story)
         if (_all.Count(known => known.Property == finding.Property) < MostOfAProperty && !_all.Exists(known => known.Message == finding.Message)) _all.Add(finding);
     }
 
-    /// <summary>Whether it ended without an exception; one is noted.</summary>
+    /// <summary>Runs the action and returns whether it completed. An exception is recorded as a finding.</summary>
     public bool Try(Action act)
     {
         try

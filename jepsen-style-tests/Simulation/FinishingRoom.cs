@@ -2,10 +2,12 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>How much of a node's room calls that finish work take. They have a room beside that of new work.</summary>
+/// <summary>Measures a node's capacity for calls that finish work, which is separate from its capacity for new work.</summary>
 internal static class FinishingRoom
 {
-    /// <summary>Whether a further one of this size finds none, counted anew from what is under way.</summary>
+    /// <summary>
+    /// Returns whether another call of this size would exceed the capacity, recounted from the requests in flight.
+    /// </summary>
     public static bool IsTaken(Node node, int bodyBytes)
     {
         var underWay = new List<PendingRequest>();

@@ -3,5 +3,5 @@ using RaftQueue.Transport;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Looks at a frame that a node sends; the payload may be used only during the call.</summary>
+/// <summary>Observes a frame that a node sends. The payload is valid only during the call.</summary>
 internal delegate void FrameWatch(NodeId from, Incarnation sender, FrameKind kind, bool urgent, ReadOnlySpan<byte> payload);

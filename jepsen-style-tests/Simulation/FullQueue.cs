@@ -5,15 +5,15 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// P11, when everything has healed and every queue is empty: enqueues come one after the other, through any node, to a queue that is
-/// full and lets them wait. Each time a job is finished one of them gets in soon, and no other does.
+/// Checks P11 for a full queue, after the cluster has healed and drained. Enqueues arrive one by one through random nodes and
+/// wait for capacity. Each time a job finishes, exactly one of them must be admitted promptly.
 /// </summary>
 internal sealed class FullQueue(SimulatedCluster cluster, SeedEnd end, History history, RunTally tally, SplitMix64 random)
 {
     private const long WaitMs = 30_000;
     private const long SoonMs = 300;
 
-    /// <summary>After so long a request waits, or was served because there was room.</summary>
+    /// <summary>By this time a request is either waiting or has been admitted.</summary>
     private const long ArrivedMs = 20;
 
     private readonly List<(Operation Call, Task<CommandOutcome> Answer)> _waiting = [];
@@ -25,9 +25,9 @@ internal sealed class FullQueue(SimulatedCluster cluster, SeedEnd end, History h
         {
             for (int i = room + 2 + (int)random.NextBelow(5); i > 0; i--) Enqueue(queue);
             int got = NoteAnswered();
-            // Small rooms of nodes, or a full state, may have refused any of them.
-            Require.That(_waiting.Count == 0 || got == room, $"P11: {_waiting.Count} enqueues wait, and {got} jobs are in {queue}, which takes {room}");
-            RunTally.Count(tally.Healed, "enqueues that waited for room", _waiting.Count);
+            // Any of them may have been rejected because of low node limits or a full state.
+            Require.That(_waiting.Count == 0 || got == room, $"P11: {_waiting.Count} enqueues are waiting while {queue} holds {got} jobs and has a limit of {room}");
+            RunTally.Count(tally.Healed, "enqueues that waited for capacity", _waiting.Count);
             while (_waiting.Count > 0) MakeRoom(queue);
         }
 
@@ -47,20 +47,20 @@ internal sealed class FullQueue(SimulatedCluster cluster, SeedEnd end, History h
     {
         if (end.LeaseAndAck(queue, maxJobs: 1).Grants.Count == 0)
         {
-            // Small rooms of nodes may be taken by what nobody waits for any more.
+            // Abandoned requests may still occupy a node that has low limits.
             cluster.RunFor(100);
             NoteAnswered();
             return;
         }
 
-        cluster.RunUntil(() => _waiting.Exists(call => call.Answer.IsCompleted), $"there is room, and one of those that wait for it gets it: {_waiting[0].Call}", SoonMs);
+        cluster.RunUntil(() => _waiting.Exists(call => call.Answer.IsCompleted), $"a waiting enqueue is admitted once there is capacity: {_waiting[0].Call}", SoonMs);
         cluster.RunFor(ArrivedMs);
         int got = NoteAnswered();
-        Require.That(got <= 1, $"P11: there was room for one job in {queue}, and {got} came");
+        Require.That(got <= 1, $"P11: {queue} had capacity for one job but admitted {got}");
     }
 
-    /// <summary>Notes the requests that were answered.</summary>
-    /// <returns>How many of them got in.</returns>
+    /// <summary>Records the requests that have completed.</summary>
+    /// <returns>The number that were admitted.</returns>
     private int NoteAnswered()
     {
         int got = 0;

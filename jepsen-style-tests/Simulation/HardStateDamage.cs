@@ -3,20 +3,20 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Damage to one copy of the hard state: one of two places in one of two files.</summary>
-/// <param name="File">Of <see cref="StoredCopies.HardStates"/>.</param>
-/// <param name="Place">In it.</param>
-/// <param name="At">The byte at which it happens, or the place that is copied.</param>
+/// <summary>Corruption of one copy of the hard state, which is stored in two slots in each of two files.</summary>
+/// <param name="File">The index into <see cref="StoredCopies.HardStates"/>.</param>
+/// <param name="Place">The slot within the file.</param>
+/// <param name="At">The byte offset of the corruption, or the slot that is copied.</param>
 internal sealed record HardStateDamage(DamageWay Way, int File, int Place, int At, string Source)
 {
     private const int Bits = 8;
 
-    /// <summary>The copy is certainly not whole from then on.</summary>
+    /// <summary>Whether the corruption is certain to invalidate the copy.</summary>
     public bool IsNoticed => Way is DamageWay.Flipped or DamageWay.Zeroed;
 
     private string Path => StoredCopies.HardStates[File];
 
-    /// <summary>Null where no copy was ever written.</summary>
+    /// <summary>Picks a random corruption, or returns null if the chosen copy was never written.</summary>
     public static HardStateDamage? Draw(FakeDisk disk, SplitMix64 random)
     {
         int file = (int)random.NextBelow(StoredCopies.HardStates.Length);
@@ -24,7 +24,7 @@ internal sealed record HardStateDamage(DamageWay Way, int File, int Place, int A
         if (StoredCopies.HardStateAt(disk, file, place) is not { } copy) return null;
         var way = (DamageWay)random.NextBelow(Enum.GetValues<DamageWay>().Length);
         int used = copy.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
-        // Mostly of the other copy, or of the other place; else of something that is no hard state at all.
+        // Usually copy from the other file or the other slot, and sometimes from a file that is not a hard state.
         string[] sources = [StoredCopies.HardStates[1 - file], StoredCopies.HardStates[file], StoredCopies.HardStates[1 - file], "/data/identity"];
         string source = sources[(int)random.NextBelow(sources.Length)];
         int at = way == DamageWay.Misdirected ? (int)random.NextBelow(StoredCopies.Places) : 1 + (int)random.NextBelow(used - 1);

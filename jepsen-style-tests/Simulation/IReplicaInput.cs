@@ -2,7 +2,7 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>What a test does on a node's replica loop.</summary>
+/// <summary>An action that a test runs on a node's replica loop.</summary>
 internal interface IReplicaInput
 {
     void Run(ReplicaLoop loop, long nowMicroseconds);

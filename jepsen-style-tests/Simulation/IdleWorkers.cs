@@ -5,20 +5,21 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// P11, when everything has healed and every queue is empty: lease requests wait for queues in different orders, some with room for one job's
-/// bytes, some repeats of others, some until just then, when jobs come to all queues at one moment. Soon afterwards no job lies ready beside a
-/// request that still waits and could have it. Whether those that were told of nothing were told the truth the log says later.
+/// Checks P11 for waiting lease requests, after the cluster has healed and drained. The requests list their queues in different
+/// orders; some have a byte limit of one job, some are retries, and some time out just as jobs arrive in all queues. Shortly
+/// afterwards, no job may be ready while a request that could lease it is still waiting. Empty responses are checked against the
+/// log later.
 /// </summary>
 internal sealed class IdleWorkers(SimulatedCluster cluster, SeedEnd end, History history, RunTally tally, SplitMix64 random)
 {
-    /// <summary>Requests wait for so long, and nobody has to who is served soon.</summary>
+    /// <summary>The wait time of a request, long enough that a promptly served request never reaches it.</summary>
     private const long WaitMs = 1_000;
     private const long SoonMs = 300;
 
-    /// <summary>All requests have come to where they wait.</summary>
+    /// <summary>By this time all requests have started waiting.</summary>
     private const long ArrivedMs = 20;
 
-    /// <summary>Jobs come within so long, and waits end.</summary>
+    /// <summary>The window within which jobs arrive and short waits expire.</summary>
     private const long MomentMs = 4;
 
     private readonly List<(Operation Call, Task<CommandOutcome> Answer)> _waiting = [];
@@ -32,7 +33,7 @@ internal sealed class IdleWorkers(SimulatedCluster cluster, SeedEnd end, History
 
     private void DemandOf(string[] queues)
     {
-        // Who has waited long enough takes what others left, and hides that nobody was woken for it.
+        // A request whose wait expires picks up leftover jobs, which would hide a missed wake-up.
         int ofSoMany = random.NextBelow(2) == 0 ? 4 : int.MaxValue;
         for (int i = 4 + (int)random.NextBelow(9); i > 0; i--) Wait(queues, endsNow: random.NextBelow(ofSoMany) == 0);
         cluster.RunFor(ArrivedMs);
@@ -43,13 +44,13 @@ internal sealed class IdleWorkers(SimulatedCluster cluster, SeedEnd end, History
             if (random.NextBelow(8) == 0) cluster.Step(cluster.Clock.MonotonicMicroseconds + random.NextBelow(MomentMs * 1000));
         }
 
-        cluster.RunUntil(() => _enqueues.TrueForAll(call => call.Answer.IsCompleted), "new jobs are taken or refused");
-        cluster.RunUntil(() => Left() is null, "no job lies ready beside a lease request that waits for its queue", SoonMs);
-        RunTally.Count(tally.Healed, "lease requests that waited together", _waiting.Count);
-        cluster.RunUntil(() => _waiting.TrueForAll(call => call.Answer.IsCompleted), "lease requests end", 2 * WaitMs);
+        cluster.RunUntil(() => _enqueues.TrueForAll(call => call.Answer.IsCompleted), "new jobs are accepted or rejected");
+        cluster.RunUntil(() => Left() is null, "no job is ready while a lease request is waiting for its queue", SoonMs);
+        RunTally.Count(tally.Healed, "lease requests that waited concurrently", _waiting.Count);
+        cluster.RunUntil(() => _waiting.TrueForAll(call => call.Answer.IsCompleted), "lease requests complete", 2 * WaitMs);
         NoteAll(_enqueues);
         List<Operation> leases = NoteAll(_waiting);
-        // A repeat was told of the same leases.
+        // A retry returns the same leases as the original request.
         Grant[] grants = [.. leases.SelectMany(lease => lease.Grants).DistinctBy(grant => grant.Fence)];
         if (grants.Length > 0) end.Finish(AnyNode(), grants);
         foreach (string queue in queues) end.WorkOff(queue);
@@ -71,7 +72,7 @@ internal sealed class IdleWorkers(SimulatedCluster cluster, SeedEnd end, History
         Send(_waiting, other, (again, body));
     }
 
-    /// <summary>A request that waits though there is a job for it.</summary>
+    /// <summary>Returns a request that is still waiting although a job is ready for it.</summary>
     private Operation? Left() => _waiting.Find(call => !call.Answer.IsCompleted && call.Call.Queues.Any(HasReady)).Call;
 
     private bool HasReady(string queue)

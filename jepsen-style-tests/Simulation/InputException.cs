@@ -1,6 +1,6 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>What the command line names cannot be used: wrong usage, told in one line.</summary>
+/// <summary>A usage error: an input named on the command line is invalid. It is reported in one line.</summary>
 internal sealed class InputException : Exception
 {
     public InputException()

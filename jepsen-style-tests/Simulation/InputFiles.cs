@@ -3,24 +3,26 @@ using System.Text.Json;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Files that the command line names. What cannot be read throws <see cref="InputException"/>.</summary>
+/// <summary>
+/// Reads files named on the command line. Throws <see cref="InputException"/> if a file is unreadable or invalid.
+/// </summary>
 internal static class InputFiles
 {
     private const int MostShards = 64;
 
-    /// <summary>The run that a failure left.</summary>
+    /// <summary>Reads a run that was saved after a failure.</summary>
     public static RunCase Case(string path) => Read(path, text =>
     {
         RunCase run = RunCase.Parse(text);
-        // Also what is declared to be there may be missing in a file.
-        if (run is not { Plan: { } plan, Workload: { } load, Schedule: { } schedule }) throw new FormatException("it has no plan, workload or schedule");
+        // Even non-nullable members can be missing from a file.
+        if (run is not { Plan: { } plan, Workload: { } load, Schedule: { } schedule }) throw new FormatException("the plan, workload or schedule is missing");
         Check(plan, schedule);
-        if (load.Shards != plan.Shards) throw new FormatException($"a load for {load.Shards} shards, a plan with {plan.Shards}");
-        if (load is not { Clients: > 0 and < Workload.MostClients, Queues: > 0, ThinkMs: > 0 }) throw new FormatException($"no load: {load}");
+        if (load.Shards != plan.Shards) throw new FormatException($"the workload has {load.Shards} shards but the plan has {plan.Shards}");
+        if (load is not { Clients: > 0 and < Workload.MostClients, Queues: > 0, ThinkMs: > 0 }) throw new FormatException($"invalid workload: {load}");
         return run;
     });
 
-    /// <summary>Faults, one a line, for a run with this plan.</summary>
+    /// <summary>Reads a fault schedule, one fault per line, and validates it against the plan.</summary>
     public static FaultSchedule Schedule(string path, SeedPlan plan) => Read(path, text =>
     {
         var schedule = FaultSchedule.Parse(text);
@@ -28,7 +30,7 @@ internal static class InputFiles
         return schedule;
     });
 
-    /// <summary>Seeds, one a line; # begins a remark.</summary>
+    /// <summary>Reads seeds, one per line; # starts a comment.</summary>
     public static IReadOnlyList<ulong> Seeds(string path) => Read(path, text =>
         text.Split('\n').Select(line => line.Split('#')[0].Trim()).Where(line => line.Length > 0).Select(Seed).ToList());
 
@@ -39,7 +41,7 @@ internal static class InputFiles
     {
         if (plan.Nodes is < 1 or >= SimulatedNetwork.MostNodes) throw new FormatException($"{plan.Nodes} nodes");
         if (plan.Shards is < 1 or > MostShards) throw new FormatException($"{plan.Shards} shards");
-        if (plan is { Weather: null } or { Weights: null } or { WrongClocks: null } || plan.DurationMs <= 0) throw new FormatException("the plan is not whole");
+        if (plan is { Weather: null } or { Weights: null } or { WrongClocks: null } || plan.DurationMs <= 0) throw new FormatException("the plan is incomplete");
         foreach (FaultEvent fault in schedule.Events)
         {
             if (!Exists(fault.Node, plan) || (fault.Other != default && !Exists(fault.Other, plan))) throw new FormatException($"no such node: '{fault}'");

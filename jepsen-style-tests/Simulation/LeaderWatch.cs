@@ -6,30 +6,41 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// P11, of nodes that are up, after every step: none has more under way than it has room for. Of whoever leads: not with a disk or an
-/// apply loop that hangs, and what is due happens. A paused node knows of nothing, nor for a moment afterwards, and one that stops has other things to do.
+/// Checks P11 on running nodes after every step. No node may exceed its limits on in-flight work. A leader must step down if its
+/// disk or apply loop hangs, and must process work that is due. A node is exempt from the leader checks while it is paused,
+/// shortly after a pause, and while it is stopping.
 /// </summary>
 internal sealed class LeaderWatch(SimulatedCluster cluster)
 {
-    /// <summary>An election timeout (or what it takes until news of another are there), and then the next round of the housekeeping.</summary>
+    /// <summary>
+    /// One election timeout (or the time for news of another leader to arrive), plus the next housekeeping round.
+    /// </summary>
     private const long MostStuckMs = 300 + 100;
 
     private const long MostLateMs = 200;
 
-    /// <summary>What finishes work is admitted when new work is refused.</summary>
+    /// <summary>Requests that finish work are still admitted when new work is rejected.</summary>
     private const int RoomFactor = 2;
 
-    /// <summary>What the largest batches of several clients and the work on what is there may take above the high-water mark.</summary>
+    /// <summary>
+    /// The pages by which the state may exceed its high-water mark, for the largest batches of several clients and for work on
+    /// existing jobs.
+    /// </summary>
     private const long PagesAtOnce = 400;
 
-    /// <summary>What clients may have asked for before a first leader wrote the settings to the log; and purges, bulk changes and what comes from other shards, which are always taken.</summary>
+    /// <summary>
+    /// The allowance above the key limit. It covers requests made before the first leader wrote the settings to the log, and
+    /// purges, bulk changes and messages from other shards, which are always accepted.
+    /// </summary>
     private const long KeysOnTop = 300;
 
     private readonly StuckLogs _logs = new();
     private readonly Rivals _rivals = new(cluster);
     private readonly LeaderChecker _checker = new(MostStuckMs, MostLateMs);
 
-    /// <summary>After every step, for every running node that did anything: whoever leads does so every 25 ms.</summary>
+    /// <summary>
+    /// Called after every step for each running node that did any work. A leader does work at least every 25 ms.
+    /// </summary>
     public void Look(SimulatedNode node, Node running, long nowMicroseconds)
     {
         bool isItself = nowMicroseconds - node.PausedUntilMicroseconds > MostStuckMs * 1000 && running.Parts.Replica.Stopping is null;
@@ -54,7 +65,10 @@ internal sealed class LeaderWatch(SimulatedCluster cluster)
         }
     }
 
-    /// <summary>Where the disks or the apply loops of all stand still, or nobody else could lead for another reason, the leader stays.</summary>
+    /// <summary>
+    /// A leader may keep its role if the disks or apply loops of all nodes hang, or if no other node could lead for another
+    /// reason.
+    /// </summary>
     private void Works(ShardReplica replica, SimulatedNode node, long nowMicroseconds)
     {
         long log = _logs.Since(node, replica, nowMicroseconds) ?? long.MaxValue;
@@ -64,7 +78,7 @@ internal sealed class LeaderWatch(SimulatedCluster cluster)
         _checker.Works(replica.Shard, node.Id, _rivals.Since(node, replica, since, nowMicroseconds) / 1000, nowMicroseconds / 1000);
     }
 
-    /// <summary>Nothing is under way that would have to end first.</summary>
+    /// <summary>Returns whether work is due and nothing in flight has to complete first.</summary>
     private static bool IsDue(ShardReplica replica) =>
         replica.Raft is { LeaderReady: true, IsTransferring: false } && !replica.Clock.MayHaveSlept
         && replica.Link.AppliedIndex == replica.Raft.LastIndex

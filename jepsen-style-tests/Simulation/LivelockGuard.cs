@@ -4,12 +4,12 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// P11: in virtual time a loop that never rests, or messages that beget each other, would keep a run where it is for ever. So much work
-/// belongs to no short time.
+/// Detects livelock (P11). In virtual time, a loop that never idles or messages that trigger each other would stall a run
+/// forever, so the work per time window is limited.
 /// </summary>
 internal sealed class LivelockGuard(FakeClock clock)
 {
-    /// <summary>A busy cluster does a few thousand things in such a window.</summary>
+    /// <summary>A busy cluster processes a few thousand events per window.</summary>
     public const long Most = 2_000_000;
 
     private const long WindowMicroseconds = 100_000;
@@ -17,7 +17,7 @@ internal sealed class LivelockGuard(FakeClock clock)
     private long _windowEnds;
     private long _done;
 
-    /// <summary>Something ran; <paramref name="who"/> says what, if it has to be told.</summary>
+    /// <summary>Counts one event. <paramref name="who"/> describes its source if the limit is exceeded.</summary>
     public void Did(Func<string> who)
     {
         if (clock.MonotonicMicroseconds >= _windowEnds)
@@ -27,6 +27,6 @@ internal sealed class LivelockGuard(FakeClock clock)
         }
 
         if (++_done <= Most) return;
-        Require.That(false, $"P11: {Most} things happened within {WindowMicroseconds / 1000} ms of virtual time, the last of them in {who()}");
+        Require.That(false, $"P11: {Most} events occurred within {WindowMicroseconds / 1000} ms of virtual time, the last in {who()}");
     }
 }

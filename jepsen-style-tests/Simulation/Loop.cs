@@ -1,6 +1,6 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>The loops of a node that faults let stand still, by their names.</summary>
+/// <summary>The names of the node loops that faults can hang.</summary>
 internal static class Loop
 {
     public const string Log = "log";

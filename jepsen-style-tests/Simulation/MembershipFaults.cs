@@ -4,12 +4,16 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// What an operator does to the members of a shard, through its leader: takes one out, adds it again as a learner, makes that a voter. A
-/// majority of all nodes stay voters, and most voters intact; who takes out more gets what he asks for.
+/// Changes a shard's membership through its leader, as an operator would: removes a member, adds it back as a learner and
+/// promotes it. A majority of all nodes remain voters and most voters stay intact, because removing more is outside the
+/// guarantees.
 /// </summary>
 internal sealed class MembershipFaults(SimulatedCluster cluster, DamageBudget budget, Action<string> tell)
 {
-    /// <summary>Null when the leader took it on, else why not. The amount is twice the shard, plus 1 for a learner who becomes a voter by itself.</summary>
+    /// <summary>
+    /// Returns null if the leader accepted the change, or else the reason. The amount is twice the shard number, plus 1 if the
+    /// learner is promoted automatically.
+    /// </summary>
     public string? Make(FaultEvent fault, SimulatedNode leader)
     {
         if (fault.Other.In(cluster) is not { } node) return "no such node";
@@ -21,7 +25,7 @@ internal sealed class MembershipFaults(SimulatedCluster cluster, DamageBudget bu
         };
     }
 
-    /// <summary>Everybody who is not a voter of a shard is made one, step by step; to be called again and again.</summary>
+    /// <summary>Takes the next step towards making every node a voter of every shard. Call it repeatedly.</summary>
     public void Restore()
     {
         for (int shard = 0; shard < cluster.Nodes[0].Node?.Parts.Replica.Shards.Count; shard++)
@@ -53,7 +57,8 @@ internal sealed class MembershipFaults(SimulatedCluster cluster, DamageBudget bu
 
     private string? Ask(int shard, SimulatedNode leader, MembershipChange change, string what)
     {
-        // It would begin with it whenever it goes on: until then nobody could tell by which memberships a majority has to agree.
+        // A paused leader would start the change only when it resumes. Until then it would be unknown which memberships need a
+        // majority.
         if (leader.IsPaused) return $"{what}: node {leader.Id} is paused";
         MembershipChangeResult result = RaftOf(shard, leader).ProposeMembershipChange(change, leader.Clock.MonotonicMicroseconds / 1000);
         if (result != MembershipChangeResult.Accepted) return $"{what}: {result}";

@@ -7,15 +7,16 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// P10, of memberships (Raft thesis 4.1 and the correction of its single-server changes): in effect is the newest in a node's log,
-/// committed or not, none but the first begins a term, and a leader proposes none before the last one is committed.
+/// Checks P10 for memberships (Raft thesis 4.1, with the fix for single-server changes). The newest membership in a node's log is
+/// in effect, committed or not; only the initial membership may be the first entry of a term; and a leader proposes no change
+/// until the previous one is committed.
 /// </summary>
 internal sealed class MembershipWatch(IReadOnlyList<CommittedLog> committed)
 {
     private readonly Dictionary<(NodeId, ShardId), Seen> _seen = [];
     private readonly List<LogEntry> _tail = [];
 
-    /// <summary>After every step, for every running node that did anything.</summary>
+    /// <summary>Called after every step for each running node that did any work.</summary>
     public void Look(NodeId id, Node node)
     {
         foreach (ShardReplica replica in node.Parts.Replica.Shards)
@@ -24,7 +25,7 @@ internal sealed class MembershipWatch(IReadOnlyList<CommittedLog> committed)
             ref Seen seen = ref CollectionsMarshal.GetValueRefOrAddDefault(_seen, (id, replica.Shard), out _);
             if (seen.Replica != replica)
             {
-                // What a life begins with is not read again: a disk may be made to fail a read, and the node itself shall meet it.
+                // Do not read the entries that the node started with: an injected read error must hit the node, not this check.
                 seen = new Seen(replica, raft.LastIndex, raft.LastTerm, raft.LastIndex);
             }
             else if (seen.Last != raft.LastIndex || seen.Term != raft.LastTerm)
@@ -58,18 +59,18 @@ internal sealed class MembershipWatch(IReadOnlyList<CommittedLog> committed)
         }
 
         LogIndex inEffect = raft.MembershipIndex;
-        // That of a checkpoint stands at the checkpoint's index.
+        // A membership that comes from a checkpoint has the checkpoint's index.
         bool right = inEffect == newest || (inEffect > newest && inEffect <= LogIndex.Max(raft.CommitIndex, settled));
-        Require.That(right, $"P10: node {id}: the membership at {inEffect} is in effect, the newest in its log to {raft.LastIndex} is at {newest}");
+        Require.That(right, $"P10: node {id}: the membership at {inEffect} is in effect, but the newest in its log up to {raft.LastIndex} is at {newest}");
     }
 
-    /// <summary>What was truncated is not in effect any more, wherever the log has gone on since.</summary>
+    /// <summary>Checks that a truncated membership is no longer in effect, even if the log has grown past it since.</summary>
     private static void CheckRecord(NodeId id, RaftNode raft, CommittedLog committed)
     {
         if (raft.MembershipIndex > raft.CommitIndex || committed.MembershipAt(raft.MembershipIndex) is not { } record) return;
-        Require.That(record.Equals(raft.Membership), $"P10: node {id}: in effect at {raft.MembershipIndex} is {raft.Membership}, committed is {record}");
+        Require.That(record.Equals(raft.Membership), $"P10: node {id}: the membership in effect at {raft.MembershipIndex} is {raft.Membership}, but the committed one is {record}");
     }
 
-    /// <summary>Up to <see cref="Settled"/> nothing is looked at again.</summary>
+    /// <summary>Entries up to <see cref="Settled"/> are not checked again.</summary>
     private readonly record struct Seen(ShardReplica Replica, LogIndex Last, Term Term, LogIndex Settled);
 }

@@ -5,17 +5,22 @@ using System.Diagnostics;
 
 namespace RaftQueue.Simulation;
 
-/// <summary><c>--mutants</c> and <c>--mutant</c>: the mistakes are in a build of their own, made and started by planted/run.sh.</summary>
+/// <summary>
+/// Implements <c>--mutants</c> and <c>--mutant</c>. Mutants exist only in a separate build, which mutants/run.sh creates and
+/// runs.
+/// </summary>
 internal static class MutantBuild
 {
-    /// <summary>Throws <see cref="InputException"/> for the first name that is no mistake: the build that has them takes minutes.</summary>
+    /// <summary>
+    /// Throws <see cref="InputException"/> for the first unknown name, before minutes are spent on the mutant build.
+    /// </summary>
     public static void CheckNames(IEnumerable<string> bugs)
     {
         string[] known = [.. Enum.GetNames<Mutant>().Where(name => name != nameof(Mutant.None))];
         foreach (string bug in bugs)
         {
-            // Numbers would be read as values too.
-            if (!known.Contains(bug, StringComparer.Ordinal)) throw new InputException($"'{bug}' is not planted; there are: {string.Join(' ', known)}");
+            // Compare names, because enum parsing would also accept numbers.
+            if (!known.Contains(bug, StringComparer.Ordinal)) throw new InputException($"'{bug}' is not a mutant; the mutants are: {string.Join(' ', known)}");
         }
     }
 
@@ -26,10 +31,10 @@ internal static class MutantBuild
         return plain ? PlainCommand.Run(bugs, workers) : MutantCommand.Run(bugs, workers);
     }
 
-    /// <summary>Throws <see cref="InputException"/> for what is no mistake.</summary>
+    /// <summary>Throws <see cref="InputException"/> if the name is not a mutant.</summary>
     public static void Check(string? bug) => CheckNames(bug is null ? [] : [bug]);
 
-    /// <summary>On this thread.</summary>
+    /// <summary>Activates the mutant on the current thread.</summary>
     public static void Plant(string? bug) => Mutants.Active = bug is null ? Mutant.None : Enum.Parse<Mutant>(bug);
 #else
     public static int Run(IReadOnlyList<string> bugs, bool plain, int workers)
@@ -41,15 +46,15 @@ internal static class MutantBuild
         return planted.ExitCode;
     }
 
-    /// <summary>Throws <see cref="InputException"/> for any: this build has none.</summary>
+    /// <summary>Throws <see cref="InputException"/> for any name, because this build has no mutants.</summary>
     public static void Check(string? bug)
     {
-        if (bug is not null) throw new InputException("--mutant needs the build that jepsen-style-tests/mutants/run.sh makes in out/mutants");
+        if (bug is not null) throw new InputException("--mutant requires the build that jepsen-style-tests/mutants/run.sh creates in out/mutants");
     }
 
     public static void Plant(string? bug) => Check(bug);
 
-    /// <summary>Above the program's own directory.</summary>
+    /// <summary>Finds the project directory among the ancestors of the executable's directory.</summary>
     private static string ProjectDirectory()
     {
         for (DirectoryInfo? at = new(AppContext.BaseDirectory); at is not null; at = at.Parent)
@@ -57,7 +62,7 @@ internal static class MutantBuild
             if (at.EnumerateFiles("RaftQueue.Simulation.csproj").Any()) return at.FullName;
         }
 
-        throw new InputException("the planted build needs the source of the simulation");
+        throw new InputException("the mutant build requires the simulation's source code");
     }
 #endif
 }

@@ -3,7 +3,7 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Has a leader name a checkpoint position as soon as it may, as if its log had grown.</summary>
+/// <summary>Makes a leader propose a checkpoint position as soon as possible, by pretending that its log has grown.</summary>
 internal sealed class NameCheckpoint(ShardId shard) : IReplicaInput
 {
     private const long Much = 1L << 40;

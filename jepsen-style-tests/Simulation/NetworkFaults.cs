@@ -3,15 +3,18 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>What goes wrong between nodes.</summary>
+/// <summary>Injects network faults between nodes.</summary>
 internal sealed class NetworkFaults(FaultContext context)
 {
-    /// <summary>In <see cref="FaultKind.Partition"/>'s number, bit from * Width + to (both from 0) says that this way is cut.</summary>
+    /// <summary>
+    /// In the amount of a <see cref="FaultKind.Partition"/>, bit from * Width + to (both zero-based) is set if that direction is
+    /// cut.
+    /// </summary>
     public const int Width = 5;
 
     private SimulatedNetwork Network => context.Cluster.Network;
 
-    /// <summary>Null when it was done, else why it cannot be.</summary>
+    /// <summary>Returns null if the fault was injected, or else the reason why it was not.</summary>
     public string? Make(FaultEvent fault, SimulatedNode node)
     {
         SimulatedNode? other = fault.Kind is FaultKind.CutPair or FaultKind.CutOneWay or FaultKind.Disconnect or FaultKind.Clog
@@ -53,7 +56,7 @@ internal sealed class NetworkFaults(FaultContext context)
                     FaultKind.CutPair => (from == node && to == other) || (from == other && to == node),
                     FaultKind.CutOneWay => from == node && to == other,
                     FaultKind.Partition => (fault.Amount >> (((from.Id.Value - 1) * Width) + to.Id.Value - 1) & 1) == 1,
-                    _ => throw new InvalidOperationException($"nothing is made for {fault.Kind}"),
+                    _ => throw new InvalidOperationException($"{fault.Kind} is not a network fault"),
                 };
                 if (cut) ways.Add((from.Id, to.Id));
             }

@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>One direction between two nodes, whatever connections come and go on it.</summary>
+/// <summary>One direction of the link between two nodes. It outlives individual connections.</summary>
 internal sealed class NetworkPath(NodeId from, NodeId to, SplitMix64 random)
 {
     public NodeId From { get; } = from;
@@ -12,26 +12,28 @@ internal sealed class NetworkPath(NodeId from, NodeId to, SplitMix64 random)
 
     public SplitMix64 Random { get; } = random;
 
-    /// <summary>Messages that went on their way at once: what was held back is overtaken by these.</summary>
+    /// <summary>The number of messages sent without delay. These overtake messages that were held back.</summary>
     public long Taken { get; set; }
 
-    /// <summary>How many faults cut it at present.</summary>
+    /// <summary>The number of faults that currently cut this path.</summary>
     public int Cuts { get; set; }
 
     public bool IsCut => Cuts > 0;
 
-    /// <summary>The weather does not touch it any more.</summary>
+    /// <summary>Whether the background network conditions no longer affect this path.</summary>
     public bool IsCalm { get; set; }
 
-    /// <summary>Transfers on it break at their next chunk.</summary>
+    /// <summary>Whether transfers on this path abort at their next chunk.</summary>
     public bool BreaksTransfers { get; set; }
 
-    /// <summary>The sender of a transfer reads wrong bytes: checksums of frames hold, those of pages do not.</summary>
+    /// <summary>
+    /// Whether the sender of a transfer reads corrupt data, so that frame checksums are valid but page checksums are not.
+    /// </summary>
     public bool SpoilsTransfers { get; set; }
 
     /// <summary>Consensus messages of this kind are lost.</summary>
     public MessageKind? LosesKind { get; set; }
 
-    /// <summary>Nothing arrives before this time, then everything does.</summary>
+    /// <summary>Traffic is held back until this time, then delivered.</summary>
     public long CloggedUntil { get; set; }
 }

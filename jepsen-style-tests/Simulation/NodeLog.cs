@@ -2,7 +2,7 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Keeps what a node tells, for the message of a failing run.</summary>
+/// <summary>Adds a node's log messages to the timeline, for the report of a failing run.</summary>
 internal sealed class NodeLog(int node, Timeline timeline) : INodeLog
 {
     public void Info(string message) => timeline.Add(node, message);

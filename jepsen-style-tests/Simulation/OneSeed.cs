@@ -1,9 +1,9 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>Runs one seed again, to look at it.</summary>
+/// <summary>Replays a single seed for debugging.</summary>
 internal static class OneSeed
 {
-    /// <summary>What the seed draws, or with the faults of a file.</summary>
+    /// <summary>Returns the seed's run, with its faults replaced by the schedule file if one was given.</summary>
     public static RunCase CaseOf(ulong seed, RunnerOptions options)
     {
         RunCase drawn = RunCase.Draw(seed);

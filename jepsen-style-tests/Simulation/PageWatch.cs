@@ -6,13 +6,13 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// P10: nodes at the same index have the same pages, byte for byte. Compared by hash are all checkpoints, the states of nodes at
-/// indexes drawn by their number, those of all nodes at the end, and the log replayed. Nothing here changes what a run does: a page
-/// that is not in memory counts with the hash that its next read is held against.
+/// Checks P10: nodes at the same index have byte-identical pages. It compares the hashes of all checkpoints, of node states at
+/// sampled indexes, of all nodes at the end, and of the replayed log. The check does not affect the run, because an evicted page
+/// contributes its stored hash instead of being read.
 /// </summary>
 internal sealed class PageWatch(RaftChecker raft)
 {
-    /// <summary>Of so many indexes one is drawn: to look at a state costs as much as some of its entries.</summary>
+    /// <summary>One in this many indexes is sampled, because hashing a state costs as much as applying several entries.</summary>
     private const ulong OneOf = 4;
 
     private const int MostAudits = 16;
@@ -22,13 +22,13 @@ internal sealed class PageWatch(RaftChecker raft)
 
     public PagesCompared Compared { get; private set; }
 
-    /// <summary>The node's state of a shard is at an index at which it was not before.</summary>
+    /// <summary>Called when the node's state of a shard reaches a new index.</summary>
     public void Applied(NodeId node, ShardReplica replica, LogIndex index)
     {
         if (SplitMix64.Mix((ulong)index.Value) % OneOf == 0) Compare(node, replica.Apply, index);
     }
 
-    /// <summary>A node's newest checkpoint, if it was not looked at before.</summary>
+    /// <summary>Compares a node's newest checkpoint, unless it was compared before.</summary>
     public void LookAtCheckpoint(NodeId node, Node running, ShardId shard)
     {
         CheckpointFile file = running.Parts.Files[shard];
@@ -39,7 +39,7 @@ internal sealed class PageWatch(RaftChecker raft)
         Tell(shard, node, newest.Index, file.RootHash, checkpoints: 1);
     }
 
-    /// <summary>The states of all nodes, which are at one index.</summary>
+    /// <summary>Compares the states of all nodes, which must be at the same index.</summary>
     public void CompareAll(IEnumerable<SimulatedNode> nodes, int shard)
     {
         foreach (SimulatedNode node in nodes)
@@ -49,7 +49,9 @@ internal sealed class PageWatch(RaftChecker raft)
         }
     }
 
-    /// <summary>Where the log replayed has to have the same pages: the newest checkpoints that were seen, and its end.</summary>
+    /// <summary>
+    /// Returns the indexes at which the replayed log is compared: the newest observed checkpoints and the end of the log.
+    /// </summary>
     public IReadOnlySet<long> Audits(ShardId shard, LogIndex end)
     {
         HashSet<long> audits = [end.Value];
@@ -57,13 +59,13 @@ internal sealed class PageWatch(RaftChecker raft)
         return audits;
     }
 
-    /// <summary>The replayed log was compared at its end, and with it every node.</summary>
+    /// <summary>Compares the replayed log, and requires that its final state was compared with the nodes.</summary>
     public void CompareReplay(TruthShard replayed)
     {
         long before = Compared.Times;
         foreach ((long index, ulong hash) in replayed.RootHashes) Tell(replayed.Shard, NodeId.None, new LogIndex(index), hash);
         Require.That(
-            Compared.Times > before && Compared.HighestIndex >= replayed.LastIndex.Value, $"P10: the pages of shard {replayed.Shard} were compared at its end {replayed.LastIndex}");
+            Compared.Times > before && Compared.HighestIndex >= replayed.LastIndex.Value, $"P10: the pages of shard {replayed.Shard} must have been compared at its last index {replayed.LastIndex}");
     }
 
     private void Compare(NodeId node, ShardApply apply, LogIndex index)

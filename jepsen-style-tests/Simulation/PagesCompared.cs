@@ -1,9 +1,9 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>How much was compared of pages at equal index.</summary>
-/// <param name="Times">How often those of two were.</param>
-/// <param name="Checkpoints">Of these, with a checkpoint.</param>
-/// <param name="HighestIndex">The highest index at which two were.</param>
+/// <summary>Counts the comparisons of pages at equal indexes.</summary>
+/// <param name="Times">The number of comparisons.</param>
+/// <param name="Checkpoints">How many of them involved a checkpoint.</param>
+/// <param name="HighestIndex">The highest index that was compared.</param>
 internal readonly record struct PagesCompared(long Times, long Checkpoints, long HighestIndex)
 {
     public static PagesCompared operator +(PagesCompared one, PagesCompared other) =>

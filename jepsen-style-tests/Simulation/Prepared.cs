@@ -3,5 +3,5 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>A call whose bytes are ready, so that it can be made again under its idempotency key.</summary>
+/// <summary>A call with its encoded body, so that it can be retried with the same idempotency key.</summary>
 internal sealed record Prepared(Operation Call, CommandType Type, byte[] Body);

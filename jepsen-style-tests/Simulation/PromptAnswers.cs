@@ -4,23 +4,24 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// P11, when everything has healed and every queue is empty: who waits is answered soon after what it waits for has happened, through every
-/// node, and not only when its wait or its deadline is over. The same holds for a call whose connection to the leader breaks under way.
+/// Checks P11 after the cluster has healed and drained: on every node, a waiting request must complete soon after the event it
+/// waits for, not only when its wait or deadline expires. The same applies to a call whose connection to the leader breaks in
+/// flight.
 /// </summary>
 internal sealed class PromptAnswers(SimulatedCluster cluster, SeedEnd end, History history, RecoveryTimes times, RunTally tally)
 {
-    /// <summary>Waits last for so long, and nobody is answered at their end who is answered soon.</summary>
+    /// <summary>The wait time of a request, long enough that a prompt response cannot be confused with a timeout.</summary>
     private const long WaitMs = 5_000;
 
-    /// <summary>6 ms was the longest; a hand-over that fails takes 300.</summary>
+    /// <summary>The longest observed response took 6 ms; a failed leadership transfer takes 300 ms.</summary>
     private const long SoonMs = 1_000;
 
-    /// <summary>A call that waits has come to where it does.</summary>
+    /// <summary>By this time a call has started waiting.</summary>
     private const long ArrivedMs = 30;
 
     private long Now => cluster.Clock.MonotonicMicroseconds;
 
-    /// <summary>Of queues q0, q1, ..., so many, in turn.</summary>
+    /// <summary>Runs the check on every node, cycling through the given number of queues (q0, q1, ...).</summary>
     public void Demand(int queues)
     {
         for (int i = 0; i < cluster.Nodes.Count; i++)
@@ -32,8 +33,8 @@ internal sealed class PromptAnswers(SimulatedCluster cluster, SeedEnd end, Histo
         }
     }
 
-    /// <summary>A job is leased and read by who waits for it at one node, and enqueued and acked through another.</summary>
-    /// <returns>What was shown, or why it was not.</returns>
+    /// <summary>Waits for a lease and a job read on one node while the job is enqueued and acked through another.</summary>
+    /// <returns>The outcome, or the reason why the check was skipped.</returns>
     private string DemandOf(SimulatedNode node, SimulatedNode other, string queue)
     {
         (Operation lease, byte[] body) = end.Lease(node, [queue], maxJobs: 1, waitMs: WaitMs);
@@ -44,11 +45,11 @@ internal sealed class PromptAnswers(SimulatedCluster cluster, SeedEnd end, Histo
         Task<CommandOutcome> enqueuing = SeedEnd.Send(history, enqueue, other.Node!, body);
         Soon(enqueuing, "a new job");
         Note(enqueue, enqueuing);
-        // Small rooms may be taken by what nobody waits for any more; a full state takes nothing.
-        if (waits && enqueue.IsOk) Soon(leasing, "a lease that waits");
-        else cluster.RunUntil(() => leasing.IsCompleted, "a lease request ends", 2 * WaitMs);
+        // Abandoned requests may still occupy a node with low limits, and a full state accepts no jobs.
+        if (waits && enqueue.IsOk) Soon(leasing, "a waiting lease request");
+        else cluster.RunUntil(() => leasing.IsCompleted, "a lease request completes", 2 * WaitMs);
         Note(lease, leasing);
-        if (lease.Grants.Count == 0) return $"left out: {lease.Refusal ?? enqueue.Refusal ?? "nothing was leased"}";
+        if (lease.Grants.Count == 0) return $"skipped: {lease.Refusal ?? enqueue.Refusal ?? "nothing was leased"}";
 
         Task<ReadOutcome> reading = node.Node!.ReadJobAsync(lease.Grants[0].Job, withPayload: false, WaitMs, ReadConsistency.Linearizable).AsTask();
         cluster.RunFor(ArrivedMs);
@@ -57,11 +58,13 @@ internal sealed class PromptAnswers(SimulatedCluster cluster, SeedEnd end, Histo
         bool breaks = BreakUnderWay(ack, other);
         Soon(acking, breaks ? "a call whose connection breaks" : "an ack");
         Note(ack, acking);
-        if (ack.TookToken) Soon(reading, "a read that waits");
-        return "answered soon";
+        if (ack.TookToken) Soon(reading, "a waiting read");
+        return "completed promptly";
     }
 
-    /// <summary>The call has left for the leader and is not there yet when the connection breaks. False where the leader itself was asked.</summary>
+    /// <summary>
+    /// Breaks the connection while the call is in flight to the leader. Returns false if the call was made on the leader itself.
+    /// </summary>
     private bool BreakUnderWay(Operation call, SimulatedNode asked)
     {
         if (call.Request is not { } sent || !asked.Node!.Parts.Shared.Replies.TryGet(call.Shard, sent.Number, out PendingRequest? request)) return false;
@@ -75,7 +78,7 @@ internal sealed class PromptAnswers(SimulatedCluster cluster, SeedEnd end, Histo
     private void Soon(Task answer, string what)
     {
         long since = Now;
-        cluster.RunUntil(() => answer.IsCompleted, $"{what} is answered, though nothing is in its way", SoonMs);
+        cluster.RunUntil(() => answer.IsCompleted, $"{what} gets a response when nothing blocks it", SoonMs);
         times.Met(what, (Now - since) / 1000);
     }
 

@@ -1,14 +1,17 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>A run that FsCheck made and that fails.</summary>
-/// <param name="First">As it was made.</param>
-/// <param name="Smallest">As small as it still fails by the same property.</param>
-/// <param name="Verdict">How the smallest ends.</param>
+/// <summary>A failing run that FsCheck generated.</summary>
+/// <param name="First">The run as generated.</param>
+/// <param name="Smallest">The smallest run found that violates the same property.</param>
+/// <param name="Verdict">The result of the smallest run.</param>
 internal sealed record PropertyFailure(RunCase First, RunCase Smallest, RunVerdict Verdict)
 {
-    /// <summary>All about it, and the commands that make it fail again: small from the file, or as FsCheck made it.</summary>
+    /// <summary>
+    /// Returns the full report, with the commands that reproduce the shrunk run from its file and the original from its replay
+    /// number.
+    /// </summary>
     public string Told(ulong replay, string path) =>
         $"FAILED  FsCheck {replay}, {First.Schedule.Events.Count} faults shrunk to {Smallest.Schedule.Events.Count}: {Verdict.Headline}\n"
-        + $"as it was made: dotnet run -c Release --project jepsen-style-tests/Simulation -- --property 1 --replay {replay}\n"
+        + $"original run: dotnet run -c Release --project jepsen-style-tests/Simulation -- --property 1 --replay {replay}\n"
         + CaseCommands.Details(Smallest, Verdict, path);
 }

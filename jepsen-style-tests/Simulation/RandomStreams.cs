@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// All randomness of a run, by name: each stream is derived from the seed, the name and up to two numbers, so that what one part of
-/// a run draws (or no longer draws, when a schedule is shrunk) changes nothing for the others.
+/// The named random streams of a run. Each is derived from the seed, a name and up to two numbers, so that what one component
+/// consumes (or no longer consumes, after shrinking) does not affect the others.
 /// </summary>
 internal readonly record struct RandomStreams(ulong Seed)
 {

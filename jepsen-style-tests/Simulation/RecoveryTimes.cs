@@ -1,25 +1,28 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>How long it took until all was well again, ms of virtual time from the end of the faults.</summary>
+/// <summary>Recovery times, in milliseconds of virtual time since the faults ended.</summary>
 internal sealed class RecoveryTimes
 {
     private const int HighestShown = 5;
 
-    /// <summary>Until a queue took, gave and finished a job through a majority while all else stayed bad; of further queues since the one before.</summary>
+    /// <summary>
+    /// The time until a queue enqueued, leased and finished a job through a majority while the other nodes stayed broken. Each
+    /// further queue is timed from the previous one.
+    /// </summary>
     public List<long> MajorityMs { get; } = [];
 
-    /// <summary>Until a job was taken, given and finished after everything had healed.</summary>
+    /// <summary>The time until a job was enqueued, leased and finished after everything had healed.</summary>
     public List<long> FirstAnswerMs { get; } = [];
 
-    /// <summary>Until every node was a voter of every shard and ready.</summary>
+    /// <summary>The time until every node was ready and a voter of every shard.</summary>
     public List<long> WholeMs { get; } = [];
 
-    /// <summary>What every demand with a bound took that was met, by name: what is held against the bound.</summary>
+    /// <summary>The measured time of each time-bounded requirement that was met, by name.</summary>
     public SortedDictionary<string, List<long>> DemandsMs { get; } = new(StringComparer.Ordinal);
 
     public void Met(string demand, long ms) => Of(demand).Add(ms);
 
-    /// <summary>The middle, what 99 of 100 are not above, and the highest.</summary>
+    /// <summary>Formats the median, the 99th percentile and the maximum.</summary>
     public static string Spread(IEnumerable<long> values)
     {
         List<long> inOrder = [.. values.Order()];
@@ -35,8 +38,8 @@ internal sealed class RecoveryTimes
     }
 
     public override string ToString() =>
-        $"a majority alone {Spread(MajorityMs)}; all, first job {Spread(FirstAnswerMs)}; all, voters and ready {Spread(WholeMs)}\n"
-        + $"demands with a bound: {string.Join("; ", DemandsMs.Select(pair => $"{pair.Key} {Highest(pair.Value)}"))}";
+        $"majority only {Spread(MajorityMs)}; all healed, first job {Spread(FirstAnswerMs)}; all healed, voters and ready {Spread(WholeMs)}\n"
+        + $"time-bounded requirements: {string.Join("; ", DemandsMs.Select(pair => $"{pair.Key} {Highest(pair.Value)}"))}";
 
     private static string Highest(List<long> values)
     {

@@ -6,8 +6,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// One node's log of one shard as the watch saw it last, and what else it knows of that replica. What a life of a node begins with is
-/// not read: a disk may be made to fail a read, and the node itself shall meet it. It is known by its terms and from other lives.
+/// The last observed log and state of one replica. The entries that a node starts with are not read, because an injected read
+/// error must hit the node and not the observer. They are identified by their terms and by what was observed earlier.
 /// </summary>
 internal sealed class ReplicaView
 {
@@ -41,24 +41,28 @@ internal sealed class ReplicaView
     public LogIndex AppliedIndex { get; set; }
 
     /// <summary>
-    /// While it leads: where memberships stand and who has to agree by each, from the one in effect at the last commit, or when the term began, on.
+    /// While the replica leads: the index and quorums of each membership, starting with the one in effect at the last commit or
+    /// at the start of the term.
     /// </summary>
     public List<(long Index, Halves Halves)> Memberships { get; } = [];
 
     public static ulong ChecksumOf(LogEntry entry) => BinaryPrimitives.ReadUInt32LittleEndian(entry.Bytes.Span[ChecksumOffset..]);
 
-    /// <summary>Null for what the log does not hold; a checkpoint may have replaced entries that were never committed.</summary>
+    /// <summary>
+    /// Returns the entry, or null if the log does not hold it. A checkpoint may have replaced entries that were never committed.
+    /// </summary>
     public LogEntry? Find(LogIndex index) =>
         index < FirstIndex || !_terms.TryGetValue(index.Value, out Term term) ? null : _known(term, index);
 
     /// <summary>
-    /// Takes over what is new or was overwritten; for each the caller is told the one in front of it, null when that is not known any more.
+    /// Reads new and overwritten entries. The callback receives each of them with its predecessor, or null if that is no longer
+    /// known.
     /// </summary>
     public void Update(LogIndex last, Term lastTerm, Action<LogEntry, LogEntry?> changed)
     {
         for (long at = last.Value + 1; at <= LastIndex.Value; at++) _terms.Remove(at);
 
-        // The same term at an index is the same entry, or the caller finds that it is not.
+        // Equal index and term imply the same entry; the caller checks that this holds.
         long from = last.Value;
         while (from >= _stored.FirstIndex.Value && !(_terms.TryGetValue(from, out Term term) && term == _stored.TermAt(new LogIndex(from)))) from--;
         from = Math.Max(from + 1, _stored.FirstIndex.Value);

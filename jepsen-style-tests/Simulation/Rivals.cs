@@ -7,21 +7,21 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Who could lead in place of a leader whose log or apply stands still, seen from outside: by which loops run, which ways are open and what is
-/// durable where, and not by what nodes say of themselves. A leader that nobody could replace need not go.
+/// Determines whether another node could replace a leader whose log writer or apply loop hangs. It uses the simulator's knowledge
+/// (running loops, open links, durable entries), not what nodes report. A leader that cannot be replaced need not step down.
 /// </summary>
 internal sealed class Rivals(SimulatedCluster cluster)
 {
-    /// <summary>A voter that cannot be heard may be able to lead; a leader tries that after so long.</summary>
+    /// <summary>An unreachable voter might be able to lead, so the leader gives it a chance after this time.</summary>
     private const long SilenceMicroseconds = 10 * 300_000;
 
-    /// <summary>An election timeout after the last answer, and what was on its way.</summary>
+    /// <summary>One election timeout after the last response, plus the time for messages in flight.</summary>
     private const long NoticedMicroseconds = 350_000;
 
-    /// <summary>Who has not everything has to have stored something since.</summary>
+    /// <summary>A follower that lacks entries must have stored something within this time.</summary>
     private const long StoredMicroseconds = 100_000;
 
-    /// <summary>Where messages are lost or late, news take longer.</summary>
+    /// <summary>The extra time allowed if messages are lost or delayed.</summary>
     private const long BadWeatherMicroseconds = 2_000_000;
 
     private readonly Dictionary<(NodeId Leader, ShardId), long> _noneUntil = [];
@@ -30,8 +30,8 @@ internal sealed class Rivals(SimulatedCluster cluster)
     private readonly Dictionary<(NodeId, ShardId), (LogIndex Durable, long At)> _stored = [];
 
     /// <summary>
-    /// Told after every step of a leader that has stood still since a time: from when on somebody could have led in its place, or
-    /// should have been tried; null: nobody yet. True times.
+    /// Called after every step of a stalled leader. Returns the time since which another node could have led or should have been
+    /// tried, or null if there is none yet. All times are true times.
     /// </summary>
     public long? Since(SimulatedNode leader, ShardReplica replica, long standsSince, long now)
     {
@@ -68,7 +68,10 @@ internal sealed class Rivals(SimulatedCluster cluster)
         other is { IsRunning: true, IsPaused: false } && cluster.Network.IsConnected(leader.Id, other.Id)
         && !cluster.Network.IsCut(leader.Id, other.Id) && !cluster.Network.IsCut(other.Id, leader.Id);
 
-    /// <summary>The leader's disk, those of whom it hears that they work, and those of whom it hears nothing may be enough for an election: of both halves, where a membership is joint.</summary>
+    /// <summary>
+    /// Returns whether enough disks might work for an election, counting the leader's, those of reachable nodes that work, and
+    /// those of unreachable nodes. A joint membership needs a majority in both halves.
+    /// </summary>
     private bool MayStoreVotes(SimulatedNode leader, ShardReplica replica)
     {
         MembershipRecord membership = replica.Raft.Membership!;

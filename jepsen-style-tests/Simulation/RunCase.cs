@@ -4,22 +4,22 @@ using System.Text.Json.Serialization;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Everything that a run depends on, as one value: written to a file beside a failure, it fails there in the same way again
-/// (<c>--schedule FILE</c>). The schedule is one event a line, so that it can be read and changed by hand.
+/// All inputs of a run. It is saved to a file on failure, and <c>--schedule FILE</c> reproduces the failure from that file. The
+/// schedule has one event per line so that it is easy to read and edit.
 /// </summary>
 internal sealed record RunCase(ulong Seed, SeedPlan Plan, Workload Workload, FaultSchedule Schedule)
 {
     private static readonly JsonSerializerOptions Format = new()
     {
         WriteIndented = true,
-        IncludeFields = true, // of the pairs of pattern and weight
+        IncludeFields = true, // for the (pattern, weight) tuples
         Converters = { new JsonStringEnumConverter(), new ScheduleLines() },
     };
 
-    /// <summary>What a seed draws.</summary>
+    /// <summary>Generates the run of a seed.</summary>
     public static RunCase Draw(ulong seed) => Draw(seed, SeedPlan.Draw(new RandomStreams(seed)));
 
-    /// <summary>What a seed draws for a plan.</summary>
+    /// <summary>Generates the run of a seed for the given plan.</summary>
     public static RunCase Draw(ulong seed, SeedPlan plan)
     {
         var streams = new RandomStreams(seed);
@@ -27,14 +27,14 @@ internal sealed record RunCase(ulong Seed, SeedPlan Plan, Workload Workload, Fau
     }
 
     public static RunCase Parse(string text) =>
-        JsonSerializer.Deserialize<RunCase>(text, Format) ?? throw new FormatException("no run in this file");
+        JsonSerializer.Deserialize<RunCase>(text, Format) ?? throw new FormatException("the file contains no run");
 
     public SeedRun Prepare() => new(Seed, Plan, Schedule, Workload);
 
-    /// <summary>What <see cref="Parse"/> reads.</summary>
+    /// <summary>Returns the text that <see cref="Parse"/> reads.</summary>
     public string ToText() => JsonSerializer.Serialize(this, Format);
 
-    /// <summary>Short, for the message of a failure.</summary>
+    /// <summary>Returns a short description for failure messages.</summary>
     public override string ToString() =>
         $"seed {Seed}, {Plan.Nodes} nodes, {Plan.Shards} shards, {Plan.DurationMs} ms, {Workload}, {Schedule.Events.Count} faults\n{Schedule}";
 

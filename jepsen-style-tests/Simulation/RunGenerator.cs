@@ -5,14 +5,14 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// FsCheck's generators of whole runs, put together from generators of their parts: shape, weather, room, load and faults are values of
-/// their own, and no part is drawn by the streams of a seed. A larger size gives more faults.
+/// FsCheck generators for whole runs. The cluster shape, network conditions, limits, workload and faults are generated as
+/// separate values, without using a seed's random streams. A larger size produces more faults.
 /// </summary>
 internal static class RunGenerator
 {
     private const int MiB = 1024 * 1024;
 
-    /// <summary>Any run.</summary>
+    /// <summary>Generates an arbitrary run.</summary>
     public static Gen<RunCase> Runs() =>
         from seed in Gen.Choose(1, int.MaxValue)
         from shape in Shapes()
@@ -38,13 +38,13 @@ internal static class RunGenerator
             DurationMs = durationMs,
             Weather = new NetworkWeather(),
             FaultGapMs = durationMs,
-            Weights = [], // the faults are drawn one by one
+            Weights = [], // faults are generated individually
             ResidentPages = pages,
             HealsMajorityFirst = majorityFirst,
             WrongClocks = wrongClocks,
         };
 
-    /// <summary>Fewer than half.</summary>
+    /// <summary>Picks a minority of the nodes.</summary>
     private static Gen<int[]> WrongClocks(int nodes) =>
         from order in Gen.Shuffle(Enumerable.Range(1, nodes))
         from count in Gen.Choose(1, (nodes - 1) / 2)
@@ -76,7 +76,7 @@ internal static class RunGenerator
         from bytes in Room(2_000, 500_000, (int)plan.MaxPendingBytes)
         from waiters in Room(1, 3, plan.MaxLeaseWaiters)
         from reads in Room(1, 2, plan.MaxOpenReads)
-            // An append of 1 MiB and its last entry have to fit.
+            // A 1 MiB append plus its last entry must fit.
         from queued in Room(5 * MiB / 2, 10 * MiB, (int)plan.MaxQueuedBytes)
         select plan with
         {
@@ -108,7 +108,9 @@ internal static class RunGenerator
             HasSchedules = schedules && settings.MaxQueues == new ReplicatedSettings().MaxQueues,
         };
 
-    /// <summary>In one run of six that has room; all that it leads to happens while faults do.</summary>
+    /// <summary>
+    /// Generates a burst in one of six eligible runs, timed so that all its effects occur while faults are active.
+    /// </summary>
     private static Gen<Burst?> Bursts(long durationMs) => Gen.Frequency(
         (5, Gen.Constant<Burst?>(null)),
         (1,
@@ -127,7 +129,7 @@ internal static class RunGenerator
             from queues in Room(1, 4, usual.MaxQueues)
             from pages in Room(30, 330, 0)
             from kept in Room(5, 105, usual.DefaultKeepFinished)
-                // What is finished has to go, or a state that is full stays full.
+                // Finished jobs must expire, or a full state would stay full.
             from keepMs in pages > 0 ? Gen.Choose(2_000, 22_000).Select(ms => (long)ms) : Room(2_000, 22_000, usual.DefaultKeepMs)
             from windowMs in Room(5_000, 25_000, usual.IdempotencyWindowMs)
             from leaseMs in Gen.Choose(500, 5_500)
@@ -155,7 +157,7 @@ internal static class RunGenerator
 
     private static Gen<int> Percent(int most) => Gen.Frequency((4, Gen.Constant(0)), (3, Gen.Choose(1, 10)), (1, Gen.Choose(1, most)));
 
-    /// <summary>Little in one run of six.</summary>
+    /// <summary>Generates a low limit in one run of six.</summary>
     private static Gen<int> Room(int least, int most, int usual) => Gen.Frequency((5, Gen.Constant(usual)), (1, Gen.Choose(least, most)));
 
     private static Gen<long> Room(int least, int most, long usual) =>

@@ -4,8 +4,8 @@ using FsCheck.Fluent;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// "Nothing breaks" as a property: FsCheck makes plans, loads and fault schedules, and makes those that fail small. Every run is a check
-/// of its own with a replay number of its own, so that any one can be made again and all cores have work.
+/// The FsCheck property that no run fails. FsCheck generates plans, workloads and fault schedules, and shrinks those that fail.
+/// Each run is a separate check with its own replay number, so that it can be reproduced alone and runs can use all cores.
 /// </summary>
 internal static class RunProperty
 {
@@ -13,7 +13,7 @@ internal static class RunProperty
 
     private static readonly Arbitrary<RunCase> Runs = Arb.From(RunGenerator.Runs(), Shrinker.Smaller);
 
-    /// <summary>The run that FsCheck makes of a replay number.</summary>
+    /// <summary>Returns the run that FsCheck generates for a replay number.</summary>
     public static RunCase Draw(ulong replay)
     {
         RunCase? drawn = null;
@@ -26,12 +26,12 @@ internal static class RunProperty
     }
 
     /// <summary>
-    /// Null when the run of a replay number passes; else that run, made small. It always fails by the same property: other failures that turn
-    /// up on the way are left alone.
+    /// Returns null if the run of a replay number passes, or else the shrunk failure. Shrinking ignores candidates that violate a
+    /// different property.
     /// </summary>
-    /// <param name="replay">FsCheck's own seed: the same run for the same number.</param>
-    /// <param name="mostRuns">After so many it is small enough.</param>
-    /// <param name="judge">Runs one.</param>
+    /// <param name="replay">FsCheck's seed; the same number always generates the same run.</param>
+    /// <param name="mostRuns">The number of runs after which shrinking stops.</param>
+    /// <param name="judge">Executes and checks one run.</param>
     public static PropertyFailure? FindFailure(ulong replay, int mostRuns, Func<RunCase, RunVerdict> judge)
     {
         PropertyFailure? found = null;
@@ -46,17 +46,17 @@ internal static class RunProperty
             return false;
         }
 
-        // From few faults to many, as FsCheck does in the course of a check of many runs.
+        // Vary the number of faults, as FsCheck would over a check with many runs.
         int size = 1 + (int)(replay % MostSize);
-        // The second number is odd by contract, hence the factor.
+        // FsCheck requires the second number to be odd.
         Config config = Config.Quick.WithMaxTest(1).WithStartSize(size).WithEndSize(size).WithRunner(Silent.Instance).WithReplay(replay, (2 * replay) + 1);
         Prop.ForAll(Runs, Holds).Check(config);
         return found;
     }
 
     /// <summary>
-    /// Runs the run of a replay number with all judges. A failure is told as it was made, before it is made small, and left in a file that
-    /// replays it.
+    /// Executes the run of a replay number with all checkers. A failure is reported before it is shrunk, and is saved to a file
+    /// for replay.
     /// </summary>
     public static SeedOutcome Judge(ulong replay, int mostRuns, Action<string> tell)
     {
@@ -69,7 +69,7 @@ internal static class RunProperty
             if (outcome is null && verdict.Failed)
             {
                 File.WriteAllText(path, run.ToText());
-                tell($"FsCheck {replay} fails, see {path}, and is made small: {verdict.Headline}");
+                tell($"FsCheck {replay} failed (saved to {path}); shrinking: {verdict.Headline}");
             }
 
             outcome ??= SeedOutcome.Of(run.Seed, prepared) with { IsProperty = true };
@@ -80,29 +80,29 @@ internal static class RunProperty
         return outcome! with { Failure = failure.Told(replay, path) };
     }
 
-    /// <summary>The caller tells what was found.</summary>
+    /// <summary>An FsCheck runner that prints nothing, because the caller reports the results.</summary>
     private sealed class Silent : IRunner
     {
         public static readonly Silent Instance = new();
 
         public void OnStartFixture(Type t)
         {
-            // Nothing to tell.
+            // Intentionally silent.
         }
 
         public void OnArguments(int ntest, Microsoft.FSharp.Collections.FSharpList<object> args, Microsoft.FSharp.Core.FSharpFunc<int, Microsoft.FSharp.Core.FSharpFunc<Microsoft.FSharp.Collections.FSharpList<object>, string>> every)
         {
-            // Nothing to tell.
+            // Intentionally silent.
         }
 
         public void OnShrink(Microsoft.FSharp.Collections.FSharpList<object> args, Microsoft.FSharp.Core.FSharpFunc<Microsoft.FSharp.Collections.FSharpList<object>, string> everyShrink)
         {
-            // Nothing to tell.
+            // Intentionally silent.
         }
 
         public void OnFinished(string name, TestResult testResult)
         {
-            // Nothing to tell.
+            // Intentionally silent.
         }
     }
 }

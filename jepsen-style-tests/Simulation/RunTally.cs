@@ -3,85 +3,84 @@ using RaftQueue.Checkers.Model;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>What was looked at in runs, so that nobody takes for judged what was not. Not thread-safe.</summary>
+/// <summary>Coverage counters that show what the runs actually checked. Not thread-safe.</summary>
 internal sealed class RunTally
 {
-    /// <summary>In <see cref="Majority"/>: progress was demanded.</summary>
+    /// <summary>The key in <see cref="Majority"/> for runs in which progress was required.</summary>
     public const string MajorityMade = "made";
 
-    /// <summary>Runs.</summary>
     public int Runs { get; private set; } = 1;
 
-    /// <summary>Starts of nodes after faults that were held against all that was stored.</summary>
+    /// <summary>Restarts after faults that were checked against everything the node had stored.</summary>
     public int StartsJudged { get; private set; }
 
-    /// <summary>Among these, starts on a disk that was damaged.</summary>
+    /// <summary>The checked restarts that happened on a corrupted disk.</summary>
     public int StartsDamaged { get; private set; }
 
-    /// <summary>Starts that were not: the log was damaged in two places.</summary>
+    /// <summary>Restarts that were not checked because the log was corrupted in two places.</summary>
     public int StartsExcused { get; private set; }
 
-    /// <summary>Starts that failed, by what was found to be the reason.</summary>
+    /// <summary>Failed starts, by cause.</summary>
     public SortedDictionary<string, int> StartsThatFailed { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Nodes with damage on their disks when everything healed, which came back by themselves.</summary>
+    /// <summary>Nodes that had corrupted disks when the faults ended and recovered on their own.</summary>
     public int DamagedThatHealed { get; private set; }
 
-    /// <summary>Copies of the hard state that were damaged, by the way.</summary>
+    /// <summary>Corrupted copies of the hard state, by kind of corruption.</summary>
     public SortedDictionary<string, int> HardStates { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Lives of nodes that were followed by others.</summary>
+    /// <summary>Node processes that ended and were restarted.</summary>
     public int LivesEnded { get; set; }
 
-    /// <summary>Those of which the last step was not looked at.</summary>
+    /// <summary>The ended processes whose last step was not observed.</summary>
     public int LivesUnseen { get; set; }
 
-    /// <summary>What the weather of the network did to messages.</summary>
+    /// <summary>The effects of the network conditions on messages.</summary>
     public WeatherTally Weather { get; } = new();
 
-    /// <summary>Runs in which replies came when entries were written, not synced.</summary>
+    /// <summary>Runs that acknowledged entries once they were written, before they were synced.</summary>
     public int RunsFromMemory { get; set; }
 
-    /// <summary>Power losses there that took entries.</summary>
+    /// <summary>Power losses in those runs that lost entries.</summary>
     public int TailsLost { get; set; }
 
-    /// <summary>Pages that left memory.</summary>
+    /// <summary>Pages evicted from memory.</summary>
     public long Evictions { get; set; }
 
-    /// <summary>In how many runs any did.</summary>
+    /// <summary>Runs that evicted at least one page.</summary>
     public int RunsThatEvict { get; private set; }
 
-    /// <summary>Runs whose plan lets a majority alone make progress before everything heals.</summary>
+    /// <summary>Runs whose plan requires a bare majority to make progress before everything heals.</summary>
     public int MajorityWanted { get; private set; }
 
-    /// <summary>How often it did, and why it was not asked, by name.</summary>
+    /// <summary>How often the majority made progress, and how often the check was skipped for each reason.</summary>
     public SortedDictionary<string, int> Majority { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Calls that clients made meanwhile.</summary>
+    /// <summary>Client calls made during the majority-only phase.</summary>
     public long CallsBesideMajority { get; set; }
 
-    /// <summary>What was demanded of the queues then, and what had to be left out, by name.</summary>
+    /// <summary>The outcomes of the per-queue checks in the majority-only phase, including skipped checks.</summary>
     public SortedDictionary<string, int> Queues { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Runs in which a bit flipped in a node's state, and all had the same again at the end.</summary>
+    /// <summary>Runs in which a bit flipped in a node's state and all nodes converged again.</summary>
     public int StatesSpoiled { get; set; }
 
-    /// <summary>Nodes that stopped for it because a majority had something else.</summary>
+    /// <summary>Nodes that stopped because a majority had a different state.</summary>
     public int NodesOutvoted { get; set; }
 
-    /// <summary>Nodes that stopped for it, right or wrong, because nobody could say who is right, and applied the log again.</summary>
+    /// <summary>Nodes that stopped and replayed the log because no majority could decide which state was correct.</summary>
     public int NodesGoneBack { get; set; }
 
-    /// <summary>What became of new jobs after everything had healed, and of a state that was full then, by name.</summary>
+    /// <summary>The outcomes of new jobs, and of full states, after everything had healed.</summary>
     public SortedDictionary<string, int> Healed { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Calls that took effect as asked, by kind, whether their clients heard of it or not.</summary>
+    /// <summary>Calls that succeeded, by kind, whether or not the client received the response.</summary>
     public SortedDictionary<string, int> Accepted { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>What retries by hand and bulk changes came to, by the model.</summary>
+    /// <summary>The effects of manual retries and bulk changes, according to the model.</summary>
     public ModelSteered Steered { get; } = new();
 
-    /// <summary>Of many runs.</summary>
+    /// <summary>Creates an empty tally for summing many runs.</summary>
     public static RunTally Empty() => new() { Runs = 0 };
 
     public void WantsMajority() => MajorityWanted++;
@@ -128,17 +127,17 @@ internal sealed class RunTally
 
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
-        $"messages, by the weather: {Weather}, of {Runs}\n"
+        $"messages affected by network conditions: {Weather}, of {Runs}\n"
         + $"accepted: {Join(Accepted)}\n"
-        + $"retries and bulk changes came to jobs: {Steered}\n"
-        + $"lives of nodes: {LivesEnded} ended, of {LivesUnseen} the last step was not looked at\n"
-        + $"starts after faults: {StartsJudged} judged, {StartsDamaged} of them on a damaged disk; {StartsExcused} not judged, the log damaged in two places; failed: {Join(StartsThatFailed)}\n"
-        + $"copies of the hard state damaged: {Join(HardStates)}\n"
-        + $"damaged when everything healed: {DamagedThatHealed} nodes\n"
-        + $"quorum-memory: {RunsFromMemory} runs, with {TailsLost} power losses of nodes that had entries to sync\n"
+        + $"jobs affected by retries and bulk changes: {Steered}\n"
+        + $"node processes: {LivesEnded} ended, {LivesUnseen} with an unobserved last step\n"
+        + $"restarts after faults: {StartsJudged} checked, {StartsDamaged} of them on a corrupted disk; {StartsExcused} unchecked (log corrupted in two places); failed: {Join(StartsThatFailed)}\n"
+        + $"corrupted hard state copies: {Join(HardStates)}\n"
+        + $"still corrupted when faults ended: {DamagedThatHealed} nodes\n"
+        + $"quorum-memory: {RunsFromMemory} runs, with {TailsLost} power losses on nodes with unsynced entries\n"
         + $"evicted pages: {Evictions}, in {RunsThatEvict} of {Runs} runs\n"
-        + $"states in which a bit flipped: {StatesSpoiled}; {NodesOutvoted} nodes were outvoted, {NodesGoneBack} applied the log again because nobody could say who is right\n"
-        + $"a majority alone: wanted in {MajorityWanted} of {Runs} runs, {Join(Majority)}; its queues: {Join(Queues)}; calls of clients beside: {CallsBesideMajority}\n"
+        + $"states with a flipped bit: {StatesSpoiled}; {NodesOutvoted} nodes were outvoted, {NodesGoneBack} replayed the log because no majority could decide\n"
+        + $"majority only: planned in {MajorityWanted} of {Runs} runs, {Join(Majority)}; queues: {Join(Queues)}; concurrent client calls: {CallsBesideMajority}\n"
         + $"after everything had healed: {Join(Healed)}");
 
     private static string Join(SortedDictionary<string, int> counts) =>

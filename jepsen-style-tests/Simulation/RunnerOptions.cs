@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>What the command line asks for.</summary>
+/// <summary>The parsed command line.</summary>
 internal sealed record RunnerOptions
 {
     public const string Usage = """
@@ -38,10 +38,10 @@ internal sealed record RunnerOptions
 
     public ulong? Fixed { get; init; }
 
-    /// <summary>How many runs FsCheck makes.</summary>
+    /// <summary>The number of runs that FsCheck generates.</summary>
     public ulong? Property { get; init; }
 
-    /// <summary>FsCheck's replay number of the first of them.</summary>
+    /// <summary>The FsCheck replay number of the first generated run.</summary>
     public ulong? Replay { get; init; }
 
     public ulong? Seed { get; init; }
@@ -50,10 +50,10 @@ internal sealed record RunnerOptions
 
     public string? Schedule { get; init; }
 
-    /// <summary>A seed's number or a file.</summary>
+    /// <summary>The seed or file to shrink.</summary>
     public string? Shrink { get; init; }
 
-    /// <summary>The mistakes that are asked for, none for all; null when nobody asks for them.</summary>
+    /// <summary>The mutants to run; empty for all of them, and null without <c>--mutants</c>.</summary>
     public IReadOnlyList<string>? Planted { get; init; }
 
     public bool Plain { get; init; }
@@ -62,7 +62,7 @@ internal sealed record RunnerOptions
 
     public int Workers { get; init; } = Environment.ProcessorCount;
 
-    /// <summary>Null when the arguments make no sense; <paramref name="error"/> then says why.</summary>
+    /// <summary>Parses the arguments. Returns null and sets <paramref name="error"/> if they are invalid.</summary>
     public static RunnerOptions? Parse(IReadOnlyList<string> arguments, out string error)
     {
         RunnerOptions? options = new();
@@ -78,7 +78,7 @@ internal sealed record RunnerOptions
 
             if (options.WithFlag(name) is { } flagged) options = flagged;
             else if (!IsOption(name)) (options, error) = (null, $"'{name}' is not an option");
-            else if (at + 1 == arguments.Count) (options, error) = (null, $"{name} needs a value");
+            else if (at + 1 == arguments.Count) (options, error) = (null, $"{name} requires a value");
             else options = options.With(name, arguments[++at], out error);
         }
 
@@ -106,11 +106,11 @@ internal sealed record RunnerOptions
         bool isPositive = isNumber && number > 0;
         error = name switch
         {
-            "--minutes" => $"--minutes is a number above 0, not '{value}'",
-            "--workers" => $"--workers is a whole number from 1 to {MostWorkers}, not '{value}'",
-            "--seeds" or "--fixed" or "--property" => $"{name} is a whole number from 1 on, not '{value}'",
-            "--first" or "--seed" => $"{name} is a seed, a whole number from 0 on, not '{value}'",
-            "--replay" => $"--replay is a number below 2^63, not '{value}'",
+            "--minutes" => $"--minutes must be a number above 0, not '{value}'",
+            "--workers" => $"--workers must be an integer from 1 to {MostWorkers}, not '{value}'",
+            "--seeds" or "--fixed" or "--property" => $"{name} must be a positive integer, not '{value}'",
+            "--first" or "--seed" => $"{name} must be a seed (a non-negative integer), not '{value}'",
+            "--replay" => $"--replay must be a number below 2^63, not '{value}'",
             _ => $"{name}: there is no file '{value}'",
         };
         return name switch
@@ -131,18 +131,18 @@ internal sealed record RunnerOptions
         };
     }
 
-    /// <summary>What does not go together, in words; null when all does.</summary>
+    /// <summary>Returns an error message if the options conflict, or else null.</summary>
     private string? Contradiction()
     {
         bool many = Minutes is not null || Seeds is not null || Corpus is not null || Fixed is not null || Property is not null;
         bool ofFile = Schedule is not null && Seed is null;
         int asked = (many ? 1 : 0) + (Seed is not null ? 1 : 0) + (ofFile ? 1 : 0) + (Shrink is not null ? 1 : 0) + (Planted is not null ? 1 : 0);
-        if (asked == 0) return "nothing is asked for";
-        if (asked > 1) return "only one of many seeds, one seed, a file, shrinking and planted mistakes at a time";
-        if (First is not null && Seeds is null && Minutes is null) return "--first goes with --seeds or --minutes";
-        if (Replay is not null && Property is null) return "--replay goes with --property";
-        if (Verbose && Seed is null && !ofFile) return "--verbose goes with --seed or --schedule";
-        if (Plain && Planted is null) return "--plain goes with --mutants";
-        return Bug is not null && (many || Planted is not null) ? "--mutant goes with --seed, --schedule or --shrink" : null;
+        if (asked == 0) return "no mode was given";
+        if (asked > 1) return "only one mode is allowed at a time: many seeds, one seed, a file, shrinking or mutants";
+        if (First is not null && Seeds is null && Minutes is null) return "--first requires --seeds or --minutes";
+        if (Replay is not null && Property is null) return "--replay requires --property";
+        if (Verbose && Seed is null && !ofFile) return "--verbose requires --seed or --schedule";
+        if (Plain && Planted is null) return "--plain requires --mutants";
+        return Bug is not null && (many || Planted is not null) ? "--mutant requires --seed, --schedule or --shrink" : null;
     }
 }

@@ -10,7 +10,9 @@ namespace RaftQueue.Simulation;
 /// <summary>Jobs that are still blocked when everything else has been drained.</summary>
 internal sealed partial class SeedEnd
 {
-    /// <summary>All jobs at the first moment when nothing was left to do. P15 checks that those that are blocked have a reason.</summary>
+    /// <summary>
+    /// All jobs at the time the cluster first became idle. P15 checks that each blocked job has a reason to be blocked.
+    /// </summary>
     private Dictionary<JobId, JobSnapshot>? _idleJobs;
 
     /// <summary>
@@ -34,7 +36,10 @@ internal sealed partial class SeedEnd
         return blocked.Count > 0;
     }
 
-    /// <summary>Reads each shard from the node that has applied most of it. No time passes, so the result is one cut over all shards.</summary>
+    /// <summary>
+    /// Reads each shard from the node with the highest applied index. No time passes, so the result is a consistent cut across
+    /// all shards.
+    /// </summary>
     private List<(JobId Id, JobSnapshot State)> FindJobs(ModelFilter filter)
     {
         using var encoded = new PooledBuffer();

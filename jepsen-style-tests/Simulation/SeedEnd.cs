@@ -9,33 +9,45 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>The end of a run, when everybody is back: every node is tried, all jobs are worked off, and the checkers judge.</summary>
+/// <summary>
+/// The final phase of a run, after all nodes have recovered: it probes every node, drains all jobs and runs the checkers.
+/// </summary>
 internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch watch, History history, Workload workload, RunTally tally)
 {
     private const long AnswerMs = 15_000;
     private const int MostAttempts = 250;
     private const long DrainMs = 120_000;
     private const int DrainClient = -1;
-    private const long ForgottenMs = 1_000; // after its time, at the latest
+    private const long ForgottenMs = 1_000; // the maximum delay before an expired job is removed
     private const long SteadyMs = 3_600_000;
 
     private readonly Dictionary<int, Dictionary<JobId, JobSnapshot>> _finalJobs = [];
     private readonly List<LogIndex> _ends = [];
-    private readonly SortedSet<string> _refused = new(StringComparer.Ordinal); // queues, for want of room in the state
+    // queues that rejected a job because the state was full
+    private readonly SortedSet<string> _refused = new(StringComparer.Ordinal);
 
-    /// <summary>How late jobs became ready by cluster time, of all and of those whose time came after the heal, ms. Known after <see cref="Judge"/>.</summary>
+    /// <summary>
+    /// How late jobs became ready, in milliseconds of cluster time: for all jobs, and for those due after healing. Set by
+    /// <see cref="Judge"/>.
+    /// </summary>
     public (IReadOnlyList<long> All, IReadOnlyList<long> Healed) LateMs { get; private set; } = ([], []);
 
-    /// <summary>How often more was due than one entry may carry out, by the model. Known after <see cref="Judge"/>.</summary>
+    /// <summary>
+    /// How often more work was due than one entry may process, according to the model. Set by <see cref="Judge"/>.
+    /// </summary>
     public ModelBehind Behind { get; } = new();
 
-    /// <summary>When the faults ended, on the history's clock, and how long recovery may take from there; null when they did not.</summary>
+    /// <summary>
+    /// When the faults ended, on the history's clock, and the time allowed for recovery; null if they never ended.
+    /// </summary>
     public (long HealedNs, long RecoveryNs)? Recovery { get; set; }
 
-    /// <summary>When every fault had ended, Unix ms of true time: from then on no node is kept from giving leases back.</summary>
+    /// <summary>
+    /// When the last fault ended, in Unix milliseconds of true time. From then on every node is able to release leases.
+    /// </summary>
     public long HealedMs { get; set; } = long.MaxValue;
 
-    /// <summary>P11: every node takes new jobs for every queue, or says that there is no room.</summary>
+    /// <summary>P11: every node accepts new jobs for every queue, or reports that there is no capacity.</summary>
     public void TryEveryNode()
     {
         foreach (SimulatedNode node in cluster.Nodes)
@@ -44,13 +56,13 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
             {
                 Operation enqueue = Take(node, $"q{queue}");
                 Require.That(enqueue.IsOk || IsFull(enqueue), $"P11: {enqueue} through node {node.Id}");
-                RunTally.Count(tally.Healed, enqueue.IsOk ? "jobs taken" : $"jobs refused: {enqueue.Code}");
+                RunTally.Count(tally.Healed, enqueue.IsOk ? "jobs accepted" : $"jobs rejected: {enqueue.Code}");
                 if (enqueue.Code == ResultCode.StateFull) _refused.Add($"q{queue}");
             }
         }
     }
 
-    /// <summary>From now on no queue holds its jobs back.</summary>
+    /// <summary>Resumes all queues and removes all limits, so that no job is held back.</summary>
     public void LiftLimits()
     {
         foreach (string queue in workload.Limits ? Workload.Limited : [])
@@ -79,7 +91,7 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         Require.That(put.IsOk || put.Code == ResultCode.LimitNotFound, $"P11: {put}");
     }
 
-    /// <summary>From now on nothing comes by itself.</summary>
+    /// <summary>Deletes all schedules, so that they create no more jobs.</summary>
     public void DeleteSchedules()
     {
         foreach (string name in workload.HasSchedules ? Workload.Schedules : [])
@@ -91,7 +103,10 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         }
     }
 
-    /// <summary>From now on the queue takes so many jobs, and lets others wait; null for any number. False where there is no room for such a queue.</summary>
+    /// <summary>
+    /// Limits the queue to the given number of jobs and makes further enqueues wait; null removes the limit. Returns false if the
+    /// queue cannot be created.
+    /// </summary>
     public bool Limit(string queue, long? maxJobs)
     {
         SimulatedNode node = cluster.Nodes[history.NextId % cluster.Nodes.Count];
@@ -101,8 +116,8 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     }
 
     /// <summary>
-    /// Leases and acks everything, until every job is finished. Jobs that still wait for a dependency then are recorded for P15, and cancelled.
-    /// P11: nobody is told that there is nothing while jobs are ready.
+    /// Leases and acks until every job is finished. Jobs that still wait for a dependency are then recorded for P15 and
+    /// cancelled. P11: no lease request returns empty while jobs are ready.
     /// </summary>
     public void Drain()
     {
@@ -111,7 +126,7 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         {
             while (HasUnderWay())
             {
-                Require.That(cluster.Clock.MonotonicMicroseconds < end, $"P11: what is due is done, and what is for other shards is brought there, within {DrainMs} ms");
+                Require.That(cluster.Clock.MonotonicMicroseconds < end, $"P11: due work is processed and cross-shard messages are delivered within {DrainMs} ms");
                 cluster.RunFor(10);
             }
 
@@ -129,15 +144,17 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
             Require.That(cluster.Clock.MonotonicMicroseconds < end, $"P11: queue {queue} is not drained within {DrainMs} ms");
             Operation lease = LeaseAndAck(queue);
             if (before.Ready > 0 && lease is { End: OperationEnd.Applied, Code: ResultCode.Empty })
-                Require.That(Counts(queue).Ready == 0, $"P11: {before.Ready} jobs of {queue} were ready before and some are after: {lease}");
+                Require.That(Counts(queue).Ready == 0, $"P11: a lease request returned empty although {before.Ready} jobs of {queue} were ready before it and some are ready after it: {lease}");
             if (lease.Refusal is not null) cluster.RunFor(100);
         }
     }
 
-    /// <summary>Jobs may become ready, or be made, without anybody's call: what an entry left due, and what one shard has for another.</summary>
+    /// <summary>
+    /// Returns whether due work or cross-shard messages remain. Both can create jobs or make them ready without a client call.
+    /// </summary>
     private bool HasUnderWay() => cluster.Nodes.Any(node => node.Node!.Parts.Applies.Any(shard => shard.Store.HasMessages || shard.Store.HasDueWork));
 
-    /// <summary>Notes what every node has in the end.</summary>
+    /// <summary>Records the final state of every node.</summary>
     public void NoteEnd()
     {
         for (int shard = 0; shard < workload.Shards; shard++)
@@ -149,10 +166,10 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     }
 
     /// <summary>
-    /// Every checker judges, whatever the others find. Of a run that did not come to its end: the calls, and the logs where all of what is
-    /// committed is known.
+    /// Runs every checker, regardless of what the others find. For an aborted run it checks the calls, and also the logs if all
+    /// committed entries are known.
     /// </summary>
-    /// <returns>The replayed logs; null if they are not known.</returns>
+    /// <returns>The replayed logs, or null if they are not known.</returns>
     public Truth? Judge(Findings findings, bool ended)
     {
         Truth? truth = null;
@@ -178,7 +195,7 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
             findings.Try(() => LateChecker.Check(shard.Shard, shard.Due, HealedMs, shard.Behind.Entries, index => SteppedMs(shard, index)));
             Behind.Add(shard.Behind);
             tally.Steered.Add(shard.Steered);
-            RunTally.Count(tally.Accepted, "times of schedules", shard.Fired.Count);
+            RunTally.Count(tally.Accepted, "schedule firings", shard.Fired.Count);
         }
 
         foreach (Operation call in history.Operations)
@@ -191,13 +208,15 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         return truth;
     }
 
-    /// <summary>How far an entry set cluster time forward, by how far it and the one before were behind true time.</summary>
+    /// <summary>
+    /// Returns how far an entry stepped cluster time forward, from how far it and its predecessor lagged behind true time.
+    /// </summary>
     private long SteppedMs(TruthShard shard, LogIndex index) =>
         Math.Max(0, watch.LagMs(shard.Shard, new LogIndex(index.Value - 1)) - watch.LagMs(shard.Shard, index));
 
     /// <summary>
-    /// The process that was asked has ended, and with it whoever would give back a lease that was granted later. No other call is kept from it
-    /// once everything has healed: from then on no process ends, and every node reaches a leader.
+    /// Returns whether the process that received the call has exited, so that it cannot release a lease granted later. After
+    /// healing this is the only valid excuse, because no more processes exit and every node reaches a leader.
     /// </summary>
     private bool HasEnded(Operation call) => cluster[call.Node].Lives > call.Life;
 
@@ -205,7 +224,7 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     {
         LogIndex[] known = [.. Enumerable.Range(0, workload.Shards).Select(watch.CommittedTo)];
         LogIndex[] ends = ended ? [.. _ends] : known;
-        // A watch that looked away may not have seen all of it.
+        // A watch that stopped observing may have missed committed entries.
         if (watch.IsBlind && (!ended || ends.Zip(known).Any(pair => pair.First > pair.Second))) return null;
         return Truth.Replay(
             history,
@@ -215,13 +234,15 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
 
     private void RequireSameState(TruthShard shard) => Require.That(
         watch.StateHashAt(shard.Shard, shard.LastIndex) is not { } hash || hash == shard.StateHash,
-        $"P10: shard {shard.Shard}: the log replayed to {shard.LastIndex} gives another state hash");
+        $"P10: shard {shard.Shard}: replaying the log to {shard.LastIndex} produces a different state hash");
 
-    /// <summary>A new job with a key of its own: no other of the queue is taken for it.</summary>
-    /// <param name="node">The one that is asked.</param>
-    /// <param name="queue">Its name.</param>
-    /// <param name="isSteady">It is ready at once and does not expire, whatever the defaults of the queue are.</param>
-    /// <param name="waitMs">For so long it may wait for room.</param>
+    /// <summary>Builds an enqueue of a job with a fresh unique key, so that it is never deduplicated.</summary>
+    /// <param name="node">The node that receives the call.</param>
+    /// <param name="queue">The queue name.</param>
+    /// <param name="isSteady">
+    /// Whether the job is ready immediately and does not expire, regardless of the queue's defaults.
+    /// </param>
+    /// <param name="waitMs">How long the call may wait for capacity.</param>
     public (Operation Call, byte[] Body) Enqueue(SimulatedNode node, string queue, bool isSteady = false, long waitMs = 0)
     {
         string name = $"e{history.NextId}";
@@ -234,7 +255,7 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         return (call, ClientCommands.Enqueue(call, [job]));
     }
 
-    /// <summary>Of queues of one shard, in this order.</summary>
+    /// <summary>Builds a lease request for queues of one shard, in the given order.</summary>
     public (Operation Call, byte[] Body) Lease(
         SimulatedNode node,
         IReadOnlyList<string> queues,
@@ -257,12 +278,12 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         return (call, ClientCommands.Lease(call, queues, maxJobs, maxBytes));
     }
 
-    /// <summary>Acks what a lease request was granted.</summary>
+    /// <summary>Acks the leases that a request was granted.</summary>
     public void Finish(SimulatedNode node, IReadOnlyList<Grant> grants)
     {
         (Operation acks, byte[] body) = AckAll(node, grants[0].Queue, grants);
         Complete(node, acks, body);
-        foreach (Operation ack in acks.Rows) Require.That(ack.TookToken, $"P11: the lease of the drain lasts: {ack}");
+        foreach (Operation ack in acks.Rows) Require.That(ack.TookToken, $"P11: a lease granted during the drain is still valid: {ack}");
     }
 
     public (Operation Call, byte[] Body) Ack(SimulatedNode node, string queue, Grant grant)
@@ -271,7 +292,7 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         return (call, ClientCommands.Tokens(call, [new ModelItem(new LeaseToken(grant.Job, grant.Fence))]));
     }
 
-    /// <summary>Begins a call and notes under which number its node sends it on.</summary>
+    /// <summary>Starts a call and records the request number under which its node forwards it.</summary>
     public static Task<CommandOutcome> Send(History history, Operation operation, Node node, byte[] body)
     {
         history.Add(operation);
@@ -286,7 +307,7 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         return asked;
     }
 
-    /// <summary>A node is asked to take a new job, again while its small room is taken by what nobody waits for any more.</summary>
+    /// <summary>Enqueues a job through a node, retrying while abandoned requests still use up the node's low limits.</summary>
     private Operation Take(SimulatedNode node, string queue)
     {
         for (int attempt = 0; ; attempt++)
@@ -299,8 +320,8 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     }
 
     /// <summary>
-    /// P11: a state that was full takes jobs again as soon as there is room. What is finished makes some when it is forgotten; what is kept for
-    /// longer than a queue keeps it, as dead jobs are, may leave none.
+    /// P11: a state that was full accepts jobs again as soon as it has space. Finished jobs free space when they expire, but jobs
+    /// that outlive the queue's retention, such as dead jobs, may keep the state full.
     /// </summary>
     private void DemandRoom(string queue)
     {
@@ -313,18 +334,21 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         }
 
         Operation enqueue = Take(cluster.Nodes[history.NextId % cluster.Nodes.Count], queue);
-        Require.That(enqueue.IsOk || enqueue.Code == ResultCode.TooManyQueues, $"P11: there is room in the state again: {enqueue}");
-        RunTally.Count(tally.Healed, "queues of a full state that took jobs again");
+        Require.That(enqueue.IsOk || enqueue.Code == ResultCode.TooManyQueues, $"P11: a state that has space again accepts jobs: {enqueue}");
+        RunTally.Count(tally.Healed, "queues that accepted jobs again after a full state");
         WorkOff(queue);
     }
 
-    /// <summary>Until no job of the queue is unfinished.</summary>
+    /// <summary>Leases and acks until every job of the queue is finished.</summary>
     public void WorkOff(string queue)
     {
         while (Counts(queue).Unfinished > 0) LeaseAndAck(queue);
     }
 
-    /// <summary>By the rule of the store (docs/consistency.md: above its high-water mark), on whichever node: all have the same.</summary>
+    /// <summary>
+    /// Applies the store's rule (docs/consistency.md: above the high-water mark). Any node will do, because all have the same
+    /// state.
+    /// </summary>
     private bool IsStateFull(string queue)
     {
         ShardApply apply = cluster.Nodes[0].Node!.Parts.Applies[ShardOf(queue).Value];
@@ -344,7 +368,7 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         return lease;
     }
 
-    /// <summary>One call, each lease a row of it.</summary>
+    /// <summary>Builds one batch ack with a row per lease.</summary>
     private (Operation Call, byte[] Body) AckAll(SimulatedNode node, string queue, IReadOnlyList<Grant> grants)
     {
         List<Operation> rows = [.. grants.Select((grant, row) => New(node, OperationKind.Ack, queue, grant.Job, grant.Fence, row: row + 1))];
@@ -352,7 +376,9 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         return (call, ClientCommands.Tokens(call, [.. grants.Select(grant => new ModelItem(new LeaseToken(grant.Job, grant.Fence)))]));
     }
 
-    /// <summary>Refused by everybody alike, in the log, for want of room.</summary>
+    /// <summary>
+    /// Returns whether the state machine itself rejected the enqueue for lack of capacity, so that every node agrees.
+    /// </summary>
     public static bool IsFull(Operation enqueue) =>
         enqueue is { End: OperationEnd.Applied, Code: ResultCode.StateFull or ResultCode.TooManyQueues };
 
@@ -367,15 +393,16 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
                 ReadConsistency.Linearizable,
                 name,
                 static (store, asked, into) => store.TryWriteQueue(asked, new MessagePackWriter(into))),
-            "a read of a queue");
+            "a queue read");
         if (!read.Decided)
         {
-            // A read that a client had held back and left keeps its room for as long as it was to be held; the drain has its own end.
+            // A long-polling read that a client abandoned keeps its permit until its wait expires. The drain has its own
+            // deadline.
             cluster.RunFor(100);
             return (1, 0);
         }
 
-        // Gone with its last job, or all that it was to get was refused.
+        // The queue was removed with its last job, or all its enqueues were rejected.
         if (!read.Found) return (0, 0);
         var reader = new MessagePackReader(read.Result.Span);
         Require.Readable(QueueView.TryRead(ref reader, out QueueView view));
@@ -383,7 +410,7 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         return (ready + view.CountOf(JobState.Scheduled) + view.CountOf(JobState.Leased), ready);
     }
 
-    /// <summary>Every job that any call or answer named, as every node has it at one index.</summary>
+    /// <summary>Records every job mentioned in any call or response, as each node has it at the same index.</summary>
     private void NoteFinalJobs(int shard)
     {
         var ids = new HashSet<JobId>();

@@ -3,10 +3,12 @@ using RaftQueue.Checkers.Model;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>How the run of one seed ended.</summary>
-/// <param name="Failure">Null when everything held; else every property that does not, what was seen, and the timeline.</param>
-/// <param name="Pages">How often the pages of two at one index were compared.</param>
-/// <param name="Hash">Over everything that happened: equal for two runs of a seed.</param>
+/// <summary>The outcome of one seed.</summary>
+/// <param name="Failure">
+/// Null if all properties held; otherwise the violated properties, the observations and the timeline.
+/// </param>
+/// <param name="Pages">The page comparisons at equal indexes.</param>
+/// <param name="Hash">A hash of all events, which is the same for every run of the seed.</param>
 internal sealed record SeedOutcome(
     ulong Seed,
     string? Failure,
@@ -22,24 +24,23 @@ internal sealed record SeedOutcome(
     /// <summary>Simulated time until everything healed.</summary>
     public required double FaultSeconds { get; init; }
 
-    /// <summary>How long recovery took.</summary>
     public required RecoveryTimes Times { get; init; }
 
-    /// <summary>How late jobs became ready, of all and of those whose time came after the heal, ms.</summary>
+    /// <summary>How late jobs became ready, in milliseconds: for all jobs, and for those due after healing.</summary>
     public required (IReadOnlyList<long> All, IReadOnlyList<long> Healed) LateMs { get; init; }
 
-    /// <summary>What was looked at.</summary>
+    /// <summary>The coverage counters.</summary>
     public required RunTally Tally { get; init; }
 
-    /// <summary>FsCheck made the run.</summary>
+    /// <summary>Whether FsCheck generated the run.</summary>
     public bool IsProperty { get; init; }
 
-    /// <summary>How often more was due than one entry may carry out.</summary>
+    /// <summary>How often more work was due than one entry may process.</summary>
     public required ModelBehind Behind { get; init; }
 
     public bool Passed => Failure is null;
 
-    /// <summary>Runs a seed; whatever goes wrong in it is its failure.</summary>
+    /// <summary>Runs a seed. Any error is reported as the outcome's failure.</summary>
     public static SeedOutcome Of(ulong seed, Func<SeedRun> make)
     {
         using SeedRun run = make();
@@ -49,11 +50,11 @@ internal sealed record SeedOutcome(
         {
             Failure = $"FAILED  seed {seed}: {verdict.Headline}\n"
                 + $"replay: dotnet run -c Release --project jepsen-style-tests/Simulation -- --seed {seed} --verbose\n"
-                + $"make it small: dotnet run -c Release --project jepsen-style-tests/Simulation -- --shrink {seed}\n{verdict.Told()}",
+                + $"shrink: dotnet run -c Release --project jepsen-style-tests/Simulation -- --shrink {seed}\n{verdict.Told()}",
         };
     }
 
-    /// <summary>Of a run that has ended; whether it failed is for the caller to say.</summary>
+    /// <summary>Collects the statistics of a run that has ended. The caller sets the failure, if any.</summary>
     public static SeedOutcome Of(ulong seed, SeedRun run)
     {
         var operations = run.History.Operations.GroupBy(operation => operation.Kind).ToDictionary(kind => kind.Key, kind => kind.Count());

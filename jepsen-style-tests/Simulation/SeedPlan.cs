@@ -3,24 +3,26 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>What a seed draws once for its run: shape, and how often each fault happens (a rate of 0 is never).</summary>
+/// <summary>
+/// The parameters that a seed generates for its run: the cluster's shape and the frequency of each fault (0 means never).
+/// </summary>
 internal sealed record SeedPlan
 {
-    /// <summary>An append of 1 MiB and its last entry: with less room who is behind could never be sent what it lacks.</summary>
+    /// <summary>Holds a 1 MiB append plus its last entry. With less, a lagging follower could never catch up.</summary>
     private const long LeastQueuedBytes = 2_500_000;
 
     private const int LeastResidentPages = PageStore.MinResidentPages;
     private const int UsualResidentPages = 24;
     private const int MostResidentPages = 40;
 
-    /// <summary>No monotonic clock is wrong by more; real ones stay below a hundredth of this.</summary>
+    /// <summary>The maximum drift of a monotonic clock. Real clocks stay below a hundredth of this.</summary>
     public const long MostDriftPpm = 50_000;
 
     public required int Nodes { get; init; }
 
     public required int Shards { get; init; }
 
-    /// <summary>How long faults happen; healing and draining come on top.</summary>
+    /// <summary>The length of the fault phase, excluding healing and draining.</summary>
     public required long DurationMs { get; init; }
 
     public required NetworkWeather Weather { get; init; }
@@ -29,40 +31,46 @@ internal sealed record SeedPlan
 
     public required IReadOnlyList<(FaultPattern Pattern, int Weight)> Weights { get; init; }
 
-    /// <summary>Pages of each shard that are in memory at once: so few that all runs evict.</summary>
+    /// <summary>The number of pages per shard kept in memory, low enough that every run evicts pages.</summary>
     public required int ResidentPages { get; init; }
 
-    /// <summary>Requests of its users that a node has under way at once; more are refused.</summary>
+    /// <summary>The maximum number of client requests in flight on a node; more are rejected.</summary>
     public int MaxPendingRequests { get; init; } = 16_384;
 
-    /// <summary>Bytes of their bodies.</summary>
+    /// <summary>The maximum total size of their bodies.</summary>
     public long MaxPendingBytes { get; init; } = 64L * 1024 * 1024;
 
-    /// <summary>Lease requests that wait on the leader of a shard.</summary>
+    /// <summary>The maximum number of lease requests waiting on a shard's leader.</summary>
     public int MaxLeaseWaiters { get; init; } = 65_536;
 
-    /// <summary>Reads of its users that a node has under way.</summary>
+    /// <summary>The maximum number of client reads in flight on a node.</summary>
     public int MaxOpenReads { get; init; } = 131_072;
 
-    /// <summary>Bytes that wait to be sent on a connection.</summary>
+    /// <summary>The maximum number of bytes queued for sending on a connection.</summary>
     public long MaxQueuedBytes { get; init; } = 32L * 1024 * 1024;
 
-    /// <summary>Replies come when entries are written, and syncs follow: power losses are limited to what is promised then.</summary>
+    /// <summary>
+    /// Whether entries are acknowledged before they are synced. Power losses are then limited to those that this mode tolerates.
+    /// </summary>
     public bool RepliesFromMemory { get; init; }
 
-    /// <summary>Before everything heals, a majority alone has to make progress.</summary>
+    /// <summary>Whether a bare majority must make progress before everything heals.</summary>
     public required bool HealsMajorityFirst { get; init; }
 
-    /// <summary>What is then wrong with the others for ever; null when that is drawn for each.</summary>
+    /// <summary>The permanent fault of the nodes outside that majority; null picks one at random for each node.</summary>
     public FaultKind? Affliction { get; init; }
 
     /// <summary>
-    /// The nodes whose wall clocks may be wrong alone, fewer than half: with more a majority's median may be wrong too. The second of five is
-    /// only ever behind. All may be set back together (<see cref="FaultPattern.SetWalls"/>), which makes nothing early.
+    /// The minority of nodes whose wall clocks may be wrong individually; with more, the median of a majority could be wrong too.
+    /// In a five-node cluster, the second of them is only ever behind. All clocks may also be set back together
+    /// (<see cref="FaultPattern.SetWalls"/>), which cannot make anything happen early.
     /// </summary>
     public required IReadOnlyList<int> WrongClocks { get; init; }
 
-    /// <summary>A bit flips in the state of one node, most often while so many are away that nobody can say who is right.</summary>
+    /// <summary>
+    /// Whether a bit flips in one node's state, usually while too many nodes are down for a majority to decide which state is
+    /// correct.
+    /// </summary>
     public bool SpoilsState { get; init; }
 
     public static SeedPlan Draw(RandomStreams streams)
@@ -94,15 +102,15 @@ internal sealed record SeedPlan
         };
     }
 
-    /// <summary>The least where a state stays so small that more would hold all of it.</summary>
+    /// <summary>Returns the minimum if the state is capped so low that it would otherwise fit in memory entirely.</summary>
     public int ResidentPagesFor(Workload workload) => workload.Settings.StateHighWaterPages > 0 ? LeastResidentPages : ResidentPages;
 
-    /// <summary>The load that goes with it.</summary>
+    /// <summary>Generates the workload for this plan.</summary>
     public Workload DrawWorkload(RandomStreams streams) => Workload.Draw(Shards, streams);
 
     public override string ToString() =>
-        $"{Nodes} nodes, {Shards} shards, {DurationMs} ms, {ResidentPages} pages in memory, room for {MaxPendingRequests} requests, {MaxPendingBytes} bytes, {MaxLeaseWaiters} waiting leases, {MaxOpenReads} reads, {MaxQueuedBytes} bytes a connection, {(RepliesFromMemory ? "quorum-memory, " : "")}{(HealsMajorityFirst ? "a majority first, " : "")}{(SpoilsState ? "a bit flips in a state, " : "")}{Weather}, "
-        + $"wrong clocks {string.Join(' ', WrongClocks)}, a fault each {FaultGapMs} ms of "
+        $"{Nodes} nodes, {Shards} shards, {DurationMs} ms, {ResidentPages} pages in memory, limits of {MaxPendingRequests} requests, {MaxPendingBytes} bytes, {MaxLeaseWaiters} waiting leases, {MaxOpenReads} reads, {MaxQueuedBytes} bytes per connection, {(RepliesFromMemory ? "quorum-memory, " : "")}{(HealsMajorityFirst ? "a majority first, " : "")}{(SpoilsState ? "a bit flips in a state, " : "")}{Weather}, "
+        + $"wrong clocks {string.Join(' ', WrongClocks)}, a fault every {FaultGapMs} ms from "
         + string.Join(' ', Weights.Where(pair => pair.Weight > 0).Select(pair => $"{pair.Pattern}:{pair.Weight}"));
 
     private static List<int> DrawWrongClocks(int nodes, SplitMix64 random)
@@ -111,7 +119,7 @@ internal sealed record SeedPlan
         return nodes < 5 || random.NextBelow(2) == 0 ? [first] : [first, 1 + ((first + (int)random.NextBelow(nodes - 1)) % nodes)];
     }
 
-    /// <summary>From a fault or two in all to several a second.</summary>
+    /// <summary>Picks a fault rate, from one or two per run to several per second.</summary>
     private static long DrawGap(SplitMix64 random) => random.NextBelow(8) switch
     {
         0 => 60 + random.NextBelow(300),
@@ -119,7 +127,7 @@ internal sealed record SeedPlan
         _ => 300 + random.NextBelow(4_000),
     };
 
-    /// <summary>In some runs fetching a checkpoint takes so long that its sender writes others meanwhile.</summary>
+    /// <summary>In some runs a checkpoint transfer is so slow that the sender writes newer checkpoints in the meantime.</summary>
     private static long DrawTransferSpeed(SplitMix64 random) => random.NextBelow(4) == 0 ? 300 + random.NextBelow(3_000) : 0;
 
     private static NetworkWeather DrawWeather(SplitMix64 random)
@@ -137,7 +145,7 @@ internal sealed record SeedPlan
         };
     }
 
-    /// <summary>Half of the patterns never happen in a seed.</summary>
+    /// <summary>Each seed disables about half of the patterns.</summary>
     private static int Weight(FaultPattern pattern, RandomStreams streams)
     {
         SplitMix64 random = streams.Open("weight", (long)pattern);

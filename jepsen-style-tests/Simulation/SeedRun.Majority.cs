@@ -5,33 +5,38 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>The ending in which only a majority is healed, and all else stays broken.</summary>
+/// <summary>The phase in which only a majority is healed and all other nodes stay broken.</summary>
 internal sealed partial class SeedRun
 {
     private const long CalmMs = 3_000;
     private const long HourMs = 3_600_000;
-    private const long FullMicroseconds = 7_000_000; // less than any bound here
-    private const int MostAsked = 200; // for one call, while there is no room
-    private const long PatienceMs = 14_000; // the deadline of a request, and the wait of a lease
+    private const long FullMicroseconds = 7_000_000; // less than every bound in this class
+    private const int MostAsked = 200; // attempts per call while the node is overloaded
+    private const long PatienceMs = 14_000; // a request's deadline plus a lease request's wait
     private const long MostLostMicroseconds = 900_000_000;
 
-    /// <summary>Clients have steps for so long beside the demands; most of these are met much sooner.</summary>
+    /// <summary>How long clients keep making calls during this phase. Most requirements are met much sooner.</summary>
     private const long MajorityMs = 10_000;
 
-    /// <summary>Terms that may begin in that time: leaders still spread over the nodes.</summary>
+    /// <summary>
+    /// The number of new terms allowed during the calm period, because leaders are still being balanced across nodes.
+    /// </summary>
     private const long CalmTerms = 4;
 
-    /// <summary>What calls took whose fate nobody knows, where messages are lost.</summary>
+    /// <summary>The time spent on calls with an unknown outcome while messages are being lost.</summary>
     private long _lostMicroseconds;
 
-    /// <summary>What the longest other call took: one may have been on its way to a leader that had just gone, and wait for its deadline.</summary>
+    /// <summary>
+    /// The duration of the longest other call. One call may have been sent to a leader that had just failed, and have waited for
+    /// its deadline.
+    /// </summary>
     private long _longestMicroseconds;
 
     /// <summary>
-    /// P11: one majority of all nodes whose disks are intact, and with it a majority by every membership that any node has, is healed, and
-    /// among themselves they are connected. All others stay as they are
-    /// for ever, or worse. Every queue takes, gives and finishes a job through the majority in bounded time. Not through each of its
-    /// nodes: one that cannot hear a leader outside of it, which the others follow, is told of none.
+    /// P11: heals and connects one majority of nodes with intact disks, which is also a majority of every membership that any
+    /// node has. The other nodes stay broken or get worse. Every queue must enqueue, lease and finish a job through that majority
+    /// in bounded time. This need not work through each of its nodes: if the others follow a leader outside the majority, a node
+    /// that cannot reach this leader knows of none.
     /// </summary>
     private void DemandProgressOfMajority(SplitMix64 random)
     {
@@ -40,7 +45,7 @@ internal sealed partial class SeedRun
         _clientsGoOn = false;
     }
 
-    /// <summary>The clients of the run go on, through any node that takes their calls, and are judged as before.</summary>
+    /// <summary>Lets the clients continue through any node that accepts their calls. The calls are checked as usual.</summary>
     private void ActBesideMajority()
     {
         int before = History.Operations.Count;
@@ -48,29 +53,29 @@ internal sealed partial class SeedRun
         Tally.CallsBesideMajority += History.Operations.Count - before;
     }
 
-    /// <summary>That it was made, or why nothing could be demanded.</summary>
+    /// <summary>Returns the tally key: either that progress was made, or why the check was skipped.</summary>
     private string TryDemandProgressOfMajority(SplitMix64 random)
     {
-        // Of those who differ one more has to say what it has, and that may be the one that stays away.
-        if (_cluster.Spoiled.Any) return "left out: a bit flipped in a state";
+        // Resolving a divergence needs the state hash of one more node, which may be a node that stays down.
+        if (_cluster.Spoiled.Any) return "skipped: a bit flipped in a state";
         _faults.Budget.Observe();
         List<SimulatedNode> nodes = [.. _cluster.Nodes.OrderByDescending(_faults.Budget.IsIntact).ThenBy(_ => random.NextUInt64())];
         int majority = (nodes.Count / 2) + 1;
         if (!_faults.Budget.IsIntact(nodes[majority - 1]))
         {
-            // No majority ever held the first entry: not a cluster yet.
-            Require.That(!_faults.Budget.HasBegun, "the damage leaves a majority intact");
-            return "left out: none ever held the first entry";
+            // No majority ever stored the first entry, so the cluster has not formed yet.
+            Require.That(!_faults.Budget.HasBegun, "corruption leaves a majority intact");
+            return "skipped: no majority ever stored the first entry";
         }
 
         while (majority < nodes.Count && _faults.Budget.IsIntact(nodes[majority]) && !_faults.Budget.MayDecide(nodes.Take(majority))) majority++;
-        if (!_faults.Budget.MayDecide(nodes.Take(majority))) return "left out: the intact ones are none by every membership";
+        if (!_faults.Budget.MayDecide(nodes.Take(majority))) return "skipped: the intact nodes are not a majority of every membership";
         History.Fault($"only {string.Join(' ', nodes.Take(majority).Select(node => node.Id))} heal");
         foreach (SimulatedNode other in nodes.Skip(majority)) Afflict(other, random);
         _faults.Heal(nodes.Take(majority).Select(node => node.Id).ToHashSet());
         long since = Now;
         _clientsGoOn = true;
-        Demand(_faults.StartHealed, "the healed majority runs");
+        Demand(_faults.StartHealed, "the healed majority is running");
         for (int queue = 0; queue < Workload.Queues; queue++)
         {
             int turn = queue;
@@ -84,7 +89,7 @@ internal sealed partial class SeedRun
         return RunTally.MajorityMade;
     }
 
-    /// <summary>P11: nobody whom the others cannot hear, or who cannot hear them, deposes one leader after the other.</summary>
+    /// <summary>P11: a node that is partitioned in either direction does not depose one leader after another.</summary>
     private void DemandCalm(IReadOnlyList<SimulatedNode> healed)
     {
         long[] before = Terms(healed);
@@ -94,7 +99,7 @@ internal sealed partial class SeedRun
         {
             Require.That(
                 after[shard] - before[shard] <= CalmTerms,
-                $"P11: shard {shard} goes from term {before[shard]} to {after[shard]} in {CalmMs} ms without a new fault");
+                $"P11: shard {shard} went from term {before[shard]} to {after[shard]} in {CalmMs} ms without a new fault");
         }
     }
 
@@ -110,15 +115,15 @@ internal sealed partial class SeedRun
         int drawn = (int)random.NextBelow(kinds.Length + 1);
         ulong salt = random.NextUInt64();
         if (Plan.Affliction is { } fixedKind) _faults.Afflict(fixedKind, node, salt);
-        // The last: just as it is at this moment.
+        // The extra choice leaves the node as it is.
         else if (drawn < kinds.Length) _faults.Afflict(kinds[drawn], node, salt);
     }
 
     /// <summary>
-    /// A job is taken, given and finished. Where the state is full no job is taken, but what is there is given and finished all the
-    /// same, until there is room; where a queue would be one too many there is nothing to ask of it.
+    /// Requires that a job is enqueued, leased and finished. A full state accepts no job, but its existing jobs must still be
+    /// leased and finished until there is space. A queue that would exceed the queue limit is skipped.
     /// </summary>
-    /// <returns>What was shown, or had to be left out, by name.</returns>
+    /// <returns>Whether progress was shown, and the tally key of the outcome.</returns>
     private (bool IsShown, string What) DemandProgress(string queue, Func<SimulatedNode> next, long since)
     {
         bool isLossy = _cluster.Network.Weather.LossPercent > 0;
@@ -127,18 +132,19 @@ internal sealed partial class SeedRun
         bool isEmpty = false;
         while (true)
         {
-            // Full of what was finished and is kept for longer than this lasts: that is said in the log, and that there is nothing to give as well.
-            if (isEmpty && Now - since >= FullMicroseconds) return (false, "left out: the state is full, and nothing is left to finish");
+            // The state is full of finished jobs that are retained beyond this phase. Both the rejection and the empty lease were
+            // committed.
+            if (isEmpty && Now - since >= FullMicroseconds) return (false, "skipped: the state is full and no job is left to finish");
             long took = Now - since - _longestMicroseconds - Math.Min(_lostMicroseconds, MostLostMicroseconds);
             Require.That(took < boundMs * 1000, $"P11: queue {queue} makes progress through the healed nodes within {boundMs} ms");
-            // Refused at once where there is no room at the moment: time has to pass.
+            // An overloaded node rejects calls immediately, so time must be advanced explicitly.
             _cluster.RunFor(20);
             SimulatedNode node = next();
             for (int others = 1; others < _cluster.Nodes.Count && !IsMember(node, _end.ShardOf(queue)); others++) node = next();
-            _cluster.RunUntil(() => node.IsRunning || (node = next()).IsRunning, "a node of the healed majority runs", RecoveryMs);
+            _cluster.RunUntil(() => node.IsRunning || (node = next()).IsRunning, "a node of the healed majority is running", RecoveryMs);
             Node asked = node.Node!;
             if (!TryCall(asked, () => _end.Enqueue(node, queue), out Operation enqueue)) continue;
-            if (enqueue is { End: OperationEnd.Applied, Code: ResultCode.TooManyQueues }) return (false, "left out: one queue too many");
+            if (enqueue is { End: OperationEnd.Applied, Code: ResultCode.TooManyQueues }) return (false, "skipped: too many queues");
             bool isFull = SeedEnd.IsFull(enqueue);
             if (!enqueue.IsOk && !isFull) continue;
             if (!TryCall(asked, () => _end.Lease(node, isFull ? QueuesBeside(queue) : [queue], maxJobs: 1, pullAheadMs: isFull ? HourMs : 0), out Operation lease)) continue;
@@ -146,13 +152,13 @@ internal sealed partial class SeedRun
             if (lease.Grants.Count == 0) continue;
             if (!TryCall(asked, () => _end.Ack(node, lease.Grants[0].Queue, lease.Grants[0]), out Operation ack) || !ack.TookToken) continue;
             Times.Met($"a job{(_clientsGoOn ? " through a majority" : "")}{(isLossy ? " with loss" : "")}", (Now - since - _longestMicroseconds - _lostMicroseconds) / 1000);
-            return (true, isFull ? "given and finished, the state is full" : "taken, given and finished");
+            return (true, isFull ? "leased and finished with a full state" : "enqueued, leased and finished");
         }
     }
 
     /// <summary>
-    /// By the newest membership that anybody has who runs. Who was taken out of a shard is told neither of its leader nor of what became of a
-    /// request that had left before.
+    /// Uses the newest membership on any running node. A node that was removed from a shard learns neither its leader nor the
+    /// outcome of requests that it forwarded earlier.
     /// </summary>
     private bool IsMember(SimulatedNode node, ShardId shard)
     {
@@ -161,13 +167,13 @@ internal sealed partial class SeedRun
         return newest is null || newest.Membership!.IsVoter(node.Id);
     }
 
-    /// <summary>All queues of its shard, itself first.</summary>
+    /// <summary>Returns the queue followed by the other queues of its shard.</summary>
     private List<string> QueuesBeside(string queue) =>
         [queue, .. Enumerable.Range(0, Workload.Queues).Select(number => $"q{number}").Where(other => other != queue && _end.ShardOf(other) == _end.ShardOf(queue))];
 
     /// <summary>
-    /// Asks until there is room at the node, for a while: beside clients that hurry, who begins all over again after each refusal may never get through three
-    /// calls. False when the node was gone before it answered.
+    /// Retries a call for a while if the node is overloaded. When competing with busy clients, restarting the three-call sequence
+    /// after every rejection might never succeed. Returns false if the node went down before it responded.
     /// </summary>
     private bool TryCall(Node node, Func<(Operation Operation, byte[] Body)> next, out Operation operation)
     {
@@ -180,18 +186,18 @@ internal sealed partial class SeedRun
         }
     }
 
-    /// <summary>One call, answered or not. False when the node was gone before it was.</summary>
+    /// <summary>Makes one call. Returns false if the node went down before it responded.</summary>
     private bool Call(Operation operation, Node node, byte[] body)
     {
         long begin = Now;
         Task<CommandOutcome> asked = SeedEnd.Send(History, operation, node, body);
         _cluster.RunUntil(
-            () => asked.IsCompleted || _cluster.Nodes.TrueForAll(each => each.Node != node), $"{operation.Kind} is answered", PatienceMs);
-        Times.Met($"{operation.Kind} is answered", (Now - begin) / 1000);
+            () => asked.IsCompleted || _cluster.Nodes.TrueForAll(each => each.Node != node), $"{operation.Kind} gets a response", PatienceMs);
+        Times.Met($"{operation.Kind} gets a response", (Now - begin) / 1000);
         if (asked.IsCompleted) ClientAnswers.Note(operation, asked.GetAwaiter().GetResult());
         else operation.End = OperationEnd.Info;
         History.Returned(operation);
-        // Where messages are lost one call after the other may be, by chance alone.
+        // On a lossy network, several calls in a row can be lost by chance.
         if (operation.End == OperationEnd.Info && _cluster.Network.Weather.LossPercent > 0) _lostMicroseconds += Now - begin;
         else _longestMicroseconds = Math.Max(_longestMicroseconds, Now - begin);
         return asked.IsCompleted;

@@ -2,17 +2,19 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>The end of a run in which a bit flipped in the state of a node.</summary>
+/// <summary>The final phase of a run in which a bit flipped in a node's state.</summary>
 internal sealed partial class SeedRun
 {
-    /// <summary>A doubt lasts for 30 s, then nodes start again, compare, and the last one may need a checkpoint.</summary>
+    /// <summary>
+    /// An unresolved divergence lasts 30 s. Then nodes restart and compare states, and the last one may need a checkpoint.
+    /// </summary>
     private const long SettleMs = 120_000;
 
     private const long NameMicroseconds = 2_000_000;
 
     /// <summary>
-    /// P10, P11: everybody is back, and all come to have the state that the log makes, without anybody's help but that nodes which stop are
-    /// started again. Positions are named, because there is no load.
+    /// P10, P11: once all nodes are back, they converge on the state that the log produces, with no intervention other than
+    /// restarting nodes that stop. Checkpoint positions are forced because there is no load.
     /// </summary>
     private void SettleStates()
     {
@@ -30,7 +32,7 @@ internal sealed partial class SeedRun
                     _cluster.Leader(shard)?.Node!.Parts.Replica.Post(new NameCheckpoint(new ShardId((ushort)shard)));
                 return false;
             },
-            "every node has the state that the log makes",
+            "every node has the state that the log produces",
             SettleMs,
             20);
         _faults.Budget.Observe();

@@ -1,9 +1,9 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>What is told of a run when something is found to be wrong.</summary>
+/// <summary>Builds the failure report of a run.</summary>
 internal sealed partial class SeedRun
 {
-    /// <summary>Now, and as it was when what the first finding names had happened.</summary>
+    /// <summary>Describes the current state, and the timeline around the calls that the first finding mentions.</summary>
     private string Story(Finding first)
     {
         var calls = new CallStory(History.Operations, [first]);
@@ -20,7 +20,7 @@ internal sealed partial class SeedRun
     }
 
     private static IEnumerable<string> Describe(SimulatedNode node) => node.Node is not { } running
-        ? [$"node {node.Id} does not run"]
+        ? [$"node {node.Id} is not running"]
         : running.Parts.Replica.Shards.Select(shard =>
             $"node {node.Id} {running.Parts.Shared.Incarnation} shard {shard.Shard}: {shard.Raft.Role} of {shard.Raft.Term}, leader {shard.Raft.Leader}, "
             + $"log to {shard.Raft.LastIndex}, committed {shard.Raft.CommitIndex}, applied {shard.Link.AppliedIndex}, "

@@ -5,16 +5,16 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>One seed: faults and clients for a while, then everything heals, drains and is checked.</summary>
+/// <summary>The run of one seed: a phase of faults and client calls, followed by healing, draining and checking.</summary>
 internal sealed partial class SeedRun : IDisposable
 {
     private const long LeastMs = 60_000;
 
-    /// <summary>Everything that has to happen after faults ended happens within this, each part by itself; 5.6 s was the longest of 5,600 runs.</summary>
+    /// <summary>The time limit for each step of recovery after the faults end. The longest in 5,600 runs was 5.6 s.</summary>
     private const long RecoveryMs = 10_000;
-    private const long LossyRecoveryMs = 20_000; // where messages are lost on the way to a leader who is not healed: 7.9 s
+    private const long LossyRecoveryMs = 20_000; // if messages to an unhealed leader are lost; the longest was 7.9 s
 
-    /// <summary>Until the first answer after everything healed; the call may be one that waits for its deadline.</summary>
+    /// <summary>The time limit for the first response after healing. The first call may have to wait for its deadline.</summary>
     private const long FirstAnswerMs = 15_000;
 
     private const long MostBehindMs = TimeChecker.StepMs + 100;
@@ -29,19 +29,21 @@ internal sealed partial class SeedRun : IDisposable
     private readonly RandomStreams _streams;
     private bool _clientsGoOn;
 
-    /// <summary>What the seed draws.</summary>
+    /// <summary>Creates the run that the seed generates.</summary>
     public SeedRun(ulong seed)
         : this(seed, SeedPlan.Draw(new RandomStreams(seed)))
     {
     }
 
-    /// <summary>Any plan, with the load and the faults that the seed draws for it.</summary>
+    /// <summary>Creates a run of the given plan, with the workload and faults that the seed generates for it.</summary>
     public SeedRun(ulong seed, SeedPlan plan)
         : this(seed, plan, FaultSchedule.Draw(plan, new RandomStreams(seed)), plan.DrawWorkload(new RandomStreams(seed)))
     {
     }
 
-    /// <summary>Any plan, faults and load; all other chance comes from the seed's streams.</summary>
+    /// <summary>
+    /// Creates a run of the given plan, faults and workload. All other randomness comes from the seed's streams.
+    /// </summary>
     public SeedRun(ulong seed, SeedPlan plan, FaultSchedule schedule, Workload workload)
     {
         Plan = plan;
@@ -98,32 +100,33 @@ internal sealed partial class SeedRun : IDisposable
 
     public History History { get; }
 
-    /// <summary>All that is wrong with the run.</summary>
+    /// <summary>The violations found in the run.</summary>
     public Findings Findings { get; }
 
     public int Faults => _faults.Made.Values.Sum();
 
-    /// <summary>How long recovery took.</summary>
     public RecoveryTimes Times { get; } = new();
 
-    /// <summary>How late jobs became ready, of all and of those whose time came after the heal, ms.</summary>
+    /// <summary>How late jobs became ready, in milliseconds: for all jobs, and for those due after healing.</summary>
     public (IReadOnlyList<long> All, IReadOnlyList<long> Healed) LateMs => _end.LateMs;
 
-    /// <summary>How often more was due than one entry may carry out.</summary>
+    /// <summary>How often more work was due than one entry may process.</summary>
     public ModelBehind Behind => _end.Behind;
 
     public IReadOnlyDictionary<FaultKind, int> FaultsMade => _faults.Made;
 
-    /// <summary>Faults that could not happen when their time came.</summary>
+    /// <summary>Faults that were skipped because they were impossible when due.</summary>
     public IReadOnlyDictionary<FaultKind, int> FaultsLeftOut => _faults.LeftOut;
 
-    /// <summary>Operations of disks that failed.</summary>
+    /// <summary>The number of failed disk operations.</summary>
     public long DiskErrors => _cluster.Nodes.Sum(node => node.DiskErrors);
 
-    /// <summary>What was looked at.</summary>
+    /// <summary>The coverage counters.</summary>
     public RunTally Tally { get; } = new();
 
-    /// <summary>Gets every line of the timeline as it comes, and every call of a client as it begins and ends.</summary>
+    /// <summary>
+    /// Sets a callback that receives each timeline line as it is added, and the start and end of each client call.
+    /// </summary>
     public Action<string>? Watch
     {
         set
@@ -133,15 +136,15 @@ internal sealed partial class SeedRun : IDisposable
         }
     }
 
-    /// <summary>Over everything that happened: frames, slices, disk operations, calls and faults.</summary>
+    /// <summary>A hash of all events: frames, slices, disk operations, calls and faults.</summary>
     public ulong Hash => SplitMix64.Mix(History.EventHash ^ _cluster.Digest);
 
-    /// <summary>Slices of loops, disk operations, chunks of bytes and calls.</summary>
+    /// <summary>The number of loop slices, disk operations, network chunks and calls.</summary>
     public long Events => _cluster.Events + History.Operations.Count;
 
     public double SimulatedSeconds => (Now - _startedAt) / 1e6;
 
-    /// <summary>Of these so many until everything healed: clients and faults at first, then a majority alone, with all that is left broken.</summary>
+    /// <summary>The simulated seconds until everything healed, including the majority-only phase.</summary>
     public double FaultSeconds { get; private set; }
 
     public int Entries => _watch.Entries;
@@ -151,7 +154,8 @@ internal sealed partial class SeedRun : IDisposable
     private long Now => _cluster.Clock.MonotonicMicroseconds;
 
     /// <summary>
-    /// Never throws: what is wrong is in <see cref="Findings"/>. A run that cannot go on to its end is judged by what there is.
+    /// Executes the run. It never throws; violations are added to <see cref="Findings"/>. An aborted run is checked with the data
+    /// collected so far.
     /// </summary>
     public void Run()
     {
@@ -173,9 +177,9 @@ internal sealed partial class SeedRun : IDisposable
     {
         _cluster.AfterStep = () =>
         {
-            // Who has stopped in good order has given back all that there was to look at.
+            // A node that stopped gracefully has released all the state that could be inspected.
             _faults.ReapStopped();
-            // Before a fault takes a node away, and as a life begins.
+            // Observe before a fault takes a node down, and again after a node starts.
             _watch.AfterStep();
             if (_faults.RunDue()) _watch.AfterStep();
             foreach (SimulatedClient client in _clients) client.Poll();
@@ -193,7 +197,7 @@ internal sealed partial class SeedRun : IDisposable
         new IdleWorkers(_cluster, _end, History, Tally, _streams.Open("idle workers")).Demand(Workload);
         new FullQueue(_cluster, _end, History, Tally, _streams.Open("full queue")).Demand("q0");
         new PromptAnswers(_cluster, _end, History, Times, Tally).Demand(Workload.Queues);
-        // That broke connections: a request whose frame the weather had lost left once more, and may have made a job ready.
+        // The last check broke connections, so a request whose frame had been lost was resent and may have made a job ready.
         _end.Drain();
         _end.NoteEnd();
         _cluster.RunFor(Math.Max(0, LeastMs - ((Now - _startedAt) / 1000)));
@@ -214,13 +218,13 @@ internal sealed partial class SeedRun : IDisposable
         _backups?.Leave();
     }
 
-    /// <summary>P11: everybody is back, knows a leader, is a voter and takes jobs within bounded time.</summary>
+    /// <summary>P11: within bounded time, every node is running, knows a leader, is a voter and accepts jobs.</summary>
     private void Heal()
     {
         long since = Now;
         _end.Recovery = (History.NextNs(), FirstAnswerMs * 1_000_000);
         _faults.HealAll();
-        Demand(_faults.StartHealed, "all nodes run");
+        Demand(_faults.StartHealed, "all nodes are running");
         int turn = 0;
         (bool isShown, string what) = DemandProgress("q0", () => _cluster.Nodes[turn++ % _cluster.Nodes.Count], since);
         RunTally.Count(Tally.Healed, $"first job {what}");
@@ -233,19 +237,19 @@ internal sealed partial class SeedRun : IDisposable
                 return _faults.Damaged.AreRead() && _cluster.Nodes.TrueForAll(node => node.Node is { IsReady: true })
                     && Enumerable.Range(0, Plan.Shards).All(IsWhole);
             },
-            "every node is a voter of every shard, may vote and is ready, and has read all that was damaged");
+            "every node is a voter of every shard, may vote, is ready, and has read all corrupted data");
         Times.WholeMs.Add((Now - since) / 1000);
         _faults.NothingIsDamaged();
-        _cluster.RunUntil(() => _clients.TrueForAll(client => client.IsIdle), "every call ends", 25_000, 20);
+        _cluster.RunUntil(() => _clients.TrueForAll(client => client.IsIdle), "every call completes", 25_000, 20);
         Demand(
             () => Enumerable.Range(0, Plan.Shards).All(shard => _cluster.Leader(shard) is { } leader && BehindMs(leader, shard) <= MostBehindMs),
-            "cluster time is right");
+            "cluster time is accurate");
         _end.HealedMs = _cluster.Clock.WallUnixMs;
         _end.TryEveryNode();
         _end.LiftLimits();
     }
 
-    /// <summary>P11, with the bound of every part of recovery.</summary>
+    /// <summary>P11: requires the condition to hold within the time limit for one step of recovery.</summary>
     private void Demand(Func<bool> isDone, string what)
     {
         long since = Now;

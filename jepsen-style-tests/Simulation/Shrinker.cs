@@ -1,21 +1,21 @@
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Makes a failing run smaller while it goes on failing by the same property: fewer faults, nodes, shards, clients and queues, less
-/// time. Used by FsCheck (<see cref="Smaller"/>) and by <c>--shrink</c> (<see cref="Reduce"/>).
+/// Shrinks a failing run while it still violates the same property, by reducing faults, nodes, shards, clients, queues and time.
+/// Used by FsCheck (<see cref="Smaller"/>) and by <c>--shrink</c> (<see cref="Reduce"/>).
 /// </summary>
 internal static class Shrinker
 {
     /// <summary>
-    /// What might still fail and is smaller, most hopeful first: events in halves, quarters and so on (delta debugging, Zeller and
-    /// Hildebrandt 2002), then the shape, then single numbers.
+    /// Returns smaller candidates, most promising first. It removes halves, quarters and so on of the events (delta debugging,
+    /// Zeller and Hildebrandt 2002), then reduces the cluster's shape, then individual numbers.
     /// </summary>
     public static IEnumerable<RunCase> Smaller(RunCase run) =>
         FewerEvents(run).Concat(SmallerShape(run)).Concat(LessLoad(run)).Concat(ShorterEvents(run));
 
     /// <summary>
-    /// The smallest run that was found within <paramref name="mostRuns"/> tries; <paramref name="failsAlike"/> tells whether a run fails
-    /// by the property in question.
+    /// Returns the smallest failing run found within <paramref name="mostRuns"/> attempts. <paramref name="failsAlike"/> returns
+    /// whether a run violates the same property.
     /// </summary>
     public static (RunCase Smallest, int Runs) Reduce(RunCase failing, Func<RunCase, bool> failsAlike, int mostRuns)
     {
@@ -45,7 +45,7 @@ internal static class Shrinker
         int count = run.Schedule.Events.Count;
         for (int size = (count + 1) / 2; size >= 1; size /= 2)
         {
-            // From the end: what comes after the failure is idle.
+            // Start from the end, because events after the failure have no effect.
             for (int end = count; end > 0; end -= size)
             {
                 HashSet<int> places = [.. Enumerable.Range(Math.Max(0, end - size), Math.Min(size, end))];
@@ -136,21 +136,21 @@ internal static class Shrinker
 
     private static FaultTarget First(FaultTarget target) => target.IsLeader ? FaultTarget.LeaderOf(0) : target;
 
-    /// <summary>Events of the nodes that are no more are left out.</summary>
+    /// <summary>Drops the events that target removed nodes.</summary>
     private static RunCase OfThreeNodes(RunCase run) => run with
     {
         Plan = run.Plan with { Nodes = 3, WrongClocks = [.. run.Plan.WrongClocks.Where(number => number <= 3).Take(1)] },
         Schedule = new FaultSchedule([.. run.Schedule.Events.Where(fault => Exists(fault.Node) && Exists(fault.Other) && IsFair(run, fault))]),
     };
 
-    /// <summary>What was done to the others is done to the first.</summary>
+    /// <summary>Redirects a fault on a removed node to one of the first three nodes.</summary>
     private static FaultEvent ToFirstThree(FaultEvent fault) => fault with { Node = OfFirstThree(fault.Node), Other = OfFirstThree(fault.Other) };
 
     private static FaultTarget OfFirstThree(FaultTarget target) => Exists(target) ? target : FaultTarget.Node(target.Number - 3);
 
     private static bool Exists(FaultTarget target) => target.IsLeader || target.Number <= 3;
 
-    /// <summary>Of three wall clocks only one may be ahead.</summary>
+    /// <summary>Only one of three wall clocks may be ahead.</summary>
     private static bool IsFair(RunCase run, FaultEvent fault) =>
         fault.Kind != FaultKind.JumpWall || fault.Amount <= 0 || fault.Node.Number == run.Plan.WrongClocks.FirstOrDefault(number => number <= 3);
 

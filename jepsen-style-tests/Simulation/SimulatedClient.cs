@@ -5,8 +5,8 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// One user: makes its steps one after the other, each through a random node, and waits for the answer or gives up. Looks at its call
-/// after every step of the simulation, so that what it saw first is also first in the history.
+/// A client that executes its steps in order, each through a random node, and waits for the response or gives up. It polls its
+/// call after every simulation step, so that the history records responses in the order they were observed.
 /// </summary>
 internal sealed class SimulatedClient(
     SimulatedCluster cluster, Workload workload, IEnumerable<ClientStep> steps, History history, ClientShared shared, int number)
@@ -28,13 +28,13 @@ internal sealed class SimulatedClient(
 
     private long Now => cluster.Clock.MonotonicMicroseconds;
 
-    /// <summary>Notes an answer that came.</summary>
+    /// <summary>Records the outcome of the current call, if it has ended.</summary>
     public void Poll()
     {
         if (_call is null) return;
         SimulatedNode? asked = Asked(_call.Node);
         bool nodeGone = asked is null || asked.ClientBreaks != _breaksSeen;
-        // Answers that do not get through wait in the node's socket.
+        // A response that cannot be delivered waits in the node's socket.
         if (_call.IsAnswered && !nodeGone && asked!.IsCutFromClients && Now < _givesUpAt) return;
         bool reached = _call.IsAnswered && (asked is null || (asked.ClientBreaks == _breaksSeen && !asked.IsCutFromClients));
         if (reached) _call.NoteAnswer();
@@ -49,7 +49,7 @@ internal sealed class SimulatedClient(
         Think();
     }
 
-    /// <summary>Starts the next call when it is time.</summary>
+    /// <summary>Starts the next call if it is due.</summary>
     public void Act()
     {
         if (_nextAt < 0) Think();
@@ -71,14 +71,16 @@ internal sealed class SimulatedClient(
         ClientStep step = _steps.Dequeue();
         _random = new SplitMix64(step.Seed);
         SimulatedNode asked = running[(int)_random.NextBelow(running.Count)];
-        // Some leave before the answer can come: what they asked for goes on without them.
+        // Some clients give up early, while their requests continue to be processed.
         _givesUpAt = Now + (_random.NextBelow(14) == 0 ? _random.NextBelow(1_500_000) : PatienceMicroseconds);
         _breaksSeen = asked.ClientBreaks;
         _call = _requests.Make(step, asked, _random);
         Poll();
     }
 
-    /// <summary>Null when its process has ended. After every step, for every client.</summary>
+    /// <summary>
+    /// Returns the node that runs the process, or null if the process has exited. Called for every client after every step.
+    /// </summary>
     private SimulatedNode? Asked(Node process)
     {
         foreach (SimulatedNode node in cluster.Nodes)

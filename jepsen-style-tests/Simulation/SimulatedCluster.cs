@@ -7,7 +7,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Whole nodes on fake disks, virtual time and a simulated network, all in the test's thread. The same seed gives the same run.
+/// Runs complete nodes on fake disks, virtual time and a simulated network, all on the calling thread. The same seed produces the
+/// same run.
 /// </summary>
 internal sealed class SimulatedCluster : IDisposable
 {
@@ -34,7 +35,7 @@ internal sealed class SimulatedCluster : IDisposable
 
     public SimulatedNetwork Network { get; }
 
-    /// <summary>Who has another state than the log makes.</summary>
+    /// <summary>Tracks the nodes whose state differs from the one that the log produces.</summary>
     public SpoiledStates Spoiled { get; } = new();
 
     public List<SimulatedNode> Nodes { get; } = [];
@@ -42,20 +43,23 @@ internal sealed class SimulatedCluster : IDisposable
     /// <summary>Called after every step of the simulation.</summary>
     public Action? AfterStep { get; set; }
 
-    /// <summary>An exception left a node's loop. True says that this was to happen and has been dealt with; else it fails the test.</summary>
+    /// <summary>
+    /// Called when an exception escapes a node's loop. Return true if it was expected and has been handled; otherwise it fails
+    /// the test.
+    /// </summary>
     public Func<SimulatedNode, Exception, bool>? NodeFailed { get; set; }
 
     public Timeline Timeline { get; }
 
     public string History => $"seed {_seed}\n{Timeline}";
 
-    /// <summary>Whoever runs it tells what happened, and a failure need not.</summary>
+    /// <summary>Whether the caller reports the timeline itself, so that failure messages can omit it.</summary>
     public bool IsToldElsewhere { get; set; }
 
-    /// <summary>Slices, disk operations and chunks of bytes so far.</summary>
+    /// <summary>The number of slices, disk operations and network chunks so far.</summary>
     public long Events => Network.Chunks + Nodes.Sum(node => node.Events);
 
-    /// <summary>Over all of these, equal for two runs that did the same.</summary>
+    /// <summary>A hash of all those events, which is equal for identical runs.</summary>
     public ulong Digest => Nodes.Aggregate(Network.Digest, (digest, node) => SplitMix64.Mix(digest ^ node.Digest));
 
     public SimulatedNode this[int id] => Nodes[id - 1];
@@ -86,7 +90,7 @@ internal sealed class SimulatedCluster : IDisposable
         long syncErrors = node.Disk.SyncErrors;
         node.Node = Node.Start(options, environment);
         StopsAtSyncErrors(node, syncErrors);
-        // What other threads would see of a loop that hangs in its slice.
+        // Publishes what other threads would observe while the apply loop hangs in a slice.
         NodeShared shared = node.Node.Parts.Shared;
         loops.Stands = (name, stands) =>
         {
@@ -101,8 +105,8 @@ internal sealed class SimulatedCluster : IDisposable
         return BackupRestore.Run(file, OptionsOf(node), node.Disk, node.Clock, _streams.Open("restore", node.Id.Value));
     }
 
-    /// <summary>The process dies or the power goes; what was not synced may be readable or gone.</summary>
-    /// <param name="silently">Its connections stay open at the other ends, until it is back.</param>
+    /// <summary>Kills the process or cuts the power. Unsynced data may survive or be lost.</summary>
+    /// <param name="silently">Whether the peers' connections stay open until the node returns.</param>
     public void Crash(SimulatedNode node, CrashMode mode, SplitMix64? random = null, bool silently = false)
     {
         Timeline.Add(node.Id.Value, $"crashes ({mode})");
@@ -112,11 +116,13 @@ internal sealed class SimulatedCluster : IDisposable
         node.Disk.Crash(mode, random);
     }
 
-    /// <summary>Everything this node ever stored is gone.</summary>
+    /// <summary>Erases everything the node has stored.</summary>
     public void Wipe(SimulatedNode node) => node.Disk = new FakeDisk(_streams.SeedOf("new disk", node.Id.Value, node.Lives));
 
-    /// <summary>Lets time pass until <paramref name="done"/>, at most <paramref name="ms"/>; fails the test when it is not.</summary>
-    /// <param name="everyMs">How often it is asked, when asking takes long; 0 is after every step.</param>
+    /// <summary>
+    /// Advances time until <paramref name="done"/> returns true. Fails the test if that takes longer than <paramref name="ms"/>.
+    /// </summary>
+    /// <param name="everyMs">The polling interval for an expensive condition; 0 polls after every step.</param>
     public void RunUntil(Func<bool> done, string what, long ms = 30_000, long everyMs = 0)
     {
         long end = Clock.MonotonicMicroseconds + (ms * 1000);
@@ -131,7 +137,7 @@ internal sealed class SimulatedCluster : IDisposable
 
             Require.That(Clock.MonotonicMicroseconds < end, $"P11: not within {ms} ms of virtual time: {what}{(IsToldElsewhere ? "" : $"\n{History}")}");
 
-            // Where everybody has stopped nothing happens before who asks starts them.
+            // Stop at the next poll: if all nodes are down, nothing happens until the condition restarts them.
             Step(everyMs > 0 ? Math.Min(askAt, end) : end);
         }
     }
@@ -159,7 +165,7 @@ internal sealed class SimulatedCluster : IDisposable
         return Leader(shard)!;
     }
 
-    /// <summary>Every running node has applied everything and has the same state.</summary>
+    /// <summary>Waits until every running node has applied everything, and requires that their states are equal.</summary>
     public void AwaitSameState(int shard = 0)
     {
         RunUntil(
@@ -169,10 +175,10 @@ internal sealed class SimulatedCluster : IDisposable
                 return states.TrueForAll(state => state.AppliedIndex == states[0].AppliedIndex && state.AppliedIndex == state.LastIndex
                     && state.HashIndex == state.AppliedIndex);
             },
-            "all nodes at the same index");
+            "all nodes reach the same index");
         Require.That(
             Nodes.Where(node => node.IsRunning).Select(node => node.Node!.Status().Shards[shard].StateHash).Distinct().Count() == 1,
-            "P10: equal index, equal state hash");
+            "P10: nodes at the same index have the same state hash");
     }
 
     public CommandOutcome Enqueue(SimulatedNode at, string queue, string payload) =>
@@ -193,10 +199,13 @@ internal sealed class SimulatedCluster : IDisposable
         return at.Node!.LeaseAsync([new LeaseSegment(QueueName.ShardOf(name, _shards), body)], waitMs, gone);
     }
 
-    /// <summary>Lets everything that is due happen; when nothing is, time passes first to what is next, at most to <paramref name="end"/>.</summary>
+    /// <summary>
+    /// Runs everything that is due. If nothing is, first advances time to the next event, but not beyond <paramref name="end"/>.
+    /// </summary>
     public void Step(long end)
     {
-        // Continuations run inside the loop that completes what they wait for, unless the thread has a context of its own, as a test may have.
+        // Continuations must run inline in the loop that completes their task, which a test's synchronization context would
+        // prevent.
         SynchronizationContext.SetSynchronizationContext(null);
         if (!RunDue())
         {
@@ -209,20 +218,19 @@ internal sealed class SimulatedCluster : IDisposable
         AfterStep?.Invoke();
     }
 
-    /// <summary>The process is gone, however it ended: gives its memory back.</summary>
+    /// <summary>Releases the memory of a process that has ended.</summary>
     public void Forget(SimulatedNode node)
     {
         Node? gone = node.Node;
         node.Node = null;
         node.Loops = null;
-        // What died in the middle of a slice may hold pages; the finalizer of their memory is left to free it.
+        // A process that died in the middle of a slice may still have pages pinned, so its memory is left to the finalizer.
         if (gone is null || _diedInSlice.Remove(node.Id)) return;
         foreach (ShardApply shard in gone.Parts.Applies) shard.State.Pages.Dispose();
     }
 
     public void Tell(string line) => Timeline.Add(0, line);
 
-    /// <summary>Nothing runs any more.</summary>
     public void Dispose()
     {
         foreach (SimulatedNode node in Nodes)
@@ -256,9 +264,12 @@ internal sealed class SimulatedCluster : IDisposable
         return Network.RunDue() | worked;
     }
 
-    /// <summary>P10: after a sync that failed nobody knows what is durable, and no second one can tell ("fsyncgate").</summary>
+    /// <summary>
+    /// P10: a node must stop after a failed sync, because it is unknown what is durable and a second sync cannot establish that
+    /// ("fsyncgate").
+    /// </summary>
     private static void StopsAtSyncErrors(SimulatedNode node, long before) =>
-        Require.That(node.Disk.SyncErrors == before, $"P10: node {node.Id} goes on after a sync that failed");
+        Require.That(node.Disk.SyncErrors == before, $"P10: node {node.Id} kept running after a failed sync");
 
     private bool RunDue(SimulatedNode node)
     {

@@ -3,7 +3,7 @@ using RaftQueue.Transport;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>One connection between two nodes, from a handshake to its break.</summary>
+/// <summary>A connection between two nodes, from its handshake until it breaks.</summary>
 internal sealed class SimulatedConnection : IDisposable
 {
     private readonly SimulatedStream _ofFirst;
@@ -18,7 +18,7 @@ internal sealed class SimulatedConnection : IDisposable
 
     public bool IsOpen { get; private set; } = true;
 
-    /// <summary>At this end there is nobody any more, and the other end does not know.</summary>
+    /// <summary>The end whose node has vanished without the other end noticing, if any.</summary>
     public NodeId? DeadEnd { get; set; }
 
     public SimulatedStream From(NodeId sender) => sender == _ofFirst.Path.From ? _ofFirst : _ofSecond;

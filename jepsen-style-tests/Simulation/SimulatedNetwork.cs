@@ -8,12 +8,12 @@ using RaftQueue.Transport;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Connects nodes in virtual time. Messages become bytes and messages again through the transport's own code; on their way
-/// they are delayed, lost, doubled, held and cut as the weather and the faults say.
+/// Connects nodes in virtual time. Messages are encoded and decoded by the real transport code. In between they are delayed,
+/// dropped, duplicated, held back or cut off, according to the network conditions and faults.
 /// </summary>
 internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, LivelockGuard guard)
 {
-    /// <summary>Numbers of nodes are below it.</summary>
+    /// <summary>The exclusive upper bound of node ids.</summary>
     public const int MostNodes = 8;
 
     private const long MinLatency = 100;
@@ -33,7 +33,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     private long _order;
     private bool _mayConnect;
 
-    /// <summary>Bytes that wait to be sent on a connection.</summary>
+    /// <summary>The maximum number of bytes queued for sending on a connection.</summary>
     public long MaxQueuedBytes
     {
         get => _options.MaxBulkBytes;
@@ -42,31 +42,31 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
 
     public NetworkWeather Weather { get; set; } = new();
 
-    /// <summary>What it did so far.</summary>
+    /// <summary>Counts the effects of the network conditions so far.</summary>
     public WeatherTally Weathered { get; } = new();
 
-    /// <summary>Until when nothing of a node runs: what arrives for it waits in its sockets.</summary>
+    /// <summary>Returns the time until which a node is paused. Data that arrives earlier waits in its sockets.</summary>
     public Func<NodeId, long> PausedUntil { get; set; } = static _ => 0;
 
-    /// <summary>Chunks of bytes that were sent.</summary>
+    /// <summary>The number of chunks sent.</summary>
     public long Chunks { get; private set; }
 
-    /// <summary>Over every chunk: when it was sent, from whom to whom, and its bytes.</summary>
+    /// <summary>A hash of every chunk's send time, sender, receiver and bytes.</summary>
     public ulong Digest { get; private set; }
 
-    /// <summary>What each question of a transfer takes beside its bytes.</summary>
+    /// <summary>The latency of each transfer request, in addition to the time that its bytes take.</summary>
     public long TransferMicroseconds { get; set; } = 300;
 
-    /// <summary>Bytes of pages and table that transfers have carried.</summary>
+    /// <summary>The bytes of pages and page tables that transfers have carried.</summary>
     public long TransferBytes { get; set; }
 
-    /// <summary>Told before a node answers a question of a transfer.</summary>
+    /// <summary>Called before a node responds to a transfer request.</summary>
     public Action<NodeId>? BeforeTransferAnswer { get; set; }
 
-    /// <summary>Changes what nodes say that the checkpoint is which they give.</summary>
+    /// <summary>Rewrites the checkpoint metadata that the sender of a transfer announces.</summary>
     public Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>? TransferSays { get; set; }
 
-    /// <summary>Told when a node does not have a page of the checkpoint that it gives.</summary>
+    /// <summary>Called when a node lacks a page of the checkpoint that it is sending.</summary>
     public Action<NodeId>? PageLacking { get; set; }
 
     public long NextDueMicroseconds => _queue.TryPeek(out _, out (long At, long Order) next) ? next.At : long.MaxValue;
@@ -85,7 +85,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
 
     public SimulatedPeer? Find(NodeId id) => _peers.GetValueOrDefault(id);
 
-    /// <summary>The process is gone: its connections break.</summary>
+    /// <summary>Removes a node whose process has ended, and breaks its connections.</summary>
     public void Leave(NodeId id)
     {
         StaysInThread();
@@ -94,8 +94,8 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     }
 
     /// <summary>
-    /// The machine is gone and told nobody: at the other ends its connections stay open, and what is sent on them comes to nothing, until
-    /// it is back and does not know them.
+    /// Removes a machine without notifying its peers. Their connections stay open and discard all data until the machine returns
+    /// and resets them.
     /// </summary>
     public void Vanish(NodeId id)
     {
@@ -110,7 +110,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         }
     }
 
-    /// <summary>Nothing passes from one to the other; connections stay open, as with a dropped cable.</summary>
+    /// <summary>Blocks traffic in one direction. Connections stay open, as with an unplugged cable.</summary>
     public void Cut(NodeId from, NodeId to) => Path(from, to).Cuts++;
 
     public void Isolate(NodeId id)
@@ -122,7 +122,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         }
     }
 
-    /// <summary>Takes back one <see cref="Cut"/>.</summary>
+    /// <summary>Undoes one <see cref="Cut"/>.</summary>
     public void Mend(NodeId from, NodeId to)
     {
         NetworkPath path = Path(from, to);
@@ -132,7 +132,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
 
     public void Clog(NodeId from, NodeId to, long untilMicroseconds) => Path(from, to).CloggedUntil = untilMicroseconds;
 
-    /// <summary>Every clog of a path for which this does not hold lasts for ever.</summary>
+    /// <summary>Makes all current clogs permanent, except on the paths that match the predicate.</summary>
     public void KeepClogs(Func<NodeId, NodeId, bool> unless)
     {
         foreach (NetworkPath? path in _paths)
@@ -141,13 +141,13 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         }
     }
 
-    /// <summary>Every cut and every clog ends, of the paths for which this holds.</summary>
+    /// <summary>Ends all cuts and clogs on the paths that match the predicate.</summary>
     public void Heal(Func<NodeId, NodeId, bool>? where = null)
     {
         foreach ((NodeId from, NodeId to) in Pairs()) Path(from, to);
         foreach (NetworkPath? path in _paths)
         {
-            // Also of nodes that are down at present.
+            // This includes the paths of nodes that are currently down.
             if (path is null || (where is not null && !where(path.From, path.To))) continue;
             path.Cuts = 0;
             path.CloggedUntil = Math.Min(path.CloggedUntil, Now);
@@ -160,7 +160,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         _mayConnect = true;
     }
 
-    /// <summary>Told of every frame that a node hands over, whether it arrives or not.</summary>
+    /// <summary>Called for every frame that a node sends, whether or not it arrives.</summary>
     public FrameWatch? Sent { get; set; }
 
     public bool IsCut(NodeId from, NodeId to) => Path(from, to).IsCut;
@@ -170,7 +170,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     public NetworkPath Path(NodeId from, NodeId to) =>
         _paths[from.Value, to.Value] ??= new NetworkPath(from, to, streams.Open("path", from.Value, to.Value));
 
-    /// <summary>Somebody may want to be connected who was not before.</summary>
+    /// <summary>Signals that the set of peers that a node wants to connect to may have changed.</summary>
     public void WantsChanged() => _mayConnect = true;
 
     public bool Send(NodeId from, NodeId to, FrameKind kind, ShardId shard, bool urgent, ReadOnlySpan<byte> start, ReadOnlyMemory<byte> rest = default)
@@ -207,7 +207,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         return true;
     }
 
-    /// <summary>Runs what is due; false when nothing is.</summary>
+    /// <summary>Runs the events that are due. Returns false if there were none.</summary>
     public bool RunDue()
     {
         if (_mayConnect) DialMissing();
@@ -228,7 +228,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         _queue.Enqueue(action, (microseconds, _order++));
     }
 
-    /// <summary>The connection breaks and what is under way on it is lost; it is made anew soon where nothing is cut.</summary>
+    /// <summary>Breaks the connection and drops the data in flight. The nodes reconnect soon unless the path is cut.</summary>
     public void Disconnect(NodeId a, NodeId b)
     {
         if (Between(a, b) is not { } connection) return;
@@ -244,17 +244,17 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     private IEnumerable<(NodeId, NodeId)> Pairs() =>
         _peers.Keys.SelectMany(from => _peers.Keys.Where(to => to != from).Select(to => (from, to)));
 
-    /// <summary>What goes on in a pool thread runs beside everything else, and no run is like the other.</summary>
+    /// <summary>Work on a pool thread would run concurrently with the simulation and make it nondeterministic.</summary>
     private void StaysInThread() =>
-        Require.That(Environment.CurrentManagedThreadId == _thread, "P10: all of a simulated cluster runs in one thread");
+        Require.That(Environment.CurrentManagedThreadId == _thread, "P10: a simulated cluster runs on a single thread");
 
     private static bool Happens(NetworkPath path, int percent) => percent > 0 && path.Random.NextBelow(100) < percent;
 
-    /// <summary>The payload without the messages of one kind; empty when there are no others.</summary>
+    /// <summary>Returns the payload without the messages of one kind; it is empty if no others remain.</summary>
     private static byte[] Without(MessageKind lost, ReadOnlySpan<byte> payload)
     {
         var messages = new List<Message>();
-        Require.That(MessageCodec.TryDecode(payload.ToArray(), messages), "P10: what a node sends can be read");
+        Require.That(MessageCodec.TryDecode(payload.ToArray(), messages), "P10: the messages that a node sends can be decoded");
         messages.RemoveAll(message => message.Kind == lost);
         if (messages.Count == 0) return [];
         using var buffer = new PooledBuffer();
@@ -268,7 +268,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         long before = stream.Path.Taken;
         At(Now + microseconds, () =>
         {
-            // Also on a later connection, as long as both are who they were.
+            // Deliver on a later connection too, as long as both incarnations are unchanged.
             NodeId from = stream.Path.From;
             if (Between(from, stream.Path.To) is not { } connection) return;
             SimulatedStream present = connection.From(from);
@@ -279,7 +279,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         });
     }
 
-    /// <summary>Lets one chunk travel, and comes back for the next when it has left.</summary>
+    /// <summary>Sends one chunk, and schedules the next for when this one has left.</summary>
     private void Transmit(SimulatedStream stream)
     {
         if (!stream.IsOpen || stream.Travelling.Count >= MaxTravelling) return;
@@ -309,10 +309,12 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         At(stream.LastArrival, () => Arrive(stream));
     }
 
-    /// <summary>The oldest bytes that travel are there, whoever's time has come: one connection keeps its order.</summary>
+    /// <summary>
+    /// Delivers the oldest chunk in flight, whichever chunk's timer fired, because a connection preserves order.
+    /// </summary>
     private void Arrive(SimulatedStream stream)
     {
-        // What was under way on a connection ends with it.
+        // Data in flight is lost with its connection.
         if (!stream.IsOpen || stream.IsDeadEnd || Find(stream.Path.To) is not { } receiver) return;
         if (stream.Held > 0)
         {
@@ -329,7 +331,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         }
     }
 
-    /// <summary>Hands on what was held back, once nothing holds it any more.</summary>
+    /// <summary>Delivers the chunks that were held back, once the clog or pause has ended.</summary>
     private void Release(SimulatedStream stream)
     {
         if (!stream.IsOpen || stream.IsDeadEnd || Find(stream.Path.To) is not { } receiver) return;
@@ -368,7 +370,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         }
     }
 
-    /// <summary>Who calls a node that does not know it is refused, and may be let in the next time.</summary>
+    /// <summary>A node rejects a caller that it does not know, but may admit it on the next attempt.</summary>
     private void Introduce(SimulatedPeer caller, SimulatedPeer called)
     {
         if (called.Handler is null || !caller.Wants(called.Id) || called.Wants(caller.Id) || caller == called) return;
@@ -383,14 +385,14 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         Handshake mine = ThroughCodec(one.Handler!.OurHandshake(other.Id));
         Handshake theirs = ThroughCodec(other.Handler!.OurHandshake(one.Id));
         Require.That(Handshake.Compare(mine, theirs) is null, "P11: nodes of one cluster accept each other");
-        // One end still has the connection of the other's former life: its caller insists.
+        // One end may still hold a connection to the other's previous process. The new connection replaces it.
         Disconnect(one.Id, other.Id);
         Between(one.Id, other.Id) = new SimulatedConnection(Path(one.Id, other.Id), Path(other.Id, one.Id), mine, theirs, _options);
         one.Connected(other.Id, theirs);
         other.Connected(one.Id, mine);
     }
 
-    /// <summary>What the other side reads of a message.</summary>
+    /// <summary>Encodes and decodes a message, as the receiver would see it.</summary>
     public static T ThroughCodec<T>(T said)
         where T : class, IControlMessage
     {

@@ -4,7 +4,9 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>One node of a <see cref="SimulatedCluster"/>: a disk that outlives it, and a process that may be running.</summary>
+/// <summary>
+/// One node of a <see cref="SimulatedCluster"/>: a disk that survives restarts, and a process that may be running.
+/// </summary>
 internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
 {
     private FakeDisk _disk = disk;
@@ -20,13 +22,13 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
     private Node? _node;
     private Func<string>? _lastLoop;
 
-    /// <summary>This node's clocks, made from the true time.</summary>
+    /// <summary>The node's clocks, derived from true time.</summary>
     public SimulatedClock Clock { get; } = new(clock);
 
-    /// <summary>Nothing of it runs before this time: a stopped process, which then goes on.</summary>
+    /// <summary>The process is suspended until this time.</summary>
     public long PausedUntilMicroseconds { get; set; }
 
-    /// <summary>The machine sleeps: nothing of it runs, and its monotonic clock stands still.</summary>
+    /// <summary>Suspends the machine: nothing runs, and its monotonic clock stops.</summary>
     public void Sleep(long ms)
     {
         Pause(ms);
@@ -37,17 +39,17 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
 
     public void Pause(long ms) => PausedUntilMicroseconds = Math.Max(PausedUntilMicroseconds, clock.MonotonicMicroseconds + (ms * 1000));
 
-    /// <summary>Whatever stopped it is over.</summary>
+    /// <summary>Ends any pause or sleep.</summary>
     public void Wake()
     {
         PausedUntilMicroseconds = 0;
         if (AwakeSinceMicroseconds > clock.MonotonicMicroseconds) Clock.SleepUntil(AwakeSinceMicroseconds = clock.MonotonicMicroseconds);
     }
 
-    /// <summary>When its last sleep began.</summary>
+    /// <summary>When the last sleep began.</summary>
     public long AsleepSinceMicroseconds { get; private set; }
 
-    /// <summary>When its last sleep ends or ended.</summary>
+    /// <summary>When the last sleep ends or ended.</summary>
     public long AwakeSinceMicroseconds { get; private set; }
 
     public bool IsPaused => clock.MonotonicMicroseconds < PausedUntilMicroseconds;
@@ -56,25 +58,34 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
 
     public NodeId Id => id;
 
-    /// <summary>How often it was started.</summary>
+    /// <summary>The number of times the node was started.</summary>
     public int Lives { get; private set; }
 
-    /// <summary>The damage that it may meet in this life: what stood on its disk at the start and was not read there, and what was done since.</summary>
+    /// <summary>
+    /// The corruption that the current process may encounter: what was on disk at startup and not read then, plus what was
+    /// injected since.
+    /// </summary>
     public DamagedParts Damaged { get; set; }
 
-    /// <summary>An operation of its disk failed in this life, or at this start: it may stop by itself, or not start, but no other life is excused by it.</summary>
+    /// <summary>
+    /// Whether a disk operation failed since the latest start began. This excuses a stop or a failed start of this process only.
+    /// </summary>
     public bool HasFailed => DiskErrors > _errorsBefore;
 
-    /// <summary>A read did: something that is on the disk may have been taken for gone.</summary>
+    /// <summary>
+    /// Whether a read failed since the latest start began, so that data on disk may have been treated as missing.
+    /// </summary>
     public bool HasFailedToRead => _pastReadErrors + _disk.ReadErrors > _readErrorsBefore;
 
-    /// <summary>What happens when that makes it stop: even, the machine loses power; else the process dies.</summary>
+    /// <summary>
+    /// Selects what happens when a disk error stops the node: if even, the machine loses power; otherwise the process dies.
+    /// </summary>
     public ulong FailSalt { get; set; } = 1;
 
-    /// <summary>Clients do not reach it; peers do.</summary>
+    /// <summary>Whether the node is unreachable for clients, while peers still reach it.</summary>
     public bool IsCutFromClients { get; set; }
 
-    /// <summary>So often clients saw all their connections to it break.</summary>
+    /// <summary>The number of times all client connections to the node broke.</summary>
     public int ClientBreaks { get; set; }
 
     public FakeDisk Disk
@@ -91,7 +102,7 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
         }
     }
 
-    /// <summary>Operations of its disks that failed.</summary>
+    /// <summary>The number of failed operations on all of the node's disks.</summary>
     public long DiskErrors => _pastErrors + _disk.Errors;
 
     public Node? Node
@@ -115,21 +126,21 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
         }
     }
 
-    /// <summary>What ran last of it.</summary>
+    /// <summary>Describes the loop that ran last.</summary>
     public Func<string> LastLoop => _lastLoop ??= () => $"the {_loops?.LastLoop} loop of node {id}";
 
     public bool IsRunning => Node is not null;
 
-    /// <summary>Pages that left its memory, in all its lives.</summary>
+    /// <summary>The number of pages evicted from memory, across all restarts.</summary>
     public long Evictions => _pastEvictions + EvictionsOf(Node);
 
-    /// <summary>Slices of loops and operations of disks, in all its lives.</summary>
+    /// <summary>The number of loop slices and disk operations, across all restarts.</summary>
     public long Events => _pastSlices + (_loops?.Slices ?? 0) + _pastOperations + _disk.Operations;
 
-    /// <summary>Over every slice and every operation, with what was written.</summary>
+    /// <summary>A hash of every slice and disk operation, including the written data.</summary>
     public ulong Digest => SplitMix64.Mix(_pastDigest ^ _disk.Digest ^ SplitMix64.Mix(_loops?.Digest ?? 0));
 
-    /// <summary>It is started; its number.</summary>
+    /// <summary>Records a start and returns its sequence number.</summary>
     public int BeginLife()
     {
         _errorsBefore = DiskErrors;

@@ -4,7 +4,7 @@ using RaftQueue.Transport;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>One node's end of the <see cref="SimulatedNetwork"/>.</summary>
+/// <summary>One node's endpoint on the <see cref="SimulatedNetwork"/>.</summary>
 internal sealed class SimulatedPeer(SimulatedNetwork network, NodeId id, ITransferSource source) : IPeerNetwork, ITransferClient
 {
     private readonly Dictionary<NodeId, Handshake> _theirs = [];
@@ -12,10 +12,10 @@ internal sealed class SimulatedPeer(SimulatedNetwork network, NodeId id, ITransf
 
     public NodeId Id => id;
 
-    /// <summary>Its process is gone.</summary>
+    /// <summary>Whether the node's process has ended.</summary>
     public bool IsGone { get; set; }
 
-    /// <summary>And nobody was told: what waits for it hears nothing.</summary>
+    /// <summary>Whether the node vanished silently, so that peers waiting for it get no error.</summary>
     public bool IsSilent { get; set; }
 
     public IPeerHandler? Handler { get; private set; }

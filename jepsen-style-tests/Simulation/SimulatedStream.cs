@@ -6,8 +6,8 @@ using RaftQueue.Transport;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// The bytes of one direction of one connection, through the real queue, parser and joiner: what is sent becomes frames in lanes,
-/// chunks of them travel, arrive in pieces of any size, and become messages again.
+/// One direction of a connection, using the real send queue, parser and joiner. Messages become frames in lanes, travel as
+/// chunks, arrive in pieces of any size and are reassembled.
 /// </summary>
 internal sealed class SimulatedStream : IDisposable
 {
@@ -35,19 +35,19 @@ internal sealed class SimulatedStream : IDisposable
 
     public bool IsOpen => _connection.IsOpen;
 
-    /// <summary>What arrives comes to nothing.</summary>
+    /// <summary>Whether the receiver has vanished, so that arriving data is discarded.</summary>
     public bool IsDeadEnd => _connection.DeadEnd == Path.To;
 
-    /// <summary>The next chunk leaves no earlier.</summary>
+    /// <summary>The earliest time at which the next chunk can be sent.</summary>
     public long SendingUntil { get; set; }
 
-    /// <summary>When the last chunk so far arrives: none overtakes it.</summary>
+    /// <summary>The arrival time of the latest chunk. No later chunk may arrive earlier.</summary>
     public long LastArrival { get; set; }
 
-    /// <summary>What was sent and has not arrived, in order.</summary>
+    /// <summary>The chunks in flight, in order.</summary>
     public Queue<TravellingBytes> Travelling { get; } = new();
 
-    /// <summary>How many chunks of these have come to a receiver that does not take them yet.</summary>
+    /// <summary>The number of in-flight chunks that have reached a receiver that is not reading yet.</summary>
     public int Held { get; set; }
 
     public bool HasWaiting => _queue.QueuedBytes > 0;
@@ -55,7 +55,7 @@ internal sealed class SimulatedStream : IDisposable
     public bool TryAdd(FrameKind kind, ShardId shard, bool urgent, ReadOnlySpan<byte> payload, ReadOnlyMemory<byte> rest = default) =>
         _queue.TryAdd(kind, shard, urgent, Sender.Incarnation, Receiver.Incarnation, payload, rest);
 
-    /// <summary>The next bytes to travel, in a pooled array; length 0 when nothing waits.</summary>
+    /// <summary>Returns the next bytes to send, in a pooled array. The length is 0 if nothing is queued.</summary>
     public (byte[] Bytes, int Length) TakeChunk()
     {
         ReadOnlyMemory<byte> taken = _queue.Take();
@@ -66,7 +66,7 @@ internal sealed class SimulatedStream : IDisposable
         return (copy, taken.Length);
     }
 
-    /// <summary>Bytes arrive; every message that they complete is handed to the receiver.</summary>
+    /// <summary>Delivers bytes, and passes each message that they complete to the receiver.</summary>
     public void Arrive(in TravellingBytes arrived, SimulatedPeer receiver)
     {
         Parse(arrived.Array.AsSpan(arrived.Start, arrived.Length), receiver);
@@ -90,11 +90,11 @@ internal sealed class SimulatedStream : IDisposable
             bytes = bytes[part..];
             while (IsOpen && _parser.Take(out FrameHeader header, out byte[] payload) is var found && found != FrameParser.Found.NeedsMore)
             {
-                Require.That(found == FrameParser.Found.Frame, $"P10: what node {Path.From} sent can be parsed: {_parser.Damage}");
+                Require.That(found == FrameParser.Found.Frame, $"P10: the bytes that node {Path.From} sent can be parsed: {_parser.Damage}");
                 Join(header, payload, receiver);
             }
 
-            // What it was told may have ended the connection, or the node.
+            // Handling a message may have closed the connection or stopped the node.
             if (!IsOpen) return;
         }
     }
@@ -102,7 +102,7 @@ internal sealed class SimulatedStream : IDisposable
     private void Join(in FrameHeader header, byte[] payload, SimulatedPeer receiver)
     {
         MessageJoiner lane = (header.Flags & FrameFlags.Urgent) != FrameFlags.None ? _urgent : _bulk;
-        Require.That(lane.TryAdd(header, payload, out ReadOnlyMemory<byte>? message), $"P10: the fragments that node {Path.From} sent belong together");
+        Require.That(lane.TryAdd(header, payload, out ReadOnlyMemory<byte>? message), $"P10: the fragments that node {Path.From} sent can be reassembled");
         if (message is { } whole) receiver.Receive(Path.From, header, whole);
     }
 }

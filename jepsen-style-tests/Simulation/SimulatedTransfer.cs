@@ -5,9 +5,8 @@ using RaftQueue.Transport;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// One transfer connection in virtual time. Requests, heads, questions and answers pass through the transport's codec; the faults
-/// of the path break it, let it stand still, or change a bit in what the sender read. Meanwhile either end may die or write its
-/// next checkpoint.
+/// A checkpoint transfer connection in virtual time. All its messages pass through the transport's codec. Faults on the path can
+/// break it, stall it, or flip a bit in the data that the sender read. Meanwhile either end may die or write its next checkpoint.
 /// </summary>
 internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer receiver, NodeId from, ShardId shard) : ITransferStream
 {
@@ -22,7 +21,7 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
     private SimulatedPeer? _sender;
     private string? _broken;
     private long _askedBytes;
-    private long _carriedBytes; // of these, at that time
+    private long _carriedBytes; // the requested bytes delivered as of _carriedAt
     private long _carriedAt;
 
     public ReadOnlyMemory<byte> Info => _head!.Info;
@@ -67,7 +66,10 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Done when bytes get through, at the earliest after a while, or with <paramref name="nothing"/> when they did not for too long.</summary>
+    /// <summary>
+    /// Runs the work once the bytes have been delivered and the delay has passed. Returns <paramref name="nothing"/> if the path
+    /// is stalled for too long.
+    /// </summary>
     private Task<T> Later<T>(long microseconds, Func<T> work, T nothing, CancellationToken cancellation, long carriedBytes = 0)
     {
         var done = new TaskCompletionSource<T>();
@@ -81,7 +83,10 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
         }
     }
 
-    /// <summary>Bytes get through one after the other, and faster from the moment on when everything has healed.</summary>
+    /// <summary>
+    /// Runs the action once the bytes have been delivered. Bytes are delivered in order, and at full speed once the path has
+    /// healed.
+    /// </summary>
     private void WhenCarried(long bytes, Action then)
     {
         Carry();
@@ -102,7 +107,7 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
     {
         network.At(network.NowMicroseconds + microseconds, () =>
         {
-            // A process that is gone waits for nothing, and the sender sees the end of the connection.
+            // A dead receiver waits for nothing, and the sender sees the connection close.
             if (receiver.IsGone)
             {
                 _reader?.Dispose();
@@ -143,8 +148,9 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
         network.TransferBytes += contents;
         if (Path.SpoilsTransfers && contents > 0) room[Path.Random.NextBelow(contents)] ^= (byte)(1 << (int)Path.Random.NextBelow(8));
         TransferAnswer? answer = SimulatedNetwork.ThroughCodec(said).To(names);
-        Require.That(answer is not null, $"P10: an answer that node {from} sent can be read");
-        // A checkpoint that is open has all that its table names, unless its disk was damaged. Who mends pages of its own asks for any.
+        Require.That(answer is not null, $"P10: a transfer response from node {from} can be decoded");
+        // An open checkpoint has every page in its table, unless the disk was corrupted. A node that repairs its own pages may
+        // request any page.
         bool lacks = !_mends && !answer.IsGone && answer.Found.Contains(false);
         if (lacks) network.PageLacking?.Invoke(from);
         return answer;

@@ -5,8 +5,9 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Bits that flip in the state that a node has in memory, where no command reads: no outcome differs, the hashes of pages do. Knows who has
-/// another state than the log makes, and how nodes got rid of it. One bit in a run: of a second one only an operator could say who is right.
+/// Flips a bit in a node's in-memory state, in a byte that no command reads, so that page hashes differ but results do not.
+/// Tracks which nodes have diverged and how they recovered. Only one bit flips per run, because after a second flip only an
+/// operator could decide which state is correct.
 /// </summary>
 internal sealed class SpoiledStates
 {
@@ -14,22 +15,22 @@ internal sealed class SpoiledStates
 
     private readonly HashSet<(NodeId Node, ShardId Shard)> _spoiled = [];
 
-    /// <summary>A bit has flipped in this run.</summary>
+    /// <summary>Whether a bit has flipped in this run.</summary>
     public bool Any { get; private set; }
 
-    /// <summary>Nodes that stopped because a majority has something else.</summary>
+    /// <summary>Nodes that stopped because a majority had a different state.</summary>
     public int Outvoted { get; private set; }
 
-    /// <summary>Nodes that stopped because nobody could say who is right, to apply the log again.</summary>
+    /// <summary>Nodes that stopped to replay the log because no majority could decide which state was correct.</summary>
     public int WentBack { get; private set; }
 
-    /// <summary>By what was seen of it last, in any shard.</summary>
+    /// <summary>Returns whether the node's state was corrupt in any shard when it was last observed.</summary>
     public bool Has(NodeId node) => Any && _spoiled.Any(spoiled => spoiled.Node == node);
 
     /// <inheritdoc cref="Has(NodeId)"/>
     public bool Has(NodeId node, ShardId shard) => _spoiled.Contains((node, shard));
 
-    /// <summary>Null when it was done, else why it cannot be.</summary>
+    /// <summary>Returns null if the bit was flipped, or else the reason why it was not.</summary>
     public string? Flip(SimulatedNode node, ShardId shard)
     {
         if (Any) return "a bit has flipped before";
@@ -42,7 +43,10 @@ internal sealed class SpoiledStates
         return null;
     }
 
-    /// <summary>After a step, while all of the node is whole. What one node has another one may have taken over.</summary>
+    /// <summary>
+    /// Observes a node after a step, while its state is consistent. The corruption can spread to a node that copies another's
+    /// state.
+    /// </summary>
     public void Look(NodeId node, ShardApply apply)
     {
         if (!Any) return;
@@ -52,8 +56,8 @@ internal sealed class SpoiledStates
     }
 
     /// <summary>
-    /// A node stops because its state differs. True when it may: it is the one that is wrong, or it goes back, as whoever is right does too
-    /// while nobody can say so.
+    /// Returns whether a node may stop because of a divergence. It may if its state is the corrupt one, or if it will replay the
+    /// log, as correct nodes also do when no majority can decide.
     /// </summary>
     public bool MayStop(SimulatedNode node)
     {

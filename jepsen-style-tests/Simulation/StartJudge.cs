@@ -8,49 +8,55 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// P10, of starts: what a node may say of its disk, and why it may not start or may never vote again, is asked of the disk before it
-/// starts. docs/consistency.md, "Damage on one disk", has the reasons; there are no others.
+/// Checks P10 for node starts. It inspects the disk before a start to determine what the node may report about it, and whether it
+/// may fail to start or stop voting. The only valid reasons are those listed for disk corruption in docs/consistency.md.
 /// </summary>
 internal sealed class StartJudge(DamageBudget budget, DiskWatch watch)
 {
-    /// <summary>Damaged checkpoints that a node gave up. A crash may undo that, and it finds the same one again.</summary>
+    /// <summary>
+    /// Corrupted checkpoints that a node discarded. A crash can undo the discard, so the node may find the same one again.
+    /// </summary>
     private readonly HashSet<(NodeId Node, ShardId Shard, long Index)> _dropped = [];
     private bool _hadIdentity;
     private bool _hadPromises;
 
-    /// <summary>Starts that were held against all that was stored.</summary>
+    /// <summary>Starts that were checked against everything the node had stored.</summary>
     public int Judged { get; private set; }
 
-    /// <summary>Among these, starts on a disk that was damaged.</summary>
+    /// <summary>The checked starts that happened on a corrupted disk.</summary>
     public int Damaged { get; private set; }
 
-    /// <summary>Starts that were not: the log was damaged in two places, which may be a sync mark and what that proves.</summary>
+    /// <summary>
+    /// Starts that were not checked because the log was corrupted in two places, possibly a sync mark and the data that it
+    /// covers.
+    /// </summary>
     public int Excused { get; private set; }
 
-    /// <summary>Starts that failed, by the reason that was found for it.</summary>
+    /// <summary>Failed starts, by cause.</summary>
     public SortedDictionary<string, int> Failed { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Right before a start.</summary>
+    /// <summary>Called immediately before a start.</summary>
     public void Begins(SimulatedNode node)
     {
         _hadIdentity = StoredCopies.HasIdentity(node.Disk);
         _hadPromises = StoredCopies.HasPromises(node.Disk);
     }
 
-    /// <summary>A start failed, and has to have a reason. True when it is one that no further start can do away with.</summary>
-    /// <param name="node">Who does not start.</param>
-    /// <param name="exception">What it says.</param>
-    /// <param name="mayCrash">It was to end at one of the operations of its disk.</param>
+    /// <summary>Requires that a failed start has a valid cause. Returns true if the failure is permanent.</summary>
+    /// <param name="mayCrash">Whether a crash was scheduled for one of the node's disk operations.</param>
     public bool Fails(SimulatedNode node, Exception exception, bool mayCrash)
     {
         string? why = null;
         for (Exception? at = exception; at is not null && why is null; at = at.InnerException) why = ReasonOf(node, at, mayCrash);
-        Require.That(why is not null, $"P10: node {node.Id} does not start, and its disk gives no reason for that: {exception}");
+        Require.That(why is not null, $"P10: node {node.Id} failed to start, and its disk gives no reason for that: {exception}");
         RunTally.Count(Failed, why!);
         return exception.InnerException is StorageDamagedException;
     }
 
-    /// <summary>A node has started. True when it says that it has forgotten its promises, and takes no part.</summary>
+    /// <summary>
+    /// Checks a node that has started. Returns true if it reports that it lost its term and vote, and therefore does not
+    /// participate.
+    /// </summary>
     public bool Succeeds(SimulatedNode node)
     {
         bool wasDamaged = node.Damaged != DamagedParts.None;
@@ -68,24 +74,26 @@ internal sealed class StartJudge(DamageBudget budget, DiskWatch watch)
             if (wasDamaged) Damaged++;
         }
 
-        // All of the log was read, and the copies of the rest written anew.
+        // Startup read the entire log and rewrote the redundant copies of the other files.
         node.Damaged = StoredCopies.DamageOn(node.Disk) & DamagedParts.Checkpoints;
         return forgot;
     }
 
-    /// <summary>A page that cannot be read counts as lacking, until the process ends.</summary>
+    /// <summary>An unreadable page counts as missing until the process ends.</summary>
     public static bool MayLackPages(SimulatedNode node) => node.HasFailedToRead || node.Damaged.HasFlag(DamagedParts.Checkpoints);
 
     private string? ReasonOf(SimulatedNode node, Exception exception, bool mayCrash) => exception switch
     {
-        SimulatedCrashException when mayCrash => "it ended on the way",
-        DiskException when node.HasFailed => "an error of the disk",
+        SimulatedCrashException when mayCrash => "a crash during startup",
+        DiskException when node.HasFailed => "a disk error",
         DiskException when node.Disk.CapacityBytes is not null => "a full disk",
-        StorageDamagedException when !_hadIdentity && node.Damaged.HasFlag(DamagedParts.Identity) => "both copies of the identity damaged",
+        StorageDamagedException when !_hadIdentity && node.Damaged.HasFlag(DamagedParts.Identity) => "both copies of the identity corrupted",
         _ => null,
     };
 
-    /// <summary>A superblock may be torn by a crash; what a whole one leads to was durable before it.</summary>
+    /// <summary>
+    /// A crash may tear a superblock, but everything that an intact superblock references was durable before it.
+    /// </summary>
     private void HasWholeCheckpoints(SimulatedNode node)
     {
         bool mayLack = MayLackPages(node);
@@ -97,23 +105,23 @@ internal sealed class StartJudge(DamageBudget budget, DiskWatch watch)
                 if (mayLack) _dropped.Add((node.Id, shard.Shard, index));
                 Require.That(
                     _dropped.Contains((node.Id, shard.Shard, index)),
-                    $"P10: node {node.Id} starts, its shard {shard.Shard} has a damaged checkpoint and nothing was done to its disk: {damage}");
+                    $"P10: after node {node.Id} started, its shard {shard.Shard} has a corrupted checkpoint although no fault was injected: {damage}");
             }
         }
     }
 
-    /// <summary>True when it has forgotten them, as it had to.</summary>
+    /// <summary>Checks the recovered hard state. Returns true if the node legitimately lost it.</summary>
     private bool HasPromises(SimulatedNode node)
     {
         List<RecoveredShard> found = [.. node.Node!.Parts.Replica.Shards.Select(shard => node.Node.Parts.Shared.Wal.Recovered(shard.Shard))];
         bool forgot = found.Exists(shard => shard.HardState is null);
         bool lacksLog = node.Damaged.HasFlag(DamagedParts.Log) && found.TrueForAll(shard => shard.LastIndex == LogIndex.Zero);
-        Require.That(!forgot || !_hadPromises || lacksLog, $"P10: node {node.Id} forgot its promises, and a copy of them was whole");
-        Require.That(forgot || _hadPromises || !_hadIdentity, $"P10: node {node.Id} would vote, and no copy of its promises was whole");
-        Require.That(!forgot || !budget.IsIntact(node), $"P10: node {node.Id} forgot its promises and nothing was done to its disk");
+        Require.That(!forgot || !_hadPromises || lacksLog, $"P10: node {node.Id} lost its term and vote although a copy was intact");
+        Require.That(forgot || _hadPromises || !_hadIdentity, $"P10: node {node.Id} would vote although no copy of its term and vote was intact");
+        Require.That(!forgot || !budget.IsIntact(node), $"P10: node {node.Id} lost its term and vote although no disk fault was injected");
         bool mayReport = forgot || node.Damaged.HasFlag(DamagedParts.Log) || node.HasFailedToRead;
         string? report = found.Find(shard => shard.DamageReport is not null)?.DamageReport;
-        Require.That(report is null || mayReport, $"P10: node {node.Id} finds its log damaged, and nothing was done to it: {report}");
+        Require.That(report is null || mayReport, $"P10: node {node.Id} reports a corrupted log although no fault was injected: {report}");
         return forgot;
     }
 }

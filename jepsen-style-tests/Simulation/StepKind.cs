@@ -1,12 +1,14 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>What a client does in one step. A step that finds nothing to do it with (no lease, no job) enqueues.</summary>
+/// <summary>What a client does in one step. A step that has no lease or job to act on enqueues instead.</summary>
 internal enum StepKind
 {
     Enqueue,
     EnqueueBatch,
 
-    /// <summary>The same request again under its idempotency key, also while the first is under way, or another body under it.</summary>
+    /// <summary>
+    /// Retries a request with the same idempotency key, possibly while the original is in flight or with a different body.
+    /// </summary>
     Repeat,
     Lease,
     Ack,
@@ -27,21 +29,21 @@ internal enum StepKind
     ReadOperation,
     Schedule,
 
-    /// <summary>Whatever limits a queue, or takes that back.</summary>
+    /// <summary>Sets or removes a limit on a queue.</summary>
     Limit,
 
-    /// <summary>Many jobs with one time to run, one age to die at, keys whose windows end together, and one time to be forgotten.</summary>
+    /// <summary>Enqueues many jobs that share the same run time, expiry, key window and retention.</summary>
     BurstEnqueue,
 
-    /// <summary>A lease request that waits for them.</summary>
+    /// <summary>Sends a lease request that waits for the burst's jobs.</summary>
     BurstWait,
 
-    /// <summary>Anything with them, right when they are due, ...</summary>
+    /// <summary>Acts on the burst's jobs just as they become due.</summary>
     BurstDue,
 
-    /// <summary>... when their leases, keys and lives end, ...</summary>
+    /// <summary>Acts on the burst's jobs just as their leases, keys and lifetimes expire.</summary>
     BurstEnd,
 
-    /// <summary>... and when they are forgotten.</summary>
+    /// <summary>Acts on the burst's jobs just as their retention ends.</summary>
     BurstForget,
 }

@@ -6,7 +6,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>What stands on a node's disk, read without the node (docs/formats.md says where).</summary>
+/// <summary>Reads a node's disk directly, without the node. See docs/formats.md for the layout.</summary>
 internal static class StoredCopies
 {
     public const int HardStateHeader = 24;
@@ -22,7 +22,7 @@ internal static class StoredCopies
 
     private static readonly string[] Identities = ["/data/identity", "/data/identity-copy"];
 
-    /// <summary>The parts in which damage stands that nobody has written over.</summary>
+    /// <summary>Returns the parts of the disk that contain corruption that has not been overwritten.</summary>
     public static DamagedParts DamageOn(FakeDisk disk)
     {
         DamagedParts damaged = DamagedParts.None;
@@ -30,11 +30,13 @@ internal static class StoredCopies
         return damaged;
     }
 
-    /// <summary>A power loss would take a part of the log.</summary>
+    /// <summary>Returns whether a power loss would lose part of the log.</summary>
     public static bool HasUnsyncedLog(FakeDisk disk) =>
         disk.ListFiles("/data/wal").Any(name => name.EndsWith(".seg", StringComparison.Ordinal) && disk.UnsyncedPages($"/data/wal/{name}").Count > 0);
 
-    /// <summary>Of term and vote a copy is whole in each place, and the newest does not say that they were lost once.</summary>
+    /// <summary>
+    /// Returns whether each slot has an intact copy of the term and vote, and the newest copy is not flagged as lost.
+    /// </summary>
     public static bool HasPromises(FakeDisk disk)
     {
         List<byte[]> files = [.. HardStates.Where(disk.FileExists).Select(disk.ReadAll)];
@@ -42,7 +44,7 @@ internal static class StoredCopies
         return hasAll && (BinaryPrimitives.ReadUInt32LittleEndian(files.Select(NewestHardState).MaxBy(GenerationOf).AsSpan(FlagsAt)) & LostFlag) == 0;
     }
 
-    /// <summary>Of the copies in one file the newest whole one; nothing when none is.</summary>
+    /// <summary>Returns the newest intact copy in one file, or an empty array if there is none.</summary>
     public static byte[] NewestHardState(byte[] file) =>
         Enumerable.Range(0, Places).Select(place => Place(file, place).ToArray()).Where(copy => IsHardState(copy)).MaxBy(GenerationOf) ?? [];
 
@@ -58,7 +60,7 @@ internal static class StoredCopies
             && BinaryPrimitives.ReadUInt32LittleEndian(content[covered..]) == Crc32C.Compute(content[..covered]);
     }
 
-    /// <summary>The bytes of one copy, whole or not; null when there is no room for it yet.</summary>
+    /// <summary>Returns the bytes of one copy, intact or not, or null if it has not been written yet.</summary>
     public static byte[]? HardStateAt(FakeDisk disk, int file, int place)
     {
         if (!disk.FileExists(HardStates[file])) return null;
@@ -66,7 +68,7 @@ internal static class StoredCopies
         return copy.AsSpan().ContainsAnyExcept((byte)0) ? copy : null;
     }
 
-    /// <summary>0 when it is not whole.</summary>
+    /// <summary>Returns the generation of one copy, or 0 if it is not intact.</summary>
     public static long GenerationAtPlace(FakeDisk disk, int file, int place) =>
         HardStateAt(disk, file, place) is { } copy && IsHardState(copy) ? GenerationOf(copy) : 0;
 
@@ -82,13 +84,15 @@ internal static class StoredCopies
         string name when name.EndsWith(".seg", StringComparison.Ordinal) => DamagedParts.Log,
         string name when name.StartsWith("hardstate", StringComparison.Ordinal) => DamagedParts.HardState,
         string name when name.StartsWith("identity", StringComparison.Ordinal) => DamagedParts.Identity,
-        _ => DamagedParts.None, // a segment that waits to be used again
+        _ => DamagedParts.None, // a segment awaiting reuse
     };
 
     private static IEnumerable<byte[]> Whole(FakeDisk disk, IEnumerable<string> paths, Func<byte[], bool> isWhole) =>
         paths.Where(disk.FileExists).Select(disk.ReadAll).Where(isWhole);
 
-    /// <summary>Lines, of which the last one is a checksum of those before, then empty ones.</summary>
+    /// <summary>
+    /// An identity file consists of text lines, the last of which is a checksum of the others, padded with empty lines.
+    /// </summary>
     private static bool IsIdentity(byte[] content)
     {
         string text = Encoding.Latin1.GetString(content).TrimEnd('\n');

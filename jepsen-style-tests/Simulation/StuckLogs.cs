@@ -4,14 +4,14 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Since when the disk of a leader's log stands still with entries on it that are not durable. Known from the simulated loops and disks, not from
-/// what the leader believes.
+/// Tracks since when a leader's log writer has hung with entries that are not durable. It uses the simulated loops and disks, not
+/// the leader's own view.
 /// </summary>
 internal sealed class StuckLogs
 {
     private readonly Dictionary<(NodeId Leader, ShardId), long> _heldSince = [];
 
-    /// <summary>Of a node that leads, by true monotonic time; null when its log is not stuck.</summary>
+    /// <summary>Returns since when the leader's log has been stuck, in true monotonic time, or null if it is not stuck.</summary>
     public long? Since(SimulatedNode leader, ShardReplica replica, long nowMicroseconds)
     {
         (NodeId, ShardId) key = (leader.Id, replica.Shard);
@@ -27,7 +27,7 @@ internal sealed class StuckLogs
 
     private static bool IsStored(SimulatedNode node, ShardId shard, LogIndex index)
     {
-        // Behind a checkpoint it stands nowhere else.
+        // An entry that is no longer in the log is covered by a checkpoint.
         if (node.Node!.Parts.Shared.Wal.PlaceOf(shard, index) is not { } place) return true;
         return place.Path is not null && node.Disk.IsDurable(place.Path, place.Offset, place.Bytes);
     }

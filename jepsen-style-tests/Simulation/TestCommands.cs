@@ -7,7 +7,7 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Bodies of the commands that tests send, and what tests read of results.</summary>
+/// <summary>Builds command bodies and parses results for tests.</summary>
 internal static class TestCommands
 {
     public static byte[] Enqueue(ReadOnlySpan<byte> queue, ReadOnlySpan<byte> payload, long? delayMs)
@@ -19,11 +19,9 @@ internal static class TestCommands
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <param name="queue">Its name.</param>
-    /// <param name="maxJobs">At most so many.</param>
-    /// <param name="leaseMs">For so long.</param>
-    /// <param name="key">0, or stands for an idempotency key.</param>
-    /// <param name="pullAheadMs">How much too early a scheduled job may come.</param>
+    /// <summary>Builds a lease command for one queue.</summary>
+    /// <param name="key">The byte from which an idempotency key is derived, or 0 for none.</param>
+    /// <param name="pullAheadMs">How early a scheduled job may be leased.</param>
     public static byte[] Lease(ReadOnlySpan<byte> queue, int maxJobs, long leaseMs, byte key = 0, long pullAheadMs = 0)
     {
         using var buffer = new PooledBuffer();
@@ -43,7 +41,7 @@ internal static class TestCommands
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>Of several queues, in this order.</summary>
+    /// <summary>Builds a lease command for several queues, in the given order.</summary>
     public static byte[] Lease(IReadOnlyCollection<string> queues, long pullAheadMs = 0)
     {
         using var buffer = new PooledBuffer();
@@ -63,7 +61,7 @@ internal static class TestCommands
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>Of a purge or a redrive.</summary>
+    /// <summary>Builds the body of a purge or redrive.</summary>
     public static byte[] OfQueue(ReadOnlySpan<byte> queue)
     {
         using var buffer = new PooledBuffer();
@@ -71,7 +69,7 @@ internal static class TestCommands
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>What became of the one token of a call.</summary>
+    /// <summary>Returns the status of the only token in a call.</summary>
     public static TokenStatus Status(in CommandOutcome outcome)
     {
         Require.Readable(CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result));
@@ -81,7 +79,7 @@ internal static class TestCommands
         return row.Status;
     }
 
-    /// <summary>What a lease result grants.</summary>
+    /// <summary>Returns the grants in a lease result.</summary>
     public static List<(JobId Job, ulong Fence, string Payload)> Grants(in CommandOutcome outcome)
     {
         var grants = new List<(JobId, ulong, string)>();

@@ -6,43 +6,52 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// P5, of cluster time: every stamp is held against the true clocks of the node that made it, in the step in which it did, and the first of
-/// a term against the wall clocks of all voters as they were while the leader may have heard of them.
+/// Checks P5 for cluster time. Each timestamp is compared with the true clocks of the node that created it, in the same step. The
+/// first timestamp of a term is compared with the wall clocks of all voters over the period in which the leader may have sampled
+/// them.
 /// </summary>
 /// <remarks>
-/// The votes that made it leader told it what a majority's clocks showed when they were sent, so the median is no earlier than the slowest
-/// clock of all, less what the votes took on their way; what it heard of others may be as old as it likes, that moves the median at
-/// most to the slowest of that majority. What is said of a clock is late, never early: the latest median is that of the fastest clocks.
+/// The votes that elected the leader carry a majority's clocks at the time of sending, so the median is no earlier than the
+/// slowest clock minus the votes' transit time. Samples from other nodes may be arbitrarily old, but can move the median at most
+/// to the slowest clock of that majority. A sample can be late but never early, so the latest possible median is that of the
+/// fastest clocks.
 /// </remarks>
 internal sealed class TimeWatch(SimulatedCluster cluster)
 {
-    /// <summary>What a leader uses of another clock is so old at most, by its own clock (LeaderClock); and it may wait for others a little.</summary>
+    /// <summary>
+    /// The maximum age of a clock sample that a leader uses, by its own clock (see LeaderClock), plus a short wait for other
+    /// samples.
+    /// </summary>
     private const long SampleMs = 10_000 + 500;
 
-    /// <summary>The round of an election in which a vote was sent and counted, and messages in front of it.</summary>
+    /// <summary>
+    /// The duration of the election round in which a vote is sent and counted, including messages queued ahead of it.
+    /// </summary>
     private const long RoundMs = 1_500;
 
-    /// <summary>How long an answer to a heartbeat waits behind what is just being sent, at most.</summary>
+    /// <summary>The maximum time that a heartbeat response waits for data that is already being sent.</summary>
     private const long SendingMs = 300;
 
     private const long RoundingMs = 2;
 
-    /// <summary>How often a leader's time is looked at.</summary>
+    /// <summary>The interval at which a leader's time is checked.</summary>
     private const long LookMicroseconds = 500_000;
 
     private readonly TimeChecker _checker = new();
     private readonly Dictionary<ShardId, long> _lookedAt = [];
     private readonly Dictionary<NodeId, Past> _past = cluster.Nodes.ToDictionary(node => node.Id, _ => new Past());
 
-    /// <summary>By how much a message may be late or come again.</summary>
+    /// <summary>The maximum delay of a message or its duplicate.</summary>
     public long LateMs { get; set; }
 
-    /// <summary>By how much a monotonic clock may go wrong while a sample is used.</summary>
+    /// <summary>The maximum drift of a monotonic clock while a sample is in use.</summary>
     public long DriftMs { get; set; }
 
     private long NowMs => cluster.Clock.WallUnixMs;
 
-    /// <summary>Before anything of a step is looked at: what faults did to clocks and nodes since the last.</summary>
+    /// <summary>
+    /// Records what faults did to clocks and nodes since the last step. Call it before any other check of a step.
+    /// </summary>
     public void Note()
     {
         foreach (SimulatedNode node in cluster.Nodes)
@@ -50,13 +59,14 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
             Past past = _past[node.Id];
             if (past.Walls.Count == 0 || past.Walls[^1].OffsetMs != node.Clock.WallOffsetMs) past.Walls.Add((NowMs, node.Clock.WallOffsetMs));
             if (node.IsPaused && past.PausedSinceMs is null) (past.PausedSinceMs, past.PausedBeforeMs) = (NowMs, NowMs - past.PausedAtMs <= SampleMs ? past.PausedForMs : 0);
-            // The first step after a pause counts too: while all nodes were paused there may have been none for long.
+            // The first step after a pause also counts, because there may have been no step for a long time while all nodes were
+            // paused.
             if (past.PausedSinceMs is { } since) (past.PausedForMs, past.PausedAtMs) = (past.PausedBeforeMs + NowMs - since, NowMs);
             if (!node.IsPaused) past.PausedSinceMs = null;
         }
     }
 
-    /// <summary>A node leads, and its log has an entry of its term that it did not have before this step.</summary>
+    /// <summary>Checks an entry that a leader appended in its own term during this step.</summary>
     public void Stamped(SimulatedNode node, ShardReplica replica, LogEntry entry, LogEntry? before)
     {
         long own = node.Clock.MonotonicMicroseconds;
@@ -76,33 +86,38 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     }
 
     /// <summary>
-    /// Who slept stamps no command before a majority has said what time it is: no later than the slowest of all clocks since then, less what the
-    /// answers took and what is only slewed.
+    /// A node that slept must not timestamp a command until a majority has reported the time. So the timestamp may lag the
+    /// slowest clock since then only by the transit time plus the offset that is slewed rather than stepped.
     /// </summary>
     private void RequireAwake(SimulatedNode node, IReadOnlyList<MemberInfo> voters, long stampMs)
     {
         long awakeMs = (cluster.Clock.MonotonicMicroseconds - node.AwakeSinceMicroseconds) / 1_000;
         if (node.AwakeSinceMicroseconds == 0 || awakeMs > SampleMs || voters.Any(voter => IsHeld(voter.Id, node.Id))) return;
-        // A clock that was set back while the machine slept does not tell that it did.
+        // The node cannot detect the sleep if its clock was set back in the meantime.
         if (Walls(node.Id, (cluster.Clock.MonotonicMicroseconds - node.AsleepSinceMicroseconds) / 1_000).Distinct().Skip(1).Any()) return;
         long least = voters.Min(voter => Walls(voter.Id, awakeMs).Min()) - RoundMs - LateMs - DriftMs - TimeChecker.StepMs;
-        Require.That(stampMs >= NowMs + least, $"P5: node {node.Id} slept until {awakeMs} ms ago, and stamps {stampMs}, {NowMs - stampMs} ms behind");
+        Require.That(stampMs >= NowMs + least, $"P5: node {node.Id} woke up {awakeMs} ms ago and issued timestamp {stampMs}, which is {NowMs - stampMs} ms behind");
     }
 
     private bool IsHeld(NodeId from, NodeId to) =>
         cluster.Network.Path(from, to).CloggedUntil > cluster.Clock.MonotonicMicroseconds - (SampleMs * 1_000);
 
-    /// <summary>The latest time that a majority's clocks may say has come, as they are now and as the leader may have heard of them.</summary>
+    /// <summary>
+    /// Returns the latest time that a majority of clocks may have reached, by their current values and the samples that the
+    /// leader may hold.
+    /// </summary>
     private long MostAgreedMs(SimulatedNode leader, ShardReplica replica)
     {
         MembershipRecord members = replica.Raft.Membership!;
         long most = MostAgreed(leader, members.Voters);
-        // It may have been corrected just before the members changed.
+        // The time may have been corrected just before the membership changed.
         if (members.Outgoing.Count > 0) most = Math.Max(most, MostAgreed(leader, members.Outgoing));
         return NowMs + most + RoundingMs;
     }
 
-    /// <summary>By how much the time that a majority's clocks say has come may be ahead, of all that the leader may have heard.</summary>
+    /// <summary>
+    /// Returns how far the majority's time may be ahead of true time, over all samples that the leader may hold.
+    /// </summary>
     private long MostAgreed(SimulatedNode leader, IReadOnlyList<MemberInfo> voters)
     {
         long behind = RoundMs + LateMs;
@@ -111,11 +126,12 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
             voters.Count);
     }
 
-    /// <summary>What a majority is no earlier than.</summary>
+    /// <summary>Returns the highest offset that a majority of clocks has reached.</summary>
     private static long Agreed(IEnumerable<long> offsets, int voters) => offsets.OrderDescending().ElementAt(voters / 2);
 
     /// <summary>
-    /// A node leads and did something: its time may have stepped forward. Now and then that is held against the clocks that it has heard of lately.
+    /// Checks a leader that did work, because its time may have stepped forward. Periodically also compares that time with the
+    /// clocks that it sampled recently.
     /// </summary>
     public void Leads(SimulatedNode node, ShardReplica replica)
     {
@@ -133,7 +149,7 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
         }
 
         List<(long Least, long Most)> offsets = [.. heard.Select(voter => Heard(node, voter.Id))];
-        // A clock that is set to and fro between two looks is followed to and fro.
+        // The leader may follow a clock that jumps back and forth between two checks.
         List<long> own = Walls(node.Id, LookMicroseconds * 2 / 1_000);
         long least = LowerMedian(own.Min(), offsets.Select(offset => offset.Least));
         long most = LowerMedian(own.Max(), offsets.Select(offset => offset.Most));
@@ -148,7 +164,10 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
             NowMs + Agreed([own.Min(), .. offsets.Select(offset => offset.Least)], voters.Count));
     }
 
-    /// <summary>By how much another clock may be wrong as a leader knows it. What was held on the way for long may say anything that is late.</summary>
+    /// <summary>
+    /// Returns the range of offsets that a leader's sample of another clock may have. A sample that was held up in transit may be
+    /// arbitrarily late.
+    /// </summary>
     private (long Least, long Most) Heard(SimulatedNode leader, NodeId other)
     {
         Past past = _past[leader.Id];
@@ -159,19 +178,21 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
         return (wasHeld ? long.MinValue / 2 : walls.Min() - behind, walls.Max() + DriftMs);
     }
 
-    /// <summary>By how much a node's wall clock was wrong at any time in the last so many milliseconds.</summary>
+    /// <summary>Returns all offsets that a node's wall clock had during the given number of most recent milliseconds.</summary>
     private List<long> Walls(NodeId node, long lastMs)
     {
         List<(long FromMs, long OffsetMs)> walls = _past[node].Walls;
         return [.. walls.Skip(Math.Max(0, walls.FindLastIndex(each => each.FromMs <= NowMs - lastMs))).Select(each => each.OffsetMs)];
     }
 
-    /// <summary>By how much the lower median of the leader's own clock and as many others as it may have heard may be wrong.</summary>
+    /// <summary>
+    /// Returns the range of offsets of the lower median of the leader's own clock and any samples that it may hold.
+    /// </summary>
     private (long Least, long Most) Median(SimulatedNode leader, IReadOnlyList<MemberInfo> voters)
     {
         long own = leader.Clock.WallOffsetMs;
         Past past = _past[leader.Id];
-        // What came while it was paused waited in its sockets.
+        // Messages that arrived while the leader was paused waited in its sockets.
         long waited = NowMs - past.PausedAtMs <= RoundMs ? past.PausedForMs : 0;
         long behind = RoundMs + LateMs + waited + DriftMs;
         long least = own;
@@ -198,22 +219,22 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
         return all[(all.Count - 1) / 2];
     }
 
-    /// <summary>What was done to one node.</summary>
+    /// <summary>The clock and pause history of one node.</summary>
     private sealed class Past
     {
-        /// <summary>By how much its wall clock was wrong, and from when on.</summary>
+        /// <summary>Each offset of the wall clock, with the time at which it took effect.</summary>
         public List<(long FromMs, long OffsetMs)> Walls { get; } = [];
 
-        /// <summary>Since when it is paused; null while it is not.</summary>
+        /// <summary>When the current pause began; null if the node is not paused.</summary>
         public long? PausedSinceMs { get; set; }
 
-        /// <summary>How long it was paused the last time, with pauses shortly before.</summary>
+        /// <summary>The length of the last pause, including pauses shortly before it.</summary>
         public long PausedForMs { get; set; }
 
-        /// <summary>Of these the ones before the last.</summary>
+        /// <summary>The part of that length that is due to the earlier pauses.</summary>
         public long PausedBeforeMs { get; set; }
 
-        /// <summary>When it was last seen so.</summary>
+        /// <summary>When the node was last seen paused.</summary>
         public long PausedAtMs { get; set; } = long.MinValue / 2;
     }
 }

@@ -3,10 +3,14 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>What happened in a run, in order: the newest lines of every node, or all of them as they come.</summary>
+/// <summary>
+/// The ordered events of a run. It keeps the newest lines of each node, and can stream all lines as they are added.
+/// </summary>
 internal sealed class Timeline(FakeClock clock)
 {
-    /// <summary>Of each node, so that what happened around a call that a judge names at the end is still there.</summary>
+    /// <summary>
+    /// The lines kept per node, enough to still show the context of a call that a checker reports at the end of the run.
+    /// </summary>
     private const int KeptANode = 1_000;
 
     private const int ToldANode = 60;
@@ -16,10 +20,10 @@ internal sealed class Timeline(FakeClock clock)
     private readonly SortedDictionary<int, Queue<TimelineEntry>> _entries = [];
     private long _order;
 
-    /// <summary>Gets every line at once, when somebody wants to watch.</summary>
+    /// <summary>An optional callback that receives each line as it is added.</summary>
     public Action<string>? Watch { get; set; }
 
-    /// <summary>Node 0 is the whole cluster: faults and what clients see.</summary>
+    /// <summary>Adds a line. Node 0 means the whole cluster, and is used for faults and client events.</summary>
     public void Add(int node, string text)
     {
         if (!_entries.TryGetValue(node, out Queue<TimelineEntry>? entries)) _entries.Add(node, entries = new Queue<TimelineEntry>());
@@ -29,17 +33,17 @@ internal sealed class Timeline(FakeClock clock)
         Watch?.Invoke(entry.ToString());
     }
 
-    /// <summary>A line for who watches, which is not kept.</summary>
+    /// <summary>Passes a line to the callback without keeping it.</summary>
     public void Show(string text) => Watch?.Invoke(new TimelineEntry(clock.MonotonicMicroseconds, 0, 0, text).ToString());
 
-    /// <summary>The last lines of the cluster and of each node, together in the order of time.</summary>
+    /// <summary>Returns the last lines of the cluster and of each node, merged in time order.</summary>
     public override string ToString() => Joined(_entries.Values.SelectMany(entries => entries.TakeLast(ToldANode)));
 
     /// <summary>
-    /// The last lines of each before something happened, and the very last ones of the run, with the calls between them.
+    /// Returns each node's last lines before an event and the final lines of the run, merged with the given calls.
     /// </summary>
-    /// <param name="untilMicroseconds">When it had happened; null for now.</param>
-    /// <param name="calls">Lines that are not kept here.</param>
+    /// <param name="untilMicroseconds">The time of the event; null for now.</param>
+    /// <param name="calls">Additional lines that the timeline does not store.</param>
     public string Around(long? untilMicroseconds, IReadOnlyList<TimelineEntry> calls)
     {
         long until = untilMicroseconds ?? long.MaxValue;

@@ -3,9 +3,9 @@ using System.Globalization;
 namespace RaftQueue.Simulation;
 
 /// <summary>One line of a timeline.</summary>
-/// <param name="Microseconds">Virtual time.</param>
-/// <param name="Order">Among those of one time.</param>
-/// <param name="Node">0 for the whole cluster and its clients.</param>
+/// <param name="Microseconds">The virtual time.</param>
+/// <param name="Order">Orders lines with the same time.</param>
+/// <param name="Node">The node id, or 0 for the whole cluster and its clients.</param>
 /// <param name="Text">What happened.</param>
 internal readonly record struct TimelineEntry(long Microseconds, long Order, int Node, string Text)
 {

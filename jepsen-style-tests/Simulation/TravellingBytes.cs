@@ -1,4 +1,7 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>A part of a pooled array of which <paramref name="Whole"/> bytes travel; whoever gets the last of them returns it.</summary>
+/// <summary>
+/// A slice of a pooled array that has <paramref name="Whole"/> bytes in flight. The receiver of the last slice returns the array
+/// to the pool.
+/// </summary>
 internal readonly record struct TravellingBytes(byte[] Array, int Start, int Length, int Whole);

@@ -1,16 +1,16 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>What the network's weather does to messages.</summary>
+/// <summary>An effect of the network conditions on a message.</summary>
 internal enum WeatherKind
 {
     Lost,
 
-    /// <summary>It came once more.</summary>
+    /// <summary>The message was delivered twice.</summary>
     Doubled,
 
-    /// <summary>What was sent after it came before it.</summary>
+    /// <summary>A later message arrived first.</summary>
     Overtaken,
 
-    /// <summary>A chunk of bytes, and with it all that follows on its connection.</summary>
+    /// <summary>A chunk was delayed, along with everything after it on its connection.</summary>
     Late,
 }

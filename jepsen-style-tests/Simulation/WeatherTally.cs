@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>How often the weather did what to messages, and in how many runs. Not thread-safe.</summary>
+/// <summary>Counts how often each network effect occurred, and in how many runs. Not thread-safe.</summary>
 internal sealed class WeatherTally
 {
     private static readonly WeatherKind[] Kinds = Enum.GetValues<WeatherKind>();
@@ -14,7 +14,7 @@ internal sealed class WeatherTally
 
     public void Count(WeatherKind kind) => _times[(int)kind]++;
 
-    /// <summary>In how many of the runs that were added it happened.</summary>
+    /// <summary>Returns the number of added runs in which the effect occurred.</summary>
     public int RunsWith(WeatherKind kind) => _runs[(int)kind];
 
     public void Add(WeatherTally run)

@@ -3,36 +3,47 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>What the clients of a run do: a value. The steps come from it and the run's seed, each from a stream of its own.</summary>
-/// <param name="Shards">Of the cluster they call.</param>
-/// <param name="Clients">How many call at once.</param>
-/// <param name="Queues">Named q0, q1, ...</param>
-/// <param name="ThinkMs">Between a client's calls, on average.</param>
-/// <param name="BigPercent">Of a hundred enqueues so many carry up to 200 KB: checkpoints and transfers come from these.</param>
+/// <summary>
+/// Describes what the clients of a run do. The steps are generated from this value and the run's seed, using separate random
+/// streams.
+/// </summary>
+/// <param name="Shards">The number of shards in the cluster.</param>
+/// <param name="Clients">The number of concurrent clients.</param>
+/// <param name="Queues">The number of queues, named q0, q1 and so on.</param>
+/// <param name="ThinkMs">The average pause between a client's calls.</param>
+/// <param name="BigPercent">
+/// The percentage of enqueues with payloads of up to 200 KB, which trigger checkpoints and transfers.
+/// </param>
 internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkMs, int BigPercent)
 {
     public const int MostClients = 1_000;
 
-    /// <summary>One run of so many has a burst.</summary>
+    /// <summary>One run in this many has a burst.</summary>
     private const long OneOfBursts = 12;
 
-    /// <summary>One run of so many has purges, redrives, retries by hand and bulk changes: what they take out of the queues the others keep.</summary>
+    /// <summary>
+    /// One run in this many has purges, redrives, manual retries and bulk changes. The other runs keep the jobs that these would
+    /// remove.
+    /// </summary>
     private const long OneOfOperating = 3;
 
-    /// <summary>One run of so many has queues with limits.</summary>
+    /// <summary>One run in this many has queues with limits.</summary>
     private const long OneOfLimits = 3;
 
-    /// <summary>One run of so many has recurring schedules.</summary>
+    /// <summary>One run in this many has recurring schedules.</summary>
     private const long OneOfScheduling = 3;
 
-    /// <summary>A client changes one about so often: their times have to come in between.</summary>
+    /// <summary>The average interval between a client's schedule changes, long enough for schedules to fire in between.</summary>
     private const long SchedulingMs = 8_000;
 
-    /// <summary>Who began a purge, redrive or bulk change makes so many steps in a hurry, so that they come between its steps.</summary>
+    /// <summary>
+    /// After starting a purge, redrive or bulk change, a client takes this many steps quickly so that they interleave with the
+    /// operation.
+    /// </summary>
     private const int HurriedSteps = 8;
     private const long HurriedThinkMs = 3;
 
-    /// <summary>How often each kind of step is drawn.</summary>
+    /// <summary>The relative frequency of each kind of step.</summary>
     private static readonly (StepKind Kind, int Weight)[] Weights =
     [
         (StepKind.Enqueue, 26), (StepKind.EnqueueBatch, 6), (StepKind.Repeat, 7), (StepKind.Lease, 24), (StepKind.Ack, 12), (StepKind.Nack, 4),
@@ -43,19 +54,19 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     /// <summary>The replicated limits and defaults.</summary>
     public ReplicatedSettings Settings { get; init; } = new();
 
-    /// <summary>The numbers of steps that are not made; all others are made as they would be with them.</summary>
+    /// <summary>The numbers of the steps to skip. Skipping them does not change the other steps.</summary>
     public IReadOnlyList<int> LeftOut { get; init; } = [];
 
-    /// <summary>In some runs; null for none.</summary>
+    /// <summary>The burst of the run, or null if it has none.</summary>
     public Burst? Burst { get; init; }
 
-    /// <summary>Now and then somebody purges or redrives a queue, retries or changes a job, or changes many.</summary>
+    /// <summary>Whether clients occasionally purge or redrive a queue, retry or change a job, or change jobs in bulk.</summary>
     public bool Operates { get; init; }
 
-    /// <summary>Clients also use the <see cref="Limited"/> queues, and limit them.</summary>
+    /// <summary>Whether clients also use the <see cref="Limited"/> queues and set limits on them.</summary>
     public bool Limits { get; init; }
 
-    /// <summary>Now and then somebody puts, pauses, runs or deletes a recurring schedule.</summary>
+    /// <summary>Whether clients occasionally put, pause, run or delete a recurring schedule.</summary>
     public bool HasSchedules { get; init; }
 
     /// <summary>Backups are taken during the run, and restored and checked after it.</summary>
@@ -64,34 +75,37 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     /// <summary>The names of recurring schedules.</summary>
     public static IReadOnlyList<string> Schedules { get; } = ["steady", "s1", "s2"];
 
-    /// <summary>The queue that gets their jobs.</summary>
+    /// <summary>The queue that receives the jobs of recurring schedules.</summary>
     public const string ScheduledQueue = "scheduled";
 
-    /// <summary>With those of the burst.</summary>
+    /// <summary>The number of clients, including those of the burst.</summary>
     public int AllClients => Clients + (Burst is null ? 0 : Burst.Clients);
 
-    /// <summary>Queues whose jobs do not live for long: they come, are gone with their last job, and come again.</summary>
+    /// <summary>Queues with short-lived jobs. Such a queue is repeatedly created and removed with its last job.</summary>
     public static IReadOnlyList<string> Passing { get; } = ["passing0", "passing1", "passing2"];
 
-    /// <summary>Queues that are paused, and whose settings limit them. All others make progress at any time.</summary>
+    /// <summary>Queues that may be paused or limited. All other queues can always make progress.</summary>
     public static IReadOnlyList<string> Limited { get; } = ["limited0", "limited1"];
 
-    /// <summary>Jobs name limits. Not beside a burst: timers of limits take their part of what an entry may carry out, and the model knows none.</summary>
+    /// <summary>
+    /// Whether jobs use named limits. They are not combined with a burst, because limit timers use up part of an entry's timer
+    /// budget and the model does not track them.
+    /// </summary>
     public bool HasNamedLimits => Limits && Burst is null;
 
-    /// <summary>What named limits are set under.</summary>
+    /// <summary>The names and patterns under which limits are configured.</summary>
     public static IReadOnlyList<string> LimitSettings { get; } = ["stripe", "rated", "customer:*", "customer:2"];
 
-    /// <summary>All queues that clients use, without those of no burst.</summary>
+    /// <summary>All queues that clients use. The burst's queue is included only if there is a burst.</summary>
     public IEnumerable<string> QueueNames =>
         Enumerable.Range(0, Queues).Select(queue => $"q{queue}").Concat(Passing).Concat(Limits ? Limited : []).Concat(Burst is null ? [] : [Burst.Queue]);
 
-    /// <summary>What a seed draws for a cluster.</summary>
+    /// <summary>Generates a seed's workload for a cluster.</summary>
     public static Workload Draw(int shards, RandomStreams streams)
     {
         Workload drawn = WithOperations(DrawSteady(shards, streams), streams.Open("operations"));
         drawn = drawn with { Limits = streams.Open("limits").NextBelow(OneOfLimits) == 0 };
-        // Their queue stays, and would take the only place of another.
+        // The schedules' queue is permanent, so with a low queue limit it could block all other queues.
         bool hasRoom = drawn.Settings.MaxQueues == new ReplicatedSettings().MaxQueues;
         drawn = drawn with { HasSchedules = hasRoom && streams.Open("schedules").NextBelow(OneOfScheduling) == 0 };
         drawn = drawn with { TakesBackups = CanBackUp(shards, drawn.Settings) && streams.Open("backing up").NextBelow(2) == 0 };
@@ -123,7 +137,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
         { Settings = DrawSettings(random) };
     }
 
-    /// <summary>Every client's steps in their order, as many as a time has room for.</summary>
+    /// <summary>Returns every client's steps in order, as many as fit into the duration.</summary>
     public IReadOnlyList<ClientStep> Steps(long durationMs, RandomStreams streams)
     {
         HashSet<int> leftOut = [.. LeftOut];
@@ -171,16 +185,18 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     }
 
     public override string ToString() =>
-        $"{Clients} clients, {Queues} queues, think {ThinkMs} ms, big {BigPercent} %, {LeftOut.Count} steps left out, {(Operates ? "purges, " : "")}{(Limits ? "limits, " : "")}{(HasSchedules ? "schedules, " : "")}{(TakesBackups ? "backups, " : "")}{(Burst is null ? "" : $"{Burst}, ")}{Settings}";
+        $"{Clients} clients, {Queues} queues, think {ThinkMs} ms, big {BigPercent} %, {LeftOut.Count} steps skipped, {(Operates ? "purges, " : "")}{(Limits ? "limits, " : "")}{(HasSchedules ? "schedules, " : "")}{(TakesBackups ? "backups, " : "")}{(Burst is null ? "" : $"{Burst}, ")}{Settings}";
 
-    /// <summary>Busy clients in one seed of four; else a few calls a second each, which leaves time for more seeds.</summary>
+    /// <summary>
+    /// One seed in four has busy clients. The others make a few calls per second, which leaves time for more seeds.
+    /// </summary>
     private static long DrawThink(SplitMix64 random)
     {
         long drawn = random.NextBelow(1_000);
         return drawn < 250 ? 5 + (drawn / 4) : 100 + ((drawn - 250) / 2);
     }
 
-    /// <summary>Few steps become other ones.</summary>
+    /// <summary>Replaces a small share of the steps with operator actions.</summary>
     private StepKind Operating(StepKind drawn, SplitMix64 random) => !Operates ? drawn : random.NextBelow(120) switch
     {
         0 => StepKind.Purge,
@@ -206,7 +222,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
 
     private static ReplicatedSettings DrawSettings(SplitMix64 random)
     {
-        // Small enough that jobs which are put off go from district to district.
+        // Keep the horizon small enough that postponed jobs move between districts.
         long horizonMs = 3_000 + random.NextBelow(37_000);
         long pagesPerDistrict = 1 + random.NextBelow(8);
         var defaults = new ReplicatedSettings();
@@ -220,7 +236,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
             MaxQueues = isSmall && random.NextBelow(3) == 0 ? 1 + random.NextBelow(3) : defaults.MaxQueues,
             StateHighWaterPages = isFull ? 30 + random.NextBelow(300) : 0,
             DefaultKeepFinished = random.NextBelow(2) == 0 ? 5 + random.NextBelow(100) : defaults.DefaultKeepFinished,
-            // What is finished has to go, or a state that is full stays full.
+            // Finished jobs must expire, or a full state would stay full.
             DefaultKeepMs = isFull || random.NextBelow(2) == 0 ? 2_000 + random.NextBelow(20_000) : defaults.DefaultKeepMs,
             IdempotencyWindowMs = random.NextBelow(2) == 0 ? 5_000 + random.NextBelow(20_000) : defaults.IdempotencyWindowMs,
             DefaultLeaseMs = 500 + random.NextBelow(5_000),

@@ -11,13 +11,13 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, RunTally tally)
 {
-    /// <summary>Restoring costs far more than taking a backup, so only this many of a run are restored.</summary>
+    /// <summary>Restoring costs far more than taking a backup, so only this many backups per run are restored.</summary>
     private const int MaxRestores = 3;
 
     private const long MaxGapMs = 8_000;
     private const long MaxBusyMs = 500;
 
-    /// <summary>A backup that is due waits this long for a moment at which messages between shards are in flight.</summary>
+    /// <summary>A backup that is due waits up to this long for messages between shards to be in flight.</summary>
     private const long PatienceMs = 3_000;
 
     private readonly List<Request> _running = [];
@@ -46,7 +46,7 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
         _running.Add(request);
     }
 
-    /// <summary>All clients that still wait leave.</summary>
+    /// <summary>Disconnects all clients that are still waiting for a backup.</summary>
     public void Leave()
     {
         foreach (Request request in _running) request.LeavesAtMs = 0;
@@ -133,7 +133,7 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
 
         public long LeavesAtMs { get; set; }
 
-        /// <summary>By shard, the highest index that any node had applied when the backup was requested.</summary>
+        /// <summary>For each shard, the highest index that any node had applied when the backup was requested.</summary>
         public required long[] Applied { get; init; }
     }
 }

@@ -41,7 +41,7 @@ internal sealed class RestoredCluster : IDisposable
 
     private delegate void BodyWriter(in MessagePackWriter writer);
 
-    /// <summary>By shard, the index of the backup's checkpoint in the log of the original cluster.</summary>
+    /// <summary>For each shard, the index of the backup's checkpoint in the log of the original cluster.</summary>
     public IReadOnlyList<LogIndex> Cut { get; }
 
     private Node Node => _cluster[1].Node!;

@@ -4,17 +4,21 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Rounds of faults, each a small story that a certain mistake gets wrong. An election timeout is 300 ms: who hears no leader campaigns
-/// after 300 to 600 ms, and a leader who hears nobody is none any more after as long.
+/// Directed fault scenarios, each designed to expose a particular mutant. The election timeout is 300 ms: a node that hears from
+/// no leader campaigns after 300 to 600 ms, and a leader that hears from no follower steps down after the same time.
 /// </summary>
 internal static class Directed
 {
-    /// <summary>Even: cuts leave connections open, so that nobody is told by a closed one.</summary>
+    /// <summary>
+    /// An even salt, so that cuts leave connections open and nodes cannot detect them from a closed connection.
+    /// </summary>
     private const ulong Quietly = 2;
 
     private static FaultTarget Leader => FaultTarget.LeaderOf(0);
 
-    /// <summary>The leader dies while the others do not hear each other for a moment: both campaign in one term.</summary>
+    /// <summary>
+    /// The leader dies while the other two nodes briefly cannot reach each other, so both campaign in the same term.
+    /// </summary>
     public static FaultEvent[] VotesSplit(SplitMix64 random)
     {
         var events = new List<FaultEvent>();
@@ -32,8 +36,8 @@ internal static class Directed
     }
 
     /// <summary>
-    /// Nothing that node 1 sends arrives from 402 on, and what the others had answered before reaches it late: from node 2 when it would
-    /// else step down, from node 3 when there is another leader.
+    /// Node 1's messages are dropped from 402 ms on, and earlier responses reach it late: node 2's just before it would step
+    /// down, and node 3's after another leader has been elected.
     /// </summary>
     public static FaultEvent[] AnswersComeLate(SplitMix64 random)
     {
@@ -47,7 +51,9 @@ internal static class Directed
         ];
     }
 
-    /// <summary>Node 3 is told to lead by node 1, who does not hear that it does: node 2 alone goes on to answer it.</summary>
+    /// <summary>
+    /// Node 1 transfers leadership to node 3 but never learns that node 3 took over. Only node 2 keeps responding to node 1.
+    /// </summary>
     public static FaultEvent[] OneFollowerStays(SplitMix64 random) =>
     [
         .. LedBy(1),
@@ -56,7 +62,8 @@ internal static class Directed
     ];
 
     /// <summary>
-    /// Node 5 hears of a new leader while its disk hangs, dies, and comes back to the old leader, who does not know yet that it is none.
+    /// Node 5 learns of a new leader while its disk hangs, dies, and then reconnects to the old leader, which does not yet know
+    /// that it was deposed.
     /// </summary>
     public static FaultEvent[] TermIsForgotten(SplitMix64 random)
     {
@@ -74,8 +81,8 @@ internal static class Directed
     }
 
     /// <summary>
-    /// Node 3 leads and is cut off; of the others one is elected, the other loses its disk, and meets node 3 while the new leader is cut
-    /// off in turn: it must not vote in that term once more.
+    /// Node 3 leads and is isolated. One of the others is elected; the other loses its disk and reconnects to node 3 while the
+    /// new leader is isolated. It must not vote a second time in that term.
     /// </summary>
     public static FaultEvent[] VoterIsWiped(SplitMix64 random)
     {
@@ -87,14 +94,15 @@ internal static class Directed
             new FaultEvent(400, FaultKind.LoseMessages, Node(1), DurationMs: 1_400, Amount: (long)MessageKind.Append),
             new FaultEvent(400, FaultKind.LoseMessages, Node(2), DurationMs: 1_400, Amount: (long)MessageKind.Append),
             new FaultEvent(wipedMs, FaultKind.Wipe, Node(2), DurationMs: 20),
-            // The one who leads has an entry of its own and is spared by the budget.
+            // The corruption budget spares whichever node leads, because it alone has its latest entry.
             new FaultEvent(wipedMs + 1, FaultKind.Wipe, Node(1), DurationMs: 20),
             new FaultEvent(wipedMs + 55, FaultKind.Isolate, Leader, DurationMs: 700, Salt: Quietly),
         ];
     }
 
     /// <summary>
-    /// Node 5 comes back empty and meets only node 1, who leads and takes it in alone; meanwhile the others go on without both.
+    /// Node 5 returns empty and reaches only the leader, node 1, which adds it without a quorum. Meanwhile the other nodes
+    /// continue without both.
     /// </summary>
     public static FaultEvent[] MembershipIsOverwritten(SplitMix64 random) =>
     [
@@ -103,7 +111,7 @@ internal static class Directed
         .. Cut(398, 1_400 + random.NextBelow(300), [.. Pairs([1, 5], [2, 3, 4])]),
     ];
 
-    /// <summary>Node 3 comes back empty, and when it has caught up with node 1, who leads, node 2 is cut off.</summary>
+    /// <summary>Node 3 returns empty. Once it has caught up with the leader, node 1, node 2 is isolated.</summary>
     public static FaultEvent[] NewVoterAndHalfAreAlone(SplitMix64 random) =>
     [
         .. LedBy(1),
@@ -112,7 +120,10 @@ internal static class Directed
         new FaultEvent(890 + random.NextBelow(10), FaultKind.Isolate, Node(2), DurationMs: 700, Salt: Quietly),
     ];
 
-    /// <summary>Node 1 leads, and keeps to itself what it takes; the next one leads for a moment, and a third one meets node 1.</summary>
+    /// <summary>
+    /// Node 1 leads and cannot replicate the entries that it accepts. A second node leads briefly, and node 1 then rejoins under
+    /// a third leader.
+    /// </summary>
     public static FaultEvent[] TwoLeadersLater(SplitMix64 random)
     {
         long backMs = 870 + random.NextBelow(60);
@@ -122,8 +133,8 @@ internal static class Directed
     }
 
     /// <summary>
-    /// Node 1 leads and is cut off, takes much from its clients, and meets the others again when they have committed little and their
-    /// leader has just died.
+    /// Node 1 leads, is isolated and accepts many requests. It rejoins when the others have committed little and their leader has
+    /// just died.
     /// </summary>
     public static FaultEvent[] LongerTailReturns(SplitMix64 random)
     {
@@ -137,7 +148,8 @@ internal static class Directed
     }
 
     /// <summary>
-    /// Node 1 leads and is cut off; node 2 wants the vote of node 3, whose disk hangs, which dies and comes back to node 1 alone.
+    /// Node 1 leads and is isolated. Node 2 requests the vote of node 3, whose disk hangs. Node 3 dies, restarts and can reach
+    /// only node 1.
     /// </summary>
     public static FaultEvent[] VoteIsForgotten(SplitMix64 random)
     {
@@ -152,7 +164,10 @@ internal static class Directed
         ];
     }
 
-    /// <summary>Node 2 is told to lead and cannot be heard from then on: its term is higher than that of the leader who stays.</summary>
+    /// <summary>
+    /// Leadership is transferred to node 2, whose messages are dropped from then on, so its term exceeds that of the remaining
+    /// leader.
+    /// </summary>
     public static FaultEvent[] MuteNodeIsToLead(SplitMix64 random) =>
     [
         .. LedBy(1),
@@ -161,8 +176,8 @@ internal static class Directed
     ];
 
     /// <summary>
-    /// Node 5 comes back empty; the leader that takes it in commits the first half of the change, and the others hear of that, but not of
-    /// the second half before it dies: the next leader finds a change half done.
+    /// Node 5 returns empty. The leader commits the first phase of the membership change and the others learn of that, but it
+    /// dies before they receive the second phase. The next leader inherits an unfinished change.
     /// </summary>
     public static FaultEvent[] LeaderDiesInAChange(SplitMix64 random) =>
     [
@@ -175,7 +190,7 @@ internal static class Directed
         new FaultEvent(600 + random.NextBelow(40), FaultKind.Die, Node(1), DurationMs: 600),
     ];
 
-    /// <summary>Somebody is elected, a copy of what a node promised changes, and that node starts anew.</summary>
+    /// <summary>A leader is elected, one copy of a node's hard state is corrupted, and that node restarts.</summary>
     public static FaultEvent[] PromisesAreDamaged(SplitMix64 random)
     {
         FaultTarget node = Node(1 + (int)random.NextBelow(3));
@@ -187,7 +202,7 @@ internal static class Directed
         ];
     }
 
-    /// <summary>Something in a node's log changes, and it starts anew.</summary>
+    /// <summary>A node's log is corrupted, and the node restarts.</summary>
     public static FaultEvent[] LogIsDamaged(SplitMix64 random)
     {
         FaultTarget node = Node(1 + (int)random.NextBelow(3));
@@ -200,7 +215,7 @@ internal static class Directed
 
     private static FaultTarget Node(int number) => FaultTarget.Node(number);
 
-    /// <summary>From about 350 ms on a node leads, unless something is wrong already.</summary>
+    /// <summary>Makes the node the leader from about 350 ms on, unless an earlier fault prevents it.</summary>
     private static FaultEvent[] LedBy(int number) => [new FaultEvent(0, FaultKind.HandOver, Leader, Node(number)), new FaultEvent(200, FaultKind.HandOver, Leader, Node(number))];
 
     private static IEnumerable<FaultEvent> Cut(long atMs, long durationMs, params (int From, int To)[] ways) =>

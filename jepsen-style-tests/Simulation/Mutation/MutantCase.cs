@@ -2,16 +2,19 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>A planted mistake and the runs that should catch it.</summary>
-/// <param name="Bug">The switch.</param>
+/// <summary>A mutant and the runs that should catch it.</summary>
+/// <param name="Bug">The mutant.</param>
 /// <param name="Expected">
-/// P1 to P17, or a part of an invariant's words that the program states: it is caught when this is among the findings, by nothing else; null for whatever the judges name.
+/// The finding that counts as catching it: P1 to P17, or part of the text of a server invariant. Null accepts any property or
+/// invariant.
 /// </param>
-/// <param name="Seeds">So many runs may be needed at most.</param>
-/// <param name="Shape">The run of a seed: a bias of the rates or a directed schedule. The judges are those of any run.</param>
+/// <param name="Seeds">The maximum number of runs to try.</param>
+/// <param name="Shape">
+/// Builds the run for a seed, with biased fault rates or a directed schedule. The checkers are the same as for any run.
+/// </param>
 internal sealed record MutantCase(Mutant Bug, string? Expected, int Seeds, Func<ulong, RunCase> Shape)
 {
-    /// <summary>The finding that counts; null when there is none among these.</summary>
+    /// <summary>Returns the finding that counts as catching the mutant, or null if there is none.</summary>
     public Finding? In(IEnumerable<Finding> findings) => findings.FirstOrDefault(finding => finding.IsNamed
         && (Expected is null || finding.Property == Expected || (finding.IsInvariant && finding.Message.Contains(Expected, StringComparison.Ordinal))));
 }

@@ -5,7 +5,9 @@ using static RaftQueue.Simulation.Shapes;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Every planted mistake with the runs that show it soonest, and those that the simulator cannot show, with the reason.</summary>
+/// <summary>
+/// Lists each mutant with the runs that expose it soonest, and the mutants that the simulator cannot expose, with the reason.
+/// </summary>
 internal static class MutantCatalog
 {
     public static IReadOnlyList<MutantCase> Caught { get; } =
@@ -89,6 +91,6 @@ internal static class MutantCatalog
 
     public static IReadOnlyList<(Mutant Bug, string Reason)> Others { get; } =
     [
-        (Mutant.ReceivedCheckpointNotSynced, "opening a checkpoint syncs it, and a torn one is noticed by its checksums and fetched again"),
+        (Mutant.ReceivedCheckpointNotSynced, "opening a checkpoint syncs it, and a torn checkpoint fails its checksums and is fetched again"),
     ];
 }

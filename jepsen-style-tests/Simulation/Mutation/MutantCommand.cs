@@ -3,7 +3,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary><c>--mutants [BUG...]</c> in the build that has them: which mistakes are caught, by what and how soon.</summary>
+/// <summary>
+/// Implements <c>--mutants [MUTANT...]</c> in the mutant build: reports which mutants are caught, by which property and after how
+/// many runs.
+/// </summary>
 internal static class MutantCommand
 {
     private const ulong FirstSeed = 1;
@@ -14,7 +17,7 @@ internal static class MutantCommand
         List<MutantCase> cases = CasesOf(names);
         IReadOnlyList<MutantResult> results = new MutantSuite(cases, workers, FirstSeed).Run(Tell);
         (int shrunk, int notShrunk) = all ? ShrinkProof.Run(Console.WriteLine) : (0, 0);
-        Console.WriteLine("\n  planted mistake                   caught by   after runs  all findings");
+        Console.WriteLine("\n  mutant                            caught by   after runs  all findings");
         foreach (MutantResult result in results)
         {
             string by = result.Finding is not { } finding ? "NOT CAUGHT" : result.Control is null ? finding.Property : "FALSE ALARM";
@@ -29,12 +32,15 @@ internal static class MutantCommand
         return failed == 0 ? 0 : 1;
     }
 
-    /// <summary>All for none; <see cref="InputException"/> for one that no simulated run can show.</summary>
+    /// <summary>
+    /// Returns the named cases, or all cases if no name is given. Throws <see cref="InputException"/> for a mutant that no
+    /// simulated run can expose.
+    /// </summary>
     public static List<MutantCase> CasesOf(IReadOnlyList<string> names)
     {
         foreach ((Mutant bug, string reason) in MutantCatalog.Others)
         {
-            if (names.Contains(bug.ToString(), StringComparer.Ordinal)) throw new InputException($"{bug} is not for the simulator: {reason}");
+            if (names.Contains(bug.ToString(), StringComparer.Ordinal)) throw new InputException($"{bug} cannot be caught by the simulator: {reason}");
         }
 
         return [.. MutantCatalog.Caught.Where(planted => names.Count == 0 || names.Contains(planted.Bug.ToString(), StringComparer.Ordinal))];
@@ -42,7 +48,7 @@ internal static class MutantCommand
 
     private static void Tell(MutantResult result)
     {
-        string verdict = result.Finding is null ? "NOT CAUGHT" : result.Control is null ? "caught" : "CAUGHT WITHOUT IT TOO";
+        string verdict = result.Finding is null ? "NOT CAUGHT" : result.Control is null ? "caught" : "ALSO FAILS WITHOUT THE MUTANT";
         string seen = result.Finding is { } finding ? $"{finding.Headline} (all: {result.Properties})" : $"expected {result.Case.Expected}, found: {result.Properties}";
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture, $"{verdict}  {result.Case.Bug} after {result.Seeds} runs, {result.Seconds:F0} s: {seen} {result.Control}"));
@@ -50,7 +56,7 @@ internal static class MutantCommand
 
     private static void TellOthers()
     {
-        Console.WriteLine("not for the simulator:");
+        Console.WriteLine("not detectable by the simulator:");
         foreach ((Mutant bug, string reason) in MutantCatalog.Others)
         {
             Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {bug,-32}  {reason}"));

@@ -4,7 +4,7 @@ using static RaftQueue.Simulation.Shapes;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Planted mistakes of evicted pages, checkpoints and transfers, with the runs that show them soonest.</summary>
+/// <summary>The mutants of page eviction, checkpoints and transfers, with the runs that expose them soonest.</summary>
 internal static class MutantPages
 {
     private const long SlowBytesPerMs = 400;
@@ -20,7 +20,7 @@ internal static class MutantPages
         new(Mutant.LocalByteInJobPage, "P10", 10, Often(Die)),
     ];
 
-    /// <summary>A checkpoint is written and waits for the log, which is not durable that far yet, when the power goes.</summary>
+    /// <summary>The power fails while a written checkpoint is waiting for the log to become durable up to its index.</summary>
     private static FaultEvent[] PowerGoesWhileTheLogHangs(SplitMix64 random)
     {
         FaultTarget node = FaultTarget.Node(1 + (int)random.NextBelow(3));
@@ -32,11 +32,11 @@ internal static class MutantPages
         ];
     }
 
-    /// <summary>An empty node needs everything.</summary>
+    /// <summary>Wipes a node, so that it has to fetch everything.</summary>
     private static FaultEvent[] NodeLosesEverything(SplitMix64 random) =>
         [new FaultEvent(0, FaultKind.Wipe, FaultTarget.Node(1 + (int)random.NextBelow(3)), DurationMs: 200)];
 
-    /// <summary>The same, and what brings it the pages breaks again and again.</summary>
+    /// <summary>Wipes a node and repeatedly breaks the transfers to it.</summary>
     private static FaultEvent[] TransfersBreak(SplitMix64 random)
     {
         int lost = 1 + (int)random.NextBelow(3);
@@ -52,7 +52,7 @@ internal static class MutantPages
         return [.. events];
     }
 
-    /// <summary>The same where fetching a checkpoint takes so long that the sender writes others meanwhile.</summary>
+    /// <summary>Makes checkpoint transfers so slow that the sender writes newer checkpoints in the meantime.</summary>
     private static Func<ulong, RunCase> SlowTransfers(Func<ulong, RunCase> shape, long bytesPerMs = SlowBytesPerMs) => seed =>
     {
         RunCase run = shape(seed);

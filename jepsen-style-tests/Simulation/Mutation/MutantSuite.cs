@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Plants each mistake and runs seeds until the judges catch it; the run that did must pass without it, so that nothing else was
-/// seen. Each worker is one thread, and a mistake is planted on one thread.
+/// Activates each mutant and runs seeds until the checkers catch it. The catching run must pass without the mutant, which proves
+/// that the mutant was the cause. Each worker is a thread, and a mutant is active only on its own thread.
 /// </summary>
 internal sealed class MutantSuite(IReadOnlyList<MutantCase> cases, int workers, ulong firstSeed)
 {
@@ -65,7 +65,7 @@ internal sealed class MutantSuite(IReadOnlyList<MutantCase> cases, int workers, 
             return new MutantResult(planted, finding, verdict.Properties, i + 1, alarm, watch.Elapsed.TotalSeconds);
         }
 
-        // What was seen instead helps whoever wants to know why.
+        // The other findings help to explain why the mutant was not caught.
         return new MutantResult(planted, null, string.Join("; ", others.Distinct().Take(MostOthers)), planted.Seeds, null, watch.Elapsed.TotalSeconds);
     }
 

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// <c>--mutants --plain [BUG...]</c>: after how many plain seeds, drawn as any run's, each mistake is found, by whichever property. No
-/// failure when one is not: some need a row of faults that a seed seldom draws.
+/// Implements <c>--mutants --plain [MUTANT...]</c>: reports how many ordinary seeds it takes to catch each mutant by any
+/// property. An uncaught mutant is not a failure, because some need a fault sequence that seeds rarely generate.
 /// </summary>
 internal static class PlainCommand
 {
@@ -14,7 +14,7 @@ internal static class PlainCommand
     {
         List<MutantCase> cases = [.. MutantCommand.CasesOf(names).Select(planted => planted with { Seeds = MostSeeds, Shape = Shapes.Any, Expected = null })];
         IReadOnlyList<MutantResult> results = new MutantSuite(cases, workers, firstSeed: 1).Run(Tell);
-        Console.WriteLine("\n  planted mistake                   plain seeds  findings");
+        Console.WriteLine("\n  mutant                            plain seeds  findings");
         foreach (MutantResult result in results)
         {
             string seeds = result.Caught ? result.Seeds.ToString(CultureInfo.InvariantCulture) : $"> {MostSeeds}";

@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Proves on planted mistakes that a failure becomes small: found by FsCheck under dozens of faults, shrunk to a handful, written to a
-/// file, read again, and failing again by the same property.
+/// Uses mutants to prove that shrinking works. FsCheck must find a failure with dozens of faults and shrink it to a handful, and
+/// the saved file must reproduce a violation of the same property.
 /// </summary>
 internal static class ShrinkProof
 {
@@ -16,10 +16,10 @@ internal static class ShrinkProof
 
     private const int MostShrinkingRuns = 400;
 
-    /// <summary>One that any load shows, and one that needs a crash at the right moment.</summary>
+    /// <summary>One mutant that any workload exposes, and one that needs a precisely timed crash.</summary>
     private static readonly Mutant[] Mistakes = [Mutant.WallClockStamps, Mutant.AcknowledgedBeforeSync];
 
-    /// <summary>How many mistakes it was proved on, and on how many not.</summary>
+    /// <summary>Returns the numbers of mutants for which the proof passed and failed.</summary>
     public static (int Passed, int Failed) Run(Action<string> tell)
     {
         int passed = Mistakes.Count(bug => Holds(bug, tell));
@@ -32,7 +32,7 @@ internal static class ShrinkProof
         PropertyFailure? failure = null;
         for (ulong replay = 1; replay <= MostRuns && failure is null; replay++)
         {
-            // It has to begin with many faults; while it shrinks it may have any number.
+            // The original run must have many faults; shrunk runs may have any number.
             if (RunProperty.Draw(replay).Schedule.Events.Count < AtLeastAtFirst) continue;
             failure = RunProperty.FindFailure(replay, MostShrinkingRuns, run =>
             {
@@ -43,7 +43,7 @@ internal static class ShrinkProof
 
         if (failure is null)
         {
-            tell($"{bug}: no run of {runs} fails");
+            tell($"{bug}: none of {runs} runs failed");
             return false;
         }
 
@@ -53,7 +53,7 @@ internal static class ShrinkProof
         RunVerdict control = MutantSuite.RunWith(Mutant.None, RunCase.Parse(File.ReadAllText(path)));
         int before = failure.First.Schedule.Events.Count;
         int after = failure.Smallest.Schedule.Events.Count;
-        tell($"{bug}: {before} faults shrink to {after} in {runs} runs, replayed from {path}: {again.Property}, without the mistake: {control.Property ?? "passes"}");
+        tell($"{bug}: {before} faults shrunk to {after} in {runs} runs, replayed from {path}: {again.Property}, without the mutant: {control.Property ?? "passes"}");
         return before >= AtLeastAtFirst && after <= AtMostInTheEnd && again.Property == failure.Verdict.Property && !control.Failed;
     }
 }

@@ -5,7 +5,7 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>The apply loop of a node hangs or is slow.</summary>
+/// <summary>Tests nodes whose apply loop hangs or is slow.</summary>
 public sealed class ApplyFaultTests
 {
     [Fact]
@@ -15,7 +15,7 @@ public sealed class ApplyFaultTests
         cluster.StartAll();
         SimulatedNode hung = cluster.AwaitLeader();
         Hang(cluster, hung, 3_000);
-        cluster.RunUntil(() => cluster.Leader() is { } leader && leader != hung, "another leads", 1_500);
+        cluster.RunUntil(() => cluster.Leader() is { } leader && leader != hung, "another node is leader", 1_500);
         Assert.Equal("its apply loop is stuck", hung.Node!.Parts.Replica.Shards[0].Raft.LastStepDownReason);
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster.AwaitLeader(), "work", "1").Kind);
         cluster.RunFor(3_000);
@@ -33,7 +33,7 @@ public sealed class ApplyFaultTests
         var watch = new LeaderWatch(cluster);
         cluster.AfterStep = () => watch.Look(hung, hung.Node!, cluster.Clock.MonotonicMicroseconds);
         Hang(cluster, hung, 3_000);
-        // What a program does that does not look at its apply loop.
+        // Simulate a server that does not monitor its apply loop.
         NodeShared shared = hung.Node!.Parts.Shared;
         var violated = Assert.Throws<PropertyViolatedException>(() => cluster.RunUntil(
             () =>
@@ -41,12 +41,12 @@ public sealed class ApplyFaultTests
                 shared.ApplyBusySinceMicroseconds = 0;
                 return false;
             },
-            "a judge",
+            "a checker reports a violation",
             2_000));
         Assert.Contains("still leads", violated.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>As where all wait for one disk: whoever is elected stands still as well.</summary>
+    /// <summary>This resembles all nodes waiting for one shared disk: any newly elected leader would be stalled too.</summary>
     [Fact]
     public void WhereTheAppliesOfAllHangTheLeaderStaysAndAnotherLeadsOnceOneMoves()
     {
@@ -64,12 +64,14 @@ public sealed class ApplyFaultTests
         Hang(cluster, leader, 9_000);
         cluster.RunFor(4_800);
         Assert.Equal((Role.Leader, term), (replica.Raft.Role, replica.Raft.Term));
-        cluster.RunUntil(() => cluster.Leader() == others[1], "the one whose apply moves leads", 1_000);
+        cluster.RunUntil(() => cluster.Leader() == others[1], "the node whose apply loop resumed is leader", 1_000);
         Assert.Equal("its apply loop is stuck", replica.Raft.LastStepDownReason);
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(others[1], "work", "1").Kind);
     }
 
-    /// <summary>The one that is not heard may only be cut off from the leader: the other, whose apply hangs too, would vote for it.</summary>
+    /// <summary>
+    /// The silent node may be cut off only from the leader, and the other node, whose apply loop also hangs, would vote for it.
+    /// </summary>
     [Fact]
     public void WhereTheOthersHangOrAreNotHeardTheLeaderGoesAfterAWhile()
     {
@@ -86,7 +88,7 @@ public sealed class ApplyFaultTests
         Hang(cluster, leader, 9_000);
         cluster.RunFor(2_900);
         Assert.Equal(Role.Leader, replica.Raft.Role);
-        cluster.RunUntil(() => others[1].Node!.Parts.Replica.Shards[0].Raft.Role == Role.Leader, "the one that was not heard leads", 1_500);
+        cluster.RunUntil(() => others[1].Node!.Parts.Replica.Shards[0].Raft.Role == Role.Leader, "the silent node is leader", 1_500);
         Assert.Equal("its apply loop is stuck", replica.Raft.LastStepDownReason);
     }
 
@@ -114,7 +116,7 @@ public sealed class ApplyFaultTests
                 shared.ApplyBusySinceMicroseconds = 0;
                 return false;
             },
-            "a judge",
+            "a checker reports a violation",
             6_000));
         Assert.Contains("still leads", violated.Message, StringComparison.Ordinal);
         Assert.InRange((cluster.Clock.MonotonicMicroseconds - begin) / 1000, isSilent ? 3_300 : 2_200, isSilent ? 3_900 : 2_600);
@@ -135,7 +137,7 @@ public sealed class ApplyFaultTests
             Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(leader, "work", $"{answered++}").Kind);
         }
 
-        // Each waits for slices of the apply loop that take their time.
+        // Each enqueue waits for slow slices of the apply loop.
         Assert.InRange(answered, 10, 60);
         Assert.Equal((Role.Leader, term), (leader.Node.Parts.Replica.Shards[0].Raft.Role, leader.Node.Parts.Replica.Shards[0].Raft.Term));
     }

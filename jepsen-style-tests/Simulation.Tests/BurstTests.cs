@@ -1,6 +1,6 @@
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>Runs in which more is due at once than one entry of the log may carry out.</summary>
+/// <summary>Tests runs in which more work is due at the same time than one log entry may process.</summary>
 public sealed class BurstTests
 {
     [Fact]

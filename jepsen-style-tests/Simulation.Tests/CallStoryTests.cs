@@ -3,7 +3,9 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>A failure shows the calls that failed: when, who, what was asked and what was answered, and what else was done to the same jobs.</summary>
+/// <summary>
+/// Tests that a failure report shows the offending calls (time, client, request and response) and other calls on the same jobs.
+/// </summary>
 public sealed class CallStoryTests
 {
     private readonly List<Operation> _calls = [];
@@ -45,7 +47,7 @@ public sealed class CallStoryTests
         Assert.Equal([first.Id, second.Id], new CallStory(_calls, [new Finding("P9", $"P9: #{second.Id} is new", "")]).Calls.Select(call => call.Id));
     }
 
-    /// <summary>What is left of a run that was made small is read whole.</summary>
+    /// <summary>A shrunk run has so few calls that the report shows all of them.</summary>
     [Fact]
     public void FewCallsAreAllTold()
     {
@@ -55,7 +57,10 @@ public sealed class CallStoryTests
         Assert.Equal(Enumerable.Range(1, 13), new CallStory(_calls, [new Finding("P10", "P10: states differ", "")]).Calls.Select(call => call.Id));
     }
 
-    /// <summary>Found by a judge when all had ended; told is what had happened to the nodes by then, and the calls among it.</summary>
+    /// <summary>
+    /// A checker finds the violation after the run has ended. The report shows the node events up to the time of the call,
+    /// interleaved with the calls.
+    /// </summary>
     [Fact]
     public void AFailureTellsWhatHappenedAroundItsCallAndNoHashChanges()
     {
@@ -75,7 +80,7 @@ public sealed class CallStoryTests
         Assert.Contains(seen, line => line.Contains($" ms  {CallText.Begins(named)}", StringComparison.Ordinal));
         string told = RunVerdict.After(watched).Told();
         Assert.Contains($"\n> #{named.Id,-5} {named.InvokedNs / 1e6:F3} to {named.ReturnedNs / 1e6:F3}  client {named.Client}, node {named.Node}: Enqueue", told, StringComparison.Ordinal);
-        Assert.Contains($" ms  > #{named.Id} client {named.Client} asks node {named.Node}: Enqueue", told, StringComparison.Ordinal);
+        Assert.Contains($" ms  > #{named.Id} client {named.Client} calls node {named.Node}: Enqueue", told, StringComparison.Ordinal);
         Assert.Contains(" ms  node 1  ", told[..told.IndexOf("(the last lines of the run", StringComparison.Ordinal)], StringComparison.Ordinal);
     }
 

@@ -49,7 +49,7 @@ public sealed class ClockFaultTests
         Assert.Equal(before + 1_001_000, clock.MonotonicMicroseconds);
     }
 
-    /// <summary>Elections go by how long something takes, and clocks of different speeds agree about that well enough.</summary>
+    /// <summary>Elections depend only on durations, on which drifting clocks agree closely enough.</summary>
     [Fact]
     public void ClocksThatDriftDeposeNobody()
     {
@@ -61,7 +61,7 @@ public sealed class ClockFaultTests
         cluster.RunFor(30_000);
         Assert.Equal((Role.Leader, term), (leader.Node.Parts.Replica.Shards[0].Raft.Role, leader.Node.Parts.Replica.Shards[0].Raft.Term));
 
-        // Its time follows the wall clocks, not its own speed.
+        // Cluster time follows the wall clocks, not the rate of the leader's monotonic clock.
         Assert.InRange(leader.Node.Parts.Replica.Shards[0].Clock.NowMs - leader.Clock.TrueUnixMs, -20, 20);
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster[1], "work", "1").Kind);
     }
@@ -87,8 +87,8 @@ public sealed class ClockFaultTests
     }
 
     /// <summary>
-    /// With two voters a leader whose clock is set back and right again follows it to and fro, and whoever looks each time that it is set
-    /// back must not say that it goes nowhere.
+    /// With two voters, a leader follows its own wall clock as it is repeatedly set back and corrected. A checker that happens to
+    /// sample only while the clock is set back must not report a failure to converge.
     /// </summary>
     [Fact]
     public void AClockSetToAndFroIsFollowedToAndFro()

@@ -5,7 +5,10 @@ namespace RaftQueue.Simulation.Tests;
 
 public sealed class ClusterWatchTests
 {
-    /// <summary>A process that dies, or a disk that ends it in the middle of a slice, hides nothing of what was done in that step.</summary>
+    /// <summary>
+    /// The checkers see everything that a node did in its last step, even if the process dies or a disk error stops it in the
+    /// middle of a slice.
+    /// </summary>
     [Fact]
     [Trait("Category", "Long")]
     public void NoLifeEndsUnseen()
@@ -33,7 +36,9 @@ public sealed class ClusterWatchTests
         Assert.InRange(ended, 30, int.MaxValue);
     }
 
-    /// <summary>The commit by which a leader leaves ends its leadership in the same step, and needs a majority like any other.</summary>
+    /// <summary>
+    /// The commit that removes a leader ends its leadership in the same step, but still needs a majority like any other commit.
+    /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -54,21 +59,21 @@ public sealed class ClusterWatchTests
         replica.Handle!.Wake();
         cluster.RunUntil(
             () => raft.Membership is { IsJoint: false } members && !members.IsVoter(leader.Id) && raft.CommitIndex < raft.MembershipIndex,
-            "it has written the membership without itself",
+            "the leader has appended the membership that excludes it",
             3_000);
         Assert.Equal(Role.Leader, raft.Role);
 
-        // The judge does not hear who acknowledges it.
+        // Hide the acknowledgements from the checker.
         if (!isHeard) cluster.Network.Sent = null;
         cluster.RunUntil(() => raft.CommitIndex >= raft.MembershipIndex, "that is committed", 3_000);
         Assert.NotEqual(Role.Leader, raft.Role);
         if (isHeard) Assert.Empty(findings.All);
-        else Assert.Contains(findings.All, finding => finding.Headline.Contains("for committed without a majority", StringComparison.Ordinal));
+        else Assert.Contains(findings.All, finding => finding.Headline.Contains("as committed without a majority", StringComparison.Ordinal));
     }
 
     /// <summary>
-    /// Two of three clocks are right for a moment, and cluster time steps forward to them. That is no mistake because the leader's is wrong again
-    /// when the next entry is stamped.
+    /// Two of three clocks are briefly correct, and cluster time steps forward to them. The step is legitimate even though the
+    /// leader's clock is wrong again when the next entry is timestamped.
     /// </summary>
     [Fact]
     public void AStepOfClusterTimeIsJudgedByTheClocksOfItsMoment()
@@ -86,7 +91,7 @@ public sealed class ClusterWatchTests
         Assert.InRange(BehindMs(), -WrongMs - 100, -WrongMs + 100);
 
         leader.Clock.WallOffsetMs = other.Clock.WallOffsetMs = 0;
-        cluster.RunUntil(() => BehindMs() < 1_000, "it steps forward", 3_000);
+        cluster.RunUntil(() => BehindMs() < 1_000, "cluster time steps forward", 3_000);
         leader.Clock.WallOffsetMs = WrongMs;
         cluster.RunFor(500);
         cluster.Enqueue(leader, "work", "2");

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>Exit codes and what is said, of the program itself.</summary>
+/// <summary>Tests the exit codes and output of the simulator executable.</summary>
 public sealed class CommandLineTests : IDisposable
 {
     private readonly string _file = Path.GetTempFileName();

@@ -35,7 +35,7 @@ public sealed class DamageBudgetTests
         cluster.Wipe(cluster[1]);
         budget.Wiped(cluster[1]);
         cluster.Start(cluster[1]);
-        cluster.RunUntil(() => budget.Refuses(cluster[2]) is null, "the new disk holds everything");
+        cluster.RunUntil(() => budget.Refuses(cluster[2]) is null, "the new disk has the complete state");
         Assert.True(budget.IsIntact(cluster[1]));
     }
 
@@ -48,7 +48,7 @@ public sealed class DamageBudgetTests
         cluster.Crash(follower, CrashMode.ProcessDeath);
         Assert.NotNull(budget.Refuses(other));
 
-        // What the leader knew to be committed counts also when the leader is gone.
+        // Entries that the leader knew to be committed still count after the leader is gone.
         cluster.Start(follower);
         cluster.AwaitSameState();
         cluster.Network.Isolate(follower.Id);

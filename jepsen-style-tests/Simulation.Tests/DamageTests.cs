@@ -2,7 +2,9 @@ namespace RaftQueue.Simulation.Tests;
 
 public sealed class DamageTests
 {
-    /// <summary>No directory is emptied for a page or a record: the node fetches what it lacks and votes again.</summary>
+    /// <summary>
+    /// A corrupt page or record does not require an empty data directory: the node fetches the missing data and votes again.
+    /// </summary>
     [Fact]
     [Trait("Category", "Long")]
     public void WhoseLogOrCheckpointWasDamagedComesBackByItself()
@@ -26,7 +28,9 @@ public sealed class DamageTests
         Assert.InRange(damaged, 10, int.MaxValue);
     }
 
-    /// <summary>Terms pass quickly, copies of what nodes promised change in every way, and nodes end in the middle of writing the next ones.</summary>
+    /// <summary>
+    /// Terms change quickly, hard state copies are corrupted in every way, and nodes crash while writing new copies.
+    /// </summary>
     [Fact]
     [Trait("Category", "Long")]
     public void PromisesAreKeptWhateverBecomesOfOneCopy()
@@ -49,7 +53,7 @@ public sealed class DamageTests
         Assert.Equal(Enum.GetValues<DamageWay>().Length, ways.Count);
     }
 
-    /// <summary>A short run with only these faults.</summary>
+    /// <summary>Returns a short run with only these fault patterns.</summary>
     private static RunCase Often(ulong seed, long gapMs, params FaultPattern[] patterns)
     {
         SeedPlan plan = SeedPlan.Draw(new RandomStreams(seed)) with

@@ -6,7 +6,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>What an error or damage of a disk excuses, and nothing beside it.</summary>
+/// <summary>Tests that a disk error or corruption excuses only the failures that it can cause.</summary>
 public sealed class DiskExcuseTests : IDisposable
 {
     private static readonly DiskException Refused = new("fdatasync", "/data/x", 5);
@@ -31,9 +31,9 @@ public sealed class DiskExcuseTests : IDisposable
     {
         Assert.False(MayEnd(Refused));
         One.Disk.FailNext(DiskOperation.DataSync);
-        Assert.False(MayEnd(Refused), "it is planned and has not happened");
+        Assert.False(MayEnd(Refused), "the error is scheduled but has not occurred yet");
         _cluster.Enqueue(_cluster[2], "work", "1");
-        _cluster.RunUntil(() => !One.IsRunning, "the error ends the node");
+        _cluster.RunUntil(() => !One.IsRunning, "the error stops the node");
         Assert.True(One.HasFailed);
 
         _cluster.Start(One);
@@ -72,7 +72,7 @@ public sealed class DiskExcuseTests : IDisposable
         Assert.False(One.IsRunning);
     }
 
-    /// <summary>Whether a loop of a node may end with this; then the node is gone.</summary>
+    /// <summary>Returns whether a node's loop may fail with this exception. If so, the node is stopped.</summary>
     private bool MayEnd(Exception exception) => _cluster.NodeFailed!(One, exception);
 
     private void Lacks() => _cluster.Network.PageLacking!(One.Id);

@@ -4,7 +4,7 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>What a node holds for durable is asked of its disk; every question is shown to find a disk that says no.</summary>
+/// <summary>Tests that each check of a node's durability claims against its disk detects a false claim.</summary>
 public sealed class DiskWatchTests : IDisposable
 {
     private static readonly ShardId Shard = new(0);
@@ -33,7 +33,7 @@ public sealed class DiskWatchTests : IDisposable
         (string? path, int offset, int bytes) = Running.Parts.Shared.Wal.PlaceOf(Shard, last)!.Value;
         byte[] held = One.Disk.ReadAll(path!)[offset..(offset + bytes)];
         One.Disk.Open(path!, create: false).WriteAt(offset, held);
-        Fails(() => _watch.Look(One, Running, hasCheckpoint: true), $"node 1 holds entry {last} of shard 0 for durable, and the medium does not have it");
+        Fails(() => _watch.Look(One, Running, hasCheckpoint: true), $"node 1 considers entry {last} of shard 0 durable, but the medium does not have it");
         One.Disk.Open(path!, create: false).DataSync();
         _watch.Look(One, Running, hasCheckpoint: true);
     }
@@ -44,15 +44,15 @@ public sealed class DiskWatchTests : IDisposable
         Incarnation life = Running.Parts.Shared.Incarnation;
         Term term = Running.Parts.Replica.Shards[0].Raft.Term;
         _watch.Promises(One.Id, life, Shard, term, NodeId.None);
-        Fails(() => _watch.Promises(One.Id, life, Shard, new Term(term.Value + 1), NodeId.None), $"speaks in term {term.Value + 1} of shard 0");
-        Fails(() => _watch.Promises(One.Id, life, Shard, term, new NodeId(9)), "votes for 9, and the medium has");
+        Fails(() => _watch.Promises(One.Id, life, Shard, new Term(term.Value + 1), NodeId.None), $"sends a message in term {term.Value + 1} of shard 0");
+        Fails(() => _watch.Promises(One.Id, life, Shard, term, new NodeId(9)), "votes for 9, but the medium has");
         const string Path = "/data/hardstate-b";
         IDiskFile copy = One.Disk.Open(Path, create: false);
         copy.WriteAt(0, new byte[copy.Length]);
         _watch.Promises(One.Id, new Incarnation(7), Shard, term, NodeId.None);
         copy.DataSync();
-        Fails(() => _watch.Promises(One.Id, new Incarnation(8), Shard, term, NodeId.None), $"the medium has no whole copy in {Path}");
-        // Nothing is said of copies that were damaged.
+        Fails(() => _watch.Promises(One.Id, new Incarnation(8), Shard, term, NodeId.None), $"the medium has no intact copy in {Path}");
+        // Copies that were corrupted on purpose are not checked.
         One.Disk.FlipBit(Path, 30, 1);
         _watch.Promises(One.Id, new Incarnation(8), Shard, term, NodeId.None);
     }

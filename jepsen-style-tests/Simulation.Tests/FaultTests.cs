@@ -4,7 +4,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>Faults do what their names say, and runs that are full of one kind end well.</summary>
+/// <summary>Tests that faults have their intended effects, and that runs dominated by one kind of fault pass.</summary>
 public sealed class FaultTests
 {
     [Fact]
@@ -17,12 +17,12 @@ public sealed class FaultTests
         cluster.Crash(leader, CrashMode.PowerLoss, silently: true);
         Assert.All(others, other => Assert.True(Sees(other, leader)));
         long begin = cluster.Clock.MonotonicMicroseconds;
-        cluster.RunUntil(() => cluster.Leader() is not null, "another leads", 2_000);
-        // Nobody was told by a closed connection: an election timeout had to pass.
+        cluster.RunUntil(() => cluster.Leader() is not null, "another node is leader", 2_000);
+        // No connection was closed, so the peers had to wait for an election timeout.
         Assert.InRange(cluster.Clock.MonotonicMicroseconds - begin, 200_000, 2_000_000);
         Assert.All(others, other => Assert.True(Sees(other, leader)));
 
-        // What the machine does not know any more breaks when it calls again.
+        // The peers' stale connections break when the restarted machine reconnects.
         Incarnation before = others[0].Node!.Parts.Replica.Peers.HandshakeOf(leader.Id)!.Incarnation;
         cluster.Start(leader);
         cluster.AwaitSameState();
@@ -63,7 +63,7 @@ public sealed class FaultTests
         SimulatedNode broken = cluster.AwaitLeader();
         broken.Disk.Broken = BrokenParts.All;
         ValueTask<CommandOutcome> open = cluster.EnqueueAsync(cluster.Nodes.Find(node => node != broken)!, "work", "1");
-        Assert.Equal(OutcomeKind.Applied, cluster.Await(open, "an answer from the others").Kind);
+        Assert.Equal(OutcomeKind.Applied, cluster.Await(open, "the other nodes respond").Kind);
         Assert.Equal((1, false), (failed, broken.IsRunning));
         Assert.Throws<NodeStartException>(() => cluster.Start(broken));
         cluster.Network.Leave(broken.Id);
@@ -73,7 +73,10 @@ public sealed class FaultTests
         cluster.AwaitSameState();
     }
 
-    /// <summary>Kinds that only start, rename or take space meet are reached, and the errors do happen.</summary>
+    /// <summary>
+    /// The runs inject errors into rare operations (used only at startup, for renames or to allocate space), and those errors
+    /// actually occur.
+    /// </summary>
     [Fact]
     public void ErrorsOfRareOperationsAndBrokenDevicesLoseNothing()
     {
@@ -100,7 +103,7 @@ public sealed class FaultTests
         FaultSchedule all = new([.. Enumerable.Range(1, 3).Select(node => new FaultEvent(0, FaultKind.CutClients, FaultTarget.Node(node), DurationMs: 60_000))]);
         using SeedRun run = (none with { Schedule = all, Plan = none.Plan with { HealsMajorityFirst = false } }).Prepare();
         run.Run();
-        // Those that asked at the very first moment got no answer, and nobody asks again before the end of the run, when everything heals.
+        // The first calls got no response, and no client calls again until the faults heal at the end of the run.
         IEnumerable<Checkers.Operation> ofClients = run.History.Operations.Where(call => call.Client >= 0);
         Assert.InRange(ofClients.Count(), 0, 4);
     }
@@ -146,7 +149,7 @@ public sealed class FaultTests
         return RunCase.Draw(seed, plan) with { Workload = new Workload(1, 4, 2, 20, 20) };
     }
 
-    /// <summary>How many operations of disks failed in it.</summary>
+    /// <summary>Asserts that a run passes and returns the number of disk operations that failed in it.</summary>
     private static long Passes(RunCase run, HashSet<FaultKind> made)
     {
         using SeedRun prepared = run.Prepare();

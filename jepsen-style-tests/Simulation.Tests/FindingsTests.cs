@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>All that is wrong with a run is told, each by its property and with the whole first line.</summary>
+/// <summary>Tests that every violation in a run is reported with its property and its complete first line.</summary>
 public sealed class FindingsTests
 {
     private readonly Findings _findings = new(_ => "the story");

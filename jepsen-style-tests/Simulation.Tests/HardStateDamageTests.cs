@@ -3,7 +3,10 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>Of what a node promised one copy may become anything; the other one may not, unless a start notices that both are bad.</summary>
+/// <summary>
+/// One copy of a node's hard state may be corrupted in any way. The other copy may be corrupted too only if the node detects at
+/// startup that both are bad.
+/// </summary>
 public sealed class HardStateDamageTests : IDisposable
 {
     private readonly SimulatedCluster _cluster = new(3, 1, seed: 67);
@@ -18,7 +21,7 @@ public sealed class HardStateDamageTests : IDisposable
         _cluster.StartAll();
         SimulatedNode first = _cluster.AwaitLeader();
         _cluster.AwaitSameState();
-        // Another term, so that what stood there before is something else.
+        // Force a new term, so that the previous hard state differs from the current one.
         _cluster.Crash(first, CrashMode.ProcessDeath);
         _cluster.AwaitLeader();
         _cluster.Start(first);
@@ -56,7 +59,7 @@ public sealed class HardStateDamageTests : IDisposable
         (int _, int place) = Newest;
         Do(DamageWay.Stale, (0, place));
         foreach (DamageWay way in Enum.GetValues<DamageWay>()) Assert.NotNull(DamageBudget.RefusesHardState(One.Disk, Damage(way, (1, place))));
-        // Of the others none counts.
+        // Copies in the other slot do not matter.
         Assert.Null(DamageBudget.RefusesHardState(One.Disk, Damage(DamageWay.Stale, (0, 1 - place))));
         Assert.False(Restarts());
     }
@@ -78,7 +81,7 @@ public sealed class HardStateDamageTests : IDisposable
         Do(DamageWay.Stale, (0, place));
         Damage(DamageWay.Stale, (1, place)).Do(One.Disk);
         var violated = Assert.Throws<Checkers.PropertyViolatedException>(() => Restarts());
-        Assert.Contains("node 1 told of term", violated.Message, StringComparison.Ordinal);
+        Assert.Contains("node 1 had sent term", violated.Message, StringComparison.Ordinal);
     }
 
     private static HardStateDamage Damage(DamageWay way, (int File, int Place) copy) => new(way, copy.File, copy.Place, 30, StoredCopies.HardStates[0]);
@@ -90,7 +93,7 @@ public sealed class HardStateDamageTests : IDisposable
         _budget.Damage(One, DamagedParts.HardState);
     }
 
-    /// <summary>True when it has forgotten what it promised.</summary>
+    /// <summary>Restarts the node and returns true if it has lost its hard state.</summary>
     private bool Restarts()
     {
         _cluster.Crash(One, CrashMode.ProcessDeath);

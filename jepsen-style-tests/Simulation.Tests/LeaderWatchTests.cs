@@ -3,7 +3,9 @@ using RaftQueue.Consensus;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>Who leads with a log that is stuck is known from the simulation; here nobody gets the time to make way.</summary>
+/// <summary>
+/// The watch learns from the simulation which leader has a stuck log. These tests do not give the leader time to step down.
+/// </summary>
 public sealed class LeaderWatchTests : IDisposable
 {
     private const long TooLongMicroseconds = 401_000;
@@ -33,7 +35,7 @@ public sealed class LeaderWatchTests : IDisposable
         Look(Now + TooLongMicroseconds - 2_000);
         var violated = Assert.Throws<PropertyViolatedException>(() => Look(Now + TooLongMicroseconds));
         Assert.Equal("P11", violated.Property);
-        Assert.Contains("after its disk or its apply stood still", violated.Message, StringComparison.Ordinal);
+        Assert.Contains("after its disk or its apply loop stalled", violated.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -71,7 +73,10 @@ public sealed class LeaderWatchTests : IDisposable
         Look(Now + TooLongMicroseconds);
     }
 
-    /// <summary>Of a joint membership both halves elect, and the outgoing one has two voters, of which it is one.</summary>
+    /// <summary>
+    /// Both halves of a joint membership must elect a leader. The outgoing half has two voters, and the current leader is one of
+    /// them.
+    /// </summary>
     [Fact]
     public void WhereNobodyIsElectedWithoutItsDiskItLeadsOn()
     {
@@ -79,7 +84,7 @@ public sealed class LeaderWatchTests : IDisposable
         SimulatedNode other = _cluster.Nodes.Find(node => node != leader)!;
         RaftNode raft = leader.Node!.Parts.Replica.Shards[0].Raft;
         Change(leader, MembershipChange.Remove(other.Id));
-        _cluster.RunUntil(() => raft.Membership is { IsJoint: false } now && !now.IsVoter(other.Id), "it is out", 3_000);
+        _cluster.RunUntil(() => raft.Membership is { IsJoint: false } now && !now.IsVoter(other.Id), "the node is removed", 3_000);
         Change(leader, MembershipChange.AddLearner(new MemberInfo(other.Id, other.Node!.Parts.Shared.Incarnation, "node:9090", "http://node:8080")));
         _cluster.AwaitSameState();
         leader.Loops!.Hold(Loop.Log, leader.Clock.ToOwn(Now + 5_000_000));
@@ -94,7 +99,7 @@ public sealed class LeaderWatchTests : IDisposable
     {
         RaftNode raft = leader.Node!.Parts.Replica.Shards[0].Raft;
         _cluster.RunUntil(
-            () => raft.ProposeMembershipChange(change, leader.Clock.MonotonicMicroseconds / 1000) == MembershipChangeResult.Accepted, "it is taken", 3_000);
+            () => raft.ProposeMembershipChange(change, leader.Clock.MonotonicMicroseconds / 1000) == MembershipChangeResult.Accepted, "the change is accepted", 3_000);
         leader.Node.Parts.Replica.Handle!.Wake();
     }
 

@@ -2,7 +2,9 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>Rooms that are small are full now and then, and whoever finds them full is told so.</summary>
+/// <summary>
+/// Tests that small capacity limits are occasionally reached and that the affected calls are rejected accordingly.
+/// </summary>
 public sealed class LimitTests
 {
     [Fact]
@@ -22,7 +24,7 @@ public sealed class LimitTests
                 MaxPendingBytes = 200_000,
                 MaxLeaseWaiters = 1,
                 MaxOpenReads = 1,
-                MaxQueuedBytes = 1_500_000, // an entry of several requests has to fit
+                MaxQueuedBytes = 1_500_000, // an entry with several requests must fit
                 Weather = new NetworkWeather(),
             };
             var settings = new ReplicatedSettings
@@ -63,7 +65,9 @@ public sealed class LimitTests
         }
     }
 
-    /// <summary>A read that a client held and left keeps its room until its wait is over: the drain asks again.</summary>
+    /// <summary>
+    /// A waiting read whose client disconnected occupies its slot until its wait ends, so the drain must retry its own reads.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

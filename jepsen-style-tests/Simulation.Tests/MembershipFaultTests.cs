@@ -3,7 +3,7 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>Members are taken out of a shard and put back by hand.</summary>
+/// <summary>Tests manually removing members from a shard and adding them back.</summary>
 public sealed class MembershipFaultTests
 {
     [Theory]
@@ -17,8 +17,8 @@ public sealed class MembershipFaultTests
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode node = isLeader ? leader : cluster.Nodes.Find(each => each != leader)!;
         Assert.Null(faults.Make(Event(FaultKind.RemoveMember, node), leader));
-        cluster.RunUntil(() => IsVoter(cluster, node) == false, "it is out", 3_000);
-        cluster.RunUntil(() => cluster.Leader() is { } now && now != node, "one of the others leads", 3_000);
+        cluster.RunUntil(() => IsVoter(cluster, node) == false, "the node is removed", 3_000);
+        cluster.RunUntil(() => cluster.Leader() is { } now && now != node, "another node is leader", 3_000);
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster.AwaitLeader(), "work", "without it").Kind);
         Assert.Equal("too few voters are left", faults.Make(Event(FaultKind.RemoveMember, cluster.Nodes.Find(each => each != node)!), cluster.AwaitLeader()));
 
@@ -35,7 +35,10 @@ public sealed class MembershipFaultTests
         cluster.AwaitSameState();
     }
 
-    /// <summary>It would begin with the change when it goes on, which may be after a majority was chosen by the memberships that there were.</summary>
+    /// <summary>
+    /// A paused leader would start the change when it resumes, possibly after the simulator has chosen a majority based on the
+    /// earlier memberships.
+    /// </summary>
     [Fact]
     public void APausedLeaderTakesNoChangeOn()
     {
@@ -61,11 +64,13 @@ public sealed class MembershipFaultTests
                 faults.Restore();
                 return cluster.Nodes.TrueForAll(node => IsVoter(cluster, node) == true);
             },
-            "all are voters",
+            "all nodes are voters",
             5_000);
     }
 
-    /// <summary>A node was away while another was put back that leads now: its own membership does not name the leader.</summary>
+    /// <summary>
+    /// A node was down while another was added back and became leader, so its own membership does not include the leader.
+    /// </summary>
     [Fact]
     public void WhoDoesNotKnowThatTheLeaderIsAMemberIsReachedAllTheSame()
     {
@@ -74,13 +79,13 @@ public sealed class MembershipFaultTests
         SimulatedNode[] others = [.. cluster.Nodes.Where(node => node != leader)];
         (SimulatedNode back, SimulatedNode away) = (others[0], others[1]);
         Assert.Null(faults.Make(Event(FaultKind.RemoveMember, back), leader));
-        cluster.RunUntil(() => IsVoter(cluster, back) == false, "it is out", 3_000);
-        cluster.RunUntil(() => away.Node!.Parts.Replica.Shards[0].Raft.Membership?.Find(back.Id) is null, "the other one knows", 3_000);
+        cluster.RunUntil(() => IsVoter(cluster, back) == false, "the node is removed", 3_000);
+        cluster.RunUntil(() => away.Node!.Parts.Replica.Shards[0].Raft.Membership?.Find(back.Id) is null, "the other node has seen the removal", 3_000);
         cluster.Crash(away, TestKit.CrashMode.ProcessDeath);
         Assert.Null(faults.Make(Event(FaultKind.AddLearner, back, 1), cluster.AwaitLeader()));
         cluster.RunUntil(() => IsVoter(cluster, back) == true, "it is back", 3_000);
         cluster.AwaitLeader().Node!.Parts.Replica.Post(new HandOver(default, back.Id));
-        cluster.RunUntil(() => cluster.Leader() == back, "it leads", 3_000);
+        cluster.RunUntil(() => cluster.Leader() == back, "the re-added node is leader", 3_000);
         cluster.Start(away);
         cluster.AwaitSameState();
         Assert.Equal(back, cluster.AwaitLeader());
@@ -126,13 +131,15 @@ public sealed class MembershipFaultTests
                 budget.Observe();
                 return budget.HasBegun;
             },
-            "all are intact");
+            "all nodes are intact");
         cluster.RunFor(200);
         budget.Observe();
         return cluster;
     }
 
-    /// <summary>By what the leader has committed; null while it is being changed.</summary>
+    /// <summary>
+    /// Returns whether the node is a voter in the leader's committed membership, or null while a change is in progress.
+    /// </summary>
     private static bool? IsVoter(SimulatedCluster cluster, SimulatedNode node)
     {
         if (cluster.Leader() is not { } leader) return null;

@@ -1,6 +1,6 @@
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>What is no planted mistake is told at once: the build that has them takes minutes.</summary>
+/// <summary>An unknown mutant name is reported immediately, because building the mutants takes minutes.</summary>
 public sealed class MutantNamesTests
 {
     [Fact]
@@ -10,7 +10,7 @@ public sealed class MutantNamesTests
         foreach (string wrong in (string[])["VoteBeforeDurabel", "votebeforedurable", "0", "None", ""])
         {
             string said = Assert.Throws<InputException>(() => MutantBuild.CheckNames(["VoteBeforeDurable", wrong])).Message;
-            Assert.StartsWith($"'{wrong}' is not planted; there are: VoteBeforeDurable TermBeforeDurable ", said, StringComparison.Ordinal);
+            Assert.StartsWith($"'{wrong}' is not a mutant; the mutants are: VoteBeforeDurable TermBeforeDurable ", said, StringComparison.Ordinal);
         }
     }
 }

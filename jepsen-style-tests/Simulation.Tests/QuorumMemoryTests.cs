@@ -4,7 +4,10 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>What docs/consistency.md promises of quorum-memory, and what not: the budget refuses just the power losses that it does not cover.</summary>
+/// <summary>
+/// Tests the guarantees and limits of quorum-memory in docs/consistency.md. The budget must reject exactly the power losses that
+/// those guarantees do not cover.
+/// </summary>
 public sealed class QuorumMemoryTests : IDisposable
 {
     private const ulong LosesAll = 2;
@@ -42,7 +45,7 @@ public sealed class QuorumMemoryTests : IDisposable
     public void APowerLossIsCoveredWhereTheOthersHaveWhatIsLost()
     {
         (LogIndex Index, Term Term) entry = Answered();
-        _cluster.RunUntil(() => _budget.RefusesPowerLoss(_follower) is null, "all have it, and know that it is committed", 30);
+        _cluster.RunUntil(() => _budget.RefusesPowerLoss(_follower) is null, "all nodes have the entry and know that it is committed", 30);
         Assert.True(StoredCopies.HasUnsyncedLog(_follower.Disk));
         _budget.LosesPower(_follower);
         Assert.Equal(1, _budget.TailsLost);
@@ -50,7 +53,7 @@ public sealed class QuorumMemoryTests : IDisposable
         LoseTail(_follower);
         _cluster.Start(_follower);
         _cluster.Network.Isolate(_leader.Id);
-        _cluster.RunUntil(() => _cluster.Leader() is { } next && next != _leader, "the others elect one");
+        _cluster.RunUntil(() => _cluster.Leader() is { } next && next != _leader, "the other nodes elect a leader");
         Assert.True(Has(_cluster.Leader()!, entry));
     }
 
@@ -64,7 +67,7 @@ public sealed class QuorumMemoryTests : IDisposable
         _cluster.Network.Heal();
         _cluster.Start(_follower);
         _cluster.Network.Isolate(_leader.Id);
-        _cluster.RunUntil(() => _cluster.Leader() is { } next && next != _leader, "the others elect one");
+        _cluster.RunUntil(() => _cluster.Leader() is { } next && next != _leader, "the other nodes elect a leader");
         Assert.False(Has(_cluster.Leader()!, entry));
     }
 
@@ -79,7 +82,7 @@ public sealed class QuorumMemoryTests : IDisposable
         Assert.Equal(0, _budget.TailsLost);
     }
 
-    /// <summary>The entry of an enqueue that was just answered, and its term.</summary>
+    /// <summary>Enqueues a job and returns the index and term of its acknowledged entry.</summary>
     private (LogIndex Index, Term Term) Answered()
     {
         CommandOutcome outcome = _cluster.Enqueue(_leader, "work", "answered");
@@ -91,7 +94,7 @@ public sealed class QuorumMemoryTests : IDisposable
 
     private static Term? TermAt(SimulatedNode node, LogIndex index) => node.Node!.Parts.Shared.Wal.Log(new ShardId(0)).TermAt(index);
 
-    /// <summary>With this chance all that was not synced is gone.</summary>
+    /// <summary>Cuts the node's power with a seed that discards all unsynced data.</summary>
     private void LoseTail(SimulatedNode node)
     {
         _cluster.Crash(node, CrashMode.PowerLoss, new SplitMix64(LosesAll));

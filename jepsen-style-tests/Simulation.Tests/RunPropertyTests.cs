@@ -1,6 +1,9 @@
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>The runs that FsCheck makes: of every kind, the same for a replay number, and small when they fail.</summary>
+/// <summary>
+/// Tests the runs that FsCheck generates: they cover every kind of fault, are reproducible from a replay number, and are shrunk
+/// when they fail.
+/// </summary>
 public sealed class RunPropertyTests
 {
     private const ulong Runs = 200;
@@ -26,7 +29,7 @@ public sealed class RunPropertyTests
         Assert.InRange(drawn.Select(run => run.Workload.ToString()).Distinct(StringComparer.Ordinal).Count(), 190, 200);
     }
 
-    /// <summary>More than 1,000 jobs due at once, while faults happen.</summary>
+    /// <summary>In a burst, more than 1,000 jobs become due together while faults occur.</summary>
     [Fact]
     public void SomeRunsHaveABurst()
     {
@@ -37,7 +40,7 @@ public sealed class RunPropertyTests
         Assert.All(bursts, run => Assert.Equal(run.Workload.Burst, RunCase.Parse(run.ToText()).Workload.Burst));
     }
 
-    /// <summary>What no promise covers would make every failure of theirs worthless.</summary>
+    /// <summary>A run must stay within the fault model that the guarantees cover, or its failures would be meaningless.</summary>
     [Fact]
     public void NoRunIsUnfair()
     {
@@ -86,7 +89,7 @@ public sealed class RunPropertyTests
         int runs = 0;
         var verdict = new RunVerdict([new Finding("P1", "P1: lost", "")], "");
         var other = new RunVerdict([new Finding("P6", "P6: stale", "")], "");
-        // Whatever has a wipe fails; whatever has none, but a power loss, fails in another way.
+        // A run with a wipe fails. A run without a wipe but with a power loss fails with a different property.
         RunVerdict Judge(RunCase run)
         {
             runs++;

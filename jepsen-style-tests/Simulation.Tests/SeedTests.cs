@@ -4,12 +4,10 @@ using Xunit.Abstractions;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>
-/// Some seeds of the simulator; jepsen-style-tests/Simulation/run.sh runs many more.
-/// </summary>
+/// <summary>Runs a few simulator seeds. jepsen-style-tests/Simulation/run.sh runs many more.</summary>
 public sealed class SeedTests(ITestOutputHelper output)
 {
-    /// <summary>In so many all that is asked below has happened.</summary>
+    /// <summary>Enough seeds for everything asserted below to occur.</summary>
     private const ulong Seeds = 16;
 
     [Fact]
@@ -26,10 +24,10 @@ public sealed class SeedTests(ITestOutputHelper output)
         }
 
         output.WriteLine(totals.Summary(watch.Elapsed, watch.Elapsed));
-        Assert.True(totals.Pages.Times > 20 * totals.Passed, "pages are compared all the time");
-        Assert.True(totals.Pages.HighestIndex > 1_000, "pages are compared far into a log");
+        Assert.True(totals.Pages.Times > 20 * totals.Passed, "pages must be compared frequently");
+        Assert.True(totals.Pages.HighestIndex > 1_000, "pages must be compared at high log indexes");
         Assert.Equal(totals.Passed, totals.Tally.RunsThatEvict);
-        Assert.True(totals.Pages.Checkpoints > 0, "pages of checkpoints are compared");
+        Assert.True(totals.Pages.Checkpoints > 0, "checkpoint pages must be compared");
         Assert.All(Enum.GetValues<WeatherKind>(), kind => Assert.InRange(totals.Tally.Weather.RunsWith(kind), 1, totals.Passed - 1));
         Assert.True(totals.Tally.CallsBesideMajority > totals.Passed, "clients go on while a majority alone is healed");
     }

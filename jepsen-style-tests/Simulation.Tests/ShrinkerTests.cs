@@ -1,6 +1,6 @@
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>A failing run is a value: its text gives the same run, and it becomes as small as its failure allows.</summary>
+/// <summary>Tests that a run can be reproduced from its text and is shrunk as far as its failure allows.</summary>
 public sealed class ShrinkerTests
 {
     [Theory]
@@ -76,7 +76,7 @@ public sealed class ShrinkerTests
         return RunCase.Draw(seed, run.Plan with { DurationMs = 3_000, FaultGapMs = 200 });
     }
 
-    /// <summary>Five nodes, three shards, and many faults of every kind.</summary>
+    /// <summary>Returns a run with five nodes, three shards and many faults of every kind.</summary>
     private static RunCase Large()
     {
         RunCase any = RunCase.Draw(11);

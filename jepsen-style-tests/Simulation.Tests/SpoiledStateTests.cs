@@ -2,17 +2,19 @@ using RaftQueue.Checkers;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>A bit flips in the state of a node. What all judges say of the run counts, also that nobody has another state at its end.</summary>
+/// <summary>
+/// Tests a bit flip in a node's state. All checkers must pass, including the check that all nodes end with the same state.
+/// </summary>
 public sealed class SpoiledStateTests
 {
     private const long SecondNs = 1_000_000_000;
 
-    /// <summary>Once, when no entry is under way.</summary>
+    /// <summary>Several attempts to flip a bit. The flip happens only once, at a time when no entry is in flight.</summary>
     private static readonly string[] Spoil = [.. Enumerable.Range(0, 5).Select(attempt => $"at={12_000 + (4 * attempt)} kind=SpoilState node=n1 for=1000")];
 
     /// <summary>
-    /// The third node reboots for longer than the two others wait for it: both stop, whatever started them starts them again, they apply the log
-    /// again, agree and serve, and the third joins.
+    /// The third node is down for longer than the other two wait for it. Both stop, are restarted by their supervisor, reapply
+    /// the log, agree and serve requests again. The third node then rejoins.
     /// </summary>
     [Theory]
     [InlineData(1)]
@@ -90,7 +92,9 @@ public sealed class SpoiledStateTests
         return run;
     }
 
-    /// <summary>Calls that were answered from the state or by the log, between two seconds of the run; what a node has without asking others aside.</summary>
+    /// <summary>
+    /// Returns the calls that were served from the state or through the log between two times of the run, excluding stale reads.
+    /// </summary>
     private static IEnumerable<Operation> Served(SeedRun run, int fromSecond, int toSecond)
     {
         long begin = run.History.Operations[0].InvokedNs;

@@ -5,7 +5,10 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>Why a node may not start, may have forgotten its promises, or may call its disk damaged: its disk says so, or it is a finding.</summary>
+/// <summary>
+/// A node may fail to start, lose its hard state or report corruption only if its disk justifies it. Otherwise the checker
+/// reports a violation.
+/// </summary>
 public sealed class StartJudgeTests : IDisposable
 {
     private const string Checkpoint = "/data/shard-0/checkpoint";
@@ -48,7 +51,7 @@ public sealed class StartJudgeTests : IDisposable
         _judge.Begins(One);
         Exception fails = Assert.Throws<NodeStartException>(() => _cluster.Start(One));
         Assert.True(_judge.Fails(One, fails, mayCrash: false));
-        Assert.Equal(["both copies of the identity damaged"], _judge.Failed.Keys);
+        Assert.Equal(["both copies of the identity corrupted"], _judge.Failed.Keys);
     }
 
     [Fact]
@@ -60,7 +63,7 @@ public sealed class StartJudgeTests : IDisposable
         _judge.Begins(One);
         One.BeginLife();
         var fails = new NodeStartException("no", new Storage.StorageDamagedException("a log"));
-        Finds(() => _judge.Fails(One, fails, mayCrash: true), "does not start, and its disk gives no reason");
+        Finds(() => _judge.Fails(One, fails, mayCrash: true), "failed to start, and its disk gives no reason");
         Finds(() => _judge.Fails(One, new NodeStartException("no", new DiskException("write", "/data/x", 5)), mayCrash: true), "gives no reason");
     }
 
@@ -70,29 +73,29 @@ public sealed class StartJudgeTests : IDisposable
         Flip("/data/hardstate-a", DamagedParts.HardState);
         Flip("/data/hardstate-b", DamagedParts.HardState);
         Assert.True(Starts());
-        // The judge did not see that they were bad.
+        // This time the checker has not seen that both copies were bad.
         _cluster.Crash(One, CrashMode.ProcessDeath);
         _judge.Begins(_cluster[2]);
         _cluster.Start(One);
-        Finds(() => _judge.Succeeds(One), "forgot its promises, and a copy of them was whole");
+        Finds(() => _judge.Succeeds(One), "lost its term and vote although a copy was intact");
     }
 
     [Fact]
     public void WhatNobodyDamagedIsNotCalledDamaged()
     {
-        // As a node writes: no damage that anybody knows of.
+        // Write as a node would, so that the simulator records no corruption.
         using (IDiskFile file = One.Disk.Open(Segment(), create: false)) file.WriteAt(4_096, new byte[4_096]);
-        Finds(() => Starts(), "finds its log damaged, and nothing was done to it");
+        Finds(() => Starts(), "reports a corrupted log although no fault was injected");
     }
 
-    /// <summary>The node gave it up, and the disk forgot that when the power went.</summary>
+    /// <summary>The node deleted the corrupt checkpoint, but a power loss undid the deletion.</summary>
     [Fact]
     public void ADamagedCheckpointMayBeFoundAgain()
     {
         _cluster.Start(One);
         _cluster.AwaitSameState();
         _cluster.AwaitLeader().Node!.Parts.Replica.Post(new NameCheckpoint(new ShardId(0)));
-        _cluster.RunUntil(() => One.Node!.Status().Shards[0].Checkpoint.Index != LogIndex.Zero, "a checkpoint");
+        _cluster.RunUntil(() => One.Node!.Status().Shards[0].Checkpoint.Index != LogIndex.Zero, "a checkpoint is written");
         _cluster.Crash(One, CrashMode.ProcessDeath);
         for (long block = 2; block * BlockBytes < One.Disk.UsedLengthOf(Checkpoint); block++) One.Disk.FlipBit(Checkpoint, (block * BlockBytes) + 30, 1);
         _budget.Damage(One, DamagedParts.Checkpoints);
@@ -103,8 +106,8 @@ public sealed class StartJudgeTests : IDisposable
         using (IDiskFile file = One.Disk.Open(Checkpoint, create: false)) file.WriteAt(0, before);
         _judge.Begins(One);
         _cluster.Start(One);
-        One.Damaged = DamagedParts.None; // nobody did anything to it since the last start
-        Finds(() => new StartJudge(_budget, new DiskWatch(_cluster)).Succeeds(One), "has a damaged checkpoint and nothing was done to its disk");
+        One.Damaged = DamagedParts.None; // no corruption was injected since the last start
+        Finds(() => new StartJudge(_budget, new DiskWatch(_cluster)).Succeeds(One), "has a corrupted checkpoint although no fault was injected");
         Assert.False(_judge.Succeeds(One));
     }
 

@@ -1,4 +1,4 @@
 namespace RaftQueue.Failover;
 
-/// <summary>An enqueue that was answered with 201: when it was sent and answered, in ticks of the stopwatch, and its job.</summary>
+/// <summary>An enqueue that returned 201: the stopwatch timestamps of the request and the response, and the job id.</summary>
 internal readonly record struct Confirmation(long Sent, long Answered, string Job);

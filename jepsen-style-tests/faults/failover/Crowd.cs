@@ -5,14 +5,14 @@ using RaftQueue.Harness;
 namespace RaftQueue.Failover;
 
 /// <summary>
-/// Takes all the room that a node has for new work, until it is disposed: so many lease requests wait there for jobs of a queue that does not
-/// exist. What finishes work has room of its own.
+/// Uses up a node's capacity for new work until it is disposed, by parking lease requests on a queue that does not exist.
+/// Requests that finish work have their own capacity.
 /// </summary>
 internal sealed class Crowd : IDisposable
 {
     private readonly List<Socket> _sockets = [];
 
-    /// <exception cref="SocketException">The node does not answer.</exception>
+    /// <exception cref="SocketException">The node is unreachable.</exception>
     public Crowd(ClusterNode node, int room)
     {
         byte[] request = HttpSocket.Request(node.Address, "POST", "/v1/leases", null, """{"queues":["none"],"waitMs":60000}"""u8);
@@ -25,7 +25,7 @@ internal sealed class Crowd : IDisposable
         }
     }
 
-    /// <summary>Everybody leaves, and the node forgets their requests.</summary>
+    /// <summary>Closes all connections, which makes the node drop their requests.</summary>
     public void Dispose()
     {
         foreach (Socket socket in _sockets) socket.Dispose();

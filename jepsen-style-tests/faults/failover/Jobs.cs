@@ -6,7 +6,7 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.Failover;
 
-/// <summary>Puts many jobs in, and takes them out to see which are there.</summary>
+/// <summary>Enqueues many jobs, and leases them to see which exist.</summary>
 internal static class Jobs
 {
     private const int Batch = 1000;
@@ -22,15 +22,17 @@ internal static class Jobs
         for (int done = 0; done < jobs; done += Batch)
         {
             int status = socket.Exchange(request);
-            if (status != 201) throw new IOException($"An enqueue was answered with {status}: {Encoding.UTF8.GetString(socket.Body)}");
+            if (status != 201) throw new IOException($"An enqueue returned {status}: {Encoding.UTF8.GetString(socket.Body)}");
         }
     }
 
-    /// <summary>How many jobs of a queue are ready.</summary>
+    /// <summary>Returns the number of ready jobs in a queue.</summary>
     public static long CountReady(ClusterNode node, string queue) =>
         node.CountJobs(queue, "ready") ?? throw new IOException($"Queue {queue} cannot be read.");
 
-    /// <summary>Leases everything that a queue holds, for so long that nothing comes twice; gives the ids in the order of delivery.</summary>
+    /// <summary>
+    /// Leases all jobs of a queue, for long enough that none is redelivered. Returns their ids in delivery order.
+    /// </summary>
     public static List<string> TakeAll(ClusterNode node, string queue)
     {
         byte[] body = Encoding.ASCII.GetBytes(string.Create(
@@ -41,7 +43,7 @@ internal static class Jobs
         while (true)
         {
             int status = socket.Exchange(request);
-            if (status != 200) throw new IOException($"A lease request was answered with {status}: {Encoding.UTF8.GetString(socket.Body)}");
+            if (status != 200) throw new IOException($"A lease request returned {status}: {Encoding.UTF8.GetString(socket.Body)}");
             using JsonDocument document = JsonDocument.Parse(socket.Body.ToArray());
             JsonElement jobs = document.RootElement.GetProperty("jobs");
             if (jobs.GetArrayLength() == 0) return ids;

@@ -4,12 +4,13 @@ using RaftQueue.Harness;
 namespace RaftQueue.Failover;
 
 /// <summary>
-/// Clients do a bit of everything while nodes are killed and paused, or have no room for new work; then the simulator's judges look at it.
+/// Runs a mixed workload while nodes are killed, paused or overloaded, then checks the history with the simulator's checkers.
 /// </summary>
 internal sealed class JudgedRun(Cluster cluster, Verdict verdict, string directory, int seed)
 {
     /// <summary>
-    /// Requests of new work that a node may have under way: more than clients leave behind that give up, so that only a crowd takes all.
+    /// A node's limit on in-flight requests for new work. It exceeds the number of requests that clients abandon, so that only a
+    /// <see cref="Crowd"/> exhausts it.
     /// </summary>
     public const int Room = 64;
 
@@ -19,11 +20,11 @@ internal sealed class JudgedRun(Cluster cluster, Verdict verdict, string directo
 
     private readonly Random _random = new(seed);
 
-    /// <param name="faults">How many, one after the other.</param>
+    /// <param name="faults">The number of faults to inject, one after the other.</param>
     public void Run(int faults)
     {
         cluster.WaitUntilEven();
-        using var run = new HistoryRun(cluster, verdict, directory, "judged run", seed, Enumerable.Repeat(cluster.All, Clients));
+        using var run = new HistoryRun(cluster, verdict, directory, "checked run", seed, Enumerable.Repeat(cluster.All, Clients));
         for (int fault = 0; fault < faults; fault++)
         {
             using (new Crowd(cluster.All[_random.Next(cluster.All.Count)], Room)) Thread.Sleep(Calm);
@@ -31,12 +32,12 @@ internal sealed class JudgedRun(Cluster cluster, Verdict verdict, string directo
         }
 
         (History history, IReadOnlyList<(string Property, string? Finding)> findings) = run.End();
-        foreach ((string property, string? finding) in findings) verdict.Check($"judged run, seed {seed}: {finding ?? property}", finding is null);
+        foreach ((string property, string? finding) in findings) verdict.Check($"checked run, seed {seed}: {finding ?? property}", finding is null);
 
-        // What it was not given a checker cannot have found wrong.
+        // A checker passes trivially if the history contains nothing for it to check.
         IReadOnlyList<(string What, int Count)> evidence = Evidence.Of(history);
-        foreach ((string what, int count) in evidence) verdict.Check($"judged run, seed {seed}: there are no {what}", count > 0);
-        Console.WriteLine($"judged run: {string.Join(", ", evidence.Select(one => $"{one.What} {one.Count:N0}"))}");
+        foreach ((string what, int count) in evidence) verdict.Check($"checked run, seed {seed}: there are no {what}", count > 0);
+        Console.WriteLine($"checked run: {string.Join(", ", evidence.Select(one => $"{one.What} {one.Count:N0}"))}");
     }
 
     private void Make(int fault)
@@ -71,6 +72,6 @@ internal sealed class JudgedRun(Cluster cluster, Verdict verdict, string directo
         foreach (ClusterNode node in nodes) node.WaitForEnd();
         Thread.Sleep(_random.Next(700));
         foreach (ClusterNode node in nodes) node.Start();
-        foreach (ClusterNode node in nodes) verdict.Check($"judged run: node {node.Id} is ready after it was killed", node.WaitUntilReady(Patience));
+        foreach (ClusterNode node in nodes) verdict.Check($"checked run: node {node.Id} is ready after it was killed", node.WaitUntilReady(Patience));
     }
 }

@@ -3,8 +3,8 @@ using System.Net.Sockets;
 using RaftQueue.Failover;
 using RaftQueue.Harness;
 
-// Measures what becomes of a real cluster when its leader goes away, and proves that nothing confirmed is lost by it; then lets clients do
-// everything while nodes are killed, and has their history judged.
+// Measures failover in a real cluster and verifies that no confirmed job is lost. Then runs a mixed workload while nodes are
+// killed, and checks its history.
 // Usage: RaftQueue.Failover RAFTQUEUE DIRECTORY [--trials N] [--waiting N] [--faults N] [--seed N] [--port N]
 string program = Path.GetFullPath(args[0]);
 string directory = Path.GetFullPath(args[1]);
@@ -31,7 +31,7 @@ return verdict.Failed == 0 && verdict.Passed > 0 ? 0 : 1;
 void RunTrials()
 {
     using var cluster = new Cluster(program, Path.Combine(directory, "trials"), port);
-    Console.WriteLine($"a new cluster, start of three processes to the last one ready: {cluster.Start().TotalMilliseconds:0} ms");
+    Console.WriteLine($"new cluster, from starting three processes until all are ready: {cluster.Start().TotalMilliseconds:0} ms");
     var run = new Trials(cluster, verdict, "failover");
     run.Run("kill -9 of the leader", Signals.Kill, trials);
     run.Run("SIGTERM of the leader", Signals.Terminate, trials);
@@ -60,10 +60,10 @@ void MeasureMemory()
     Resident(cluster, $"{waiting:N0} waiting jobs of 100 bytes");
     cluster.KillAll();
     TimeSpan ready = cluster.Start();
-    Console.WriteLine($"all three killed and started again with these jobs, start to the last one ready: {ready.TotalMilliseconds:0} ms");
+    Console.WriteLine($"all three killed and restarted with these jobs, until all are ready: {ready.TotalMilliseconds:0} ms");
     ClusterNode leader = cluster.WaitUntilEven();
     long found = Jobs.CountReady(leader, "waiting");
-    verdict.Check($"all {waiting:N0} waiting jobs are there after the restart, not {found:N0}", found == waiting);
+    verdict.Check($"all {waiting:N0} waiting jobs survive the restart (found {found:N0})", found == waiting);
     Resident(cluster, "after the restart");
 }
 

@@ -3,7 +3,7 @@ using static System.Diagnostics.Stopwatch;
 
 namespace RaftQueue.Failover;
 
-/// <summary>The leader goes away, by kill -9, asked to stop or frozen, while enqueues are sent to the two others; then it comes back.</summary>
+/// <summary>Kills, stops or freezes the leader while enqueues are sent to the other two nodes, then brings it back.</summary>
 internal sealed class Trials(Cluster cluster, Verdict verdict, string queue)
 {
     private static readonly TimeSpan LeadIn = TimeSpan.FromMilliseconds(200);
@@ -31,7 +31,7 @@ internal sealed class Trials(Cluster cluster, Verdict verdict, string queue)
             leader.Send(signal);
             int code = signal == Signals.Stop ? 0 : leader.WaitForEnd();
             end.Add(GetElapsedTime(gone).TotalMilliseconds);
-            if (signal == Signals.Terminate) verdict.Check($"{name} {trial}: the node exits with 0, not {code}", code == 0);
+            if (signal == Signals.Terminate) verdict.Check($"{name} {trial}: the node exits with 0 (got {code})", code == 0);
             bool confirmed = WaitForBoth(writers, gone);
             verdict.Check($"{name} {trial}: both survivors confirm an enqueue within {Patience.TotalSeconds} s", confirmed);
             Thread.Sleep(LeadOut);
@@ -58,9 +58,9 @@ internal sealed class Trials(Cluster cluster, Verdict verdict, string queue)
         Figures("  until the next confirmed enqueue", next);
         Figures("  until both survivors confirmed one", both);
         Figures("  longest time without a confirmation", gap);
-        if (signal == Signals.Terminate) Figures("  until the process ended", end);
+        if (signal == Signals.Terminate) Figures("  until the process exited", end);
         Figures("  restarted, start to ready", ready);
-        Console.WriteLine($"  enqueues refused {refused:N0}, outcome unknown {unknown:N0}, confirmed so far {Confirmed.Count:N0}");
+        Console.WriteLine($"  enqueues rejected {refused:N0}, outcome unknown {unknown:N0}, confirmed so far {Confirmed.Count:N0}");
     }
 
     private static bool WaitForBoth(Writer[] writers, long moment)
@@ -74,7 +74,7 @@ internal sealed class Trials(Cluster cluster, Verdict verdict, string queue)
         return false;
     }
 
-    /// <summary>The longest time without an answer that confirms, at either node, from just before the signal; in milliseconds.</summary>
+    /// <summary>Returns the longest time after the signal without a confirmation from either node, in milliseconds.</summary>
     private static double LongestGap(Confirmation[] ordered, long signalled)
     {
         double longest = 0;

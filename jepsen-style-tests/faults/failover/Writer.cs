@@ -6,7 +6,7 @@ using static System.Diagnostics.Stopwatch;
 
 namespace RaftQueue.Failover;
 
-/// <summary>Enqueues one job after the other at one node, again at once when it is refused, until it is stopped.</summary>
+/// <summary>Enqueues jobs one at a time on one node until it is stopped, and retries rejected requests immediately.</summary>
 internal sealed class Writer : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
@@ -29,7 +29,7 @@ internal sealed class Writer : IDisposable
 
     public int Unknown { get; private set; }
 
-    /// <summary>The first that was sent after this moment; null when there is none yet.</summary>
+    /// <summary>Returns the first confirmed enqueue that was sent after the given time, or null if there is none yet.</summary>
     public Confirmation? FirstSentAfter(long moment)
     {
         lock (_confirmed)
@@ -39,7 +39,7 @@ internal sealed class Writer : IDisposable
         }
     }
 
-    /// <summary>Ends the writing; gives all that was confirmed.</summary>
+    /// <summary>Stops writing and returns all confirmations.</summary>
     public IReadOnlyList<Confirmation> Stop()
     {
         _stopping = true;

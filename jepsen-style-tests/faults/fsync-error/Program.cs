@@ -3,8 +3,8 @@ using RaftQueue.Consensus;
 using RaftQueue.Primitives;
 using RaftQueue.Storage;
 
-// Appends entries one at a time to a log on the real disk and prints what the log reports. A disk error ends it with code 3,
-// as it ends a node. With "twice" instead of a count a file is synced twice, as two loops that share it would.
+// Appends entries one at a time to a log on the real disk and prints what the log reports. Like a node, it exits with code 3 on a
+// disk error. With "twice" instead of a count, it syncs one file twice, as two loops that share the file would.
 // Usage: RaftQueue.FsyncError DIRECTORY COUNT|twice
 string directory = args[0];
 if (args[1] == "twice") return TwoSyncs.Run(directory);

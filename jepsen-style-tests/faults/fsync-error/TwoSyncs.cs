@@ -3,7 +3,10 @@ using RaftQueue.Storage;
 
 namespace RaftQueue.FsyncError;
 
-/// <summary>Writes a file, as the program opens its own, and syncs it twice; says of each sync how it went. 0 when both went alike.</summary>
+/// <summary>
+/// Writes a file that is opened the way the server opens its files, syncs it twice and prints both results. Returns 0 if they are
+/// the same.
+/// </summary>
 internal static class TwoSyncs
 {
     public static int Run(string directory)

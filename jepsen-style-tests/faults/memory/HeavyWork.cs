@@ -3,21 +3,24 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.Memory;
 
-/// <summary>Ordinary heavy work: batches near 8 MiB in and out through every node, beside hundreds of workers on long polls.</summary>
+/// <summary>
+/// A heavy but legitimate workload: batches of almost 8 MiB are enqueued and leased through every node while hundreds of workers
+/// long-poll.
+/// </summary>
 internal sealed class HeavyWork(IReadOnlyList<ClusterNode> nodes)
 {
     private const int Movers = 12;
     private const int Workers = 300;
     private const int WorkerQueues = 30;
 
-    /// <summary>Fewer than workers, so that most of them wait.</summary>
+    /// <summary>There are fewer small jobs than workers, so that most workers are waiting.</summary>
     private const int SmallJobs = 60;
 
     private int _batches;
     private int _small;
     private int _refused;
 
-    /// <summary>Returns what was done.</summary>
+    /// <summary>Runs the workload and returns a summary.</summary>
     public async Task<string> RunAsync(TimeSpan duration)
     {
         RaftQueueClient[] clients = [.. nodes.Select(node => new RaftQueueClient(node.Address))];
@@ -29,11 +32,11 @@ internal sealed class HeavyWork(IReadOnlyList<ClusterNode> nodes)
             .. Enumerable.Range(0, Workers).Select(number => RepeatAsync(() => WorkAsync(clients[number % clients.Length], number), end.Token)),
         ]);
         foreach (RaftQueueClient client in clients) client.Dispose();
-        if (_batches == 0 || _small == 0) throw new IOException("Nothing was done.");
-        return $"{_batches:N0} batches and {_small:N0} small jobs in and out, {_refused:N0} calls refused";
+        if (_batches == 0 || _small == 0) throw new IOException("The workload made no progress.");
+        return $"{_batches:N0} batches and {_small:N0} small jobs processed, {_refused:N0} calls rejected";
     }
 
-    /// <summary>A machine that is too slow for so much work refuses some of it, which says nothing of memory.</summary>
+    /// <summary>A slow machine rejects some of the calls, which is irrelevant to memory use.</summary>
     private async Task RepeatAsync(Func<Task> work, CancellationToken end)
     {
         while (!end.IsCancellationRequested)

@@ -7,18 +7,18 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.Memory;
 
-/// <summary>More connections than the nodes take, none of them with good intent. Those that a node closes come back.</summary>
+/// <summary>Opens more connections than the nodes accept, all of them abusive, and reconnects when a node closes one.</summary>
 internal sealed class HostileCrowd(IReadOnlyList<ClusterNode> nodes)
 {
     private const int PerNode = 3_300;
 
-    // The first ones of a node do this, up to the number; the rest is idle.
+    // The upper bounds of the connection numbers with each behavior, per node. The remaining connections are idle.
     private const int SlowHeads = 700;
     private const int SlowBodies = SlowHeads + 900;
     private const int LargeBodies = SlowBodies + 20;
     private const int UnreadReplies = LargeBodies + 100;
 
-    /// <summary>Bytes of a slow request that trickle in, over ten seconds.</summary>
+    /// <summary>The number of trailing bytes of a slow request, which trickle in over ten seconds.</summary>
     private const int Late = 5_000;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
@@ -31,7 +31,7 @@ internal sealed class HostileCrowd(IReadOnlyList<ClusterNode> nodes)
     private int _opened;
     private int _closed;
 
-    /// <exception cref="IOException">The machine does not allow so many connections.</exception>
+    /// <exception cref="IOException">The machine does not allow this many connections.</exception>
     public async Task RunAsync(CancellationToken end)
     {
         using var client = new RaftQueueClient(nodes[0].Address);
@@ -42,15 +42,15 @@ internal sealed class HostileCrowd(IReadOnlyList<ClusterNode> nodes)
         {
             all.Add(StayAsync(nodes[number % nodes.Count].Address.Port, number / nodes.Count, end));
 
-            // A listener drops most of thousands that come at once, and TCP tries again only after seconds.
+            // A listener drops most connections if thousands arrive together, and TCP takes seconds to retry.
             if (number % 100 == 0) await Task.Delay(10, CancellationToken.None);
         }
 
         await Task.WhenAll(all);
-        if (_opened < PerNode) throw new IOException($"The crowd was only {_opened} connections.");
+        if (_opened < PerNode) throw new IOException($"Only {_opened} hostile connections could be opened.");
     }
 
-    public override string ToString() => $"{_opened:N0} connections, {_closed:N0} of them refused or closed by the nodes";
+    public override string ToString() => $"{_opened:N0} connections, {_closed:N0} of them rejected or closed by the nodes";
 
     private static byte[] Enqueue(ClusterNode node, int payloadBytes, int jobs = 1)
     {
@@ -63,7 +63,7 @@ internal sealed class HostileCrowd(IReadOnlyList<ClusterNode> nodes)
     {
         while (!end.IsCancellationRequested)
         {
-            // The system takes next to nothing for it, so that a reply stays at the node; without a farewell its local port is free at once.
+            // The tiny receive buffer keeps responses queued on the node. Closing with a reset frees the local port immediately.
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 4096, LingerState = new LingerOption(true, 0) };
             try
             {
@@ -94,7 +94,7 @@ internal sealed class HostileCrowd(IReadOnlyList<ClusterNode> nodes)
             await Task.Delay(Timeout.Infinite, end);
         }
 
-        // The end of the connection, after a reply where there is one.
+        // Read any response until the node closes the connection.
         while (await socket.ReceiveAsync(new byte[1024], end) > 0) { }
         throw new SocketException((int)SocketError.ConnectionReset);
     }

@@ -4,7 +4,7 @@ using RaftQueue.Memory;
 using RaftQueue.Harness;
 
 // Usage: RaftQueue.Memory RAFTQUEUE DIRECTORY [--port N] [--seconds N] [--budget N]
-const int BesideMiB = 512; // docs/operations/configuration.md grants it to a node beside its budget
+const int BesideMiB = 512; // the overhead that docs/operations/configuration.md allows a node in addition to its budget
 string program = Path.GetFullPath(args[0]);
 string directory = Path.GetFullPath(args[1]);
 int port = Option("--port", 8810);
@@ -21,7 +21,7 @@ try
         foreach (ClusterNode node in cluster.All)
         {
             long peak = PeakMiB(node);
-            verdict.Check($"node {node.Id} takes at most {budgetMiB + BesideMiB} MiB, not {peak}", peak <= budgetMiB + BesideMiB);
+            verdict.Check($"node {node.Id} uses at most {budgetMiB + BesideMiB} MiB (peak {peak})", peak <= budgetMiB + BesideMiB);
         }
 
         cluster.KillAll();
@@ -38,7 +38,8 @@ catch (Exception exception) when (exception is IOException or RaftQueueException
 Console.WriteLine($"{verdict.Passed} passed, {verdict.Failed} failed");
 return verdict.Failed == 0 && verdict.Passed > 0 ? 0 : 1;
 
-// Memory is told, not judged: an operator gives the container a limit. All must live, serve the well-behaved, stop in order and have every job.
+// Memory use is reported but not checked, because an operator limits the container. All nodes must survive, serve well-behaved
+// clients, shut down gracefully and keep every job.
 async Task SurviveAsync(Cluster cluster)
 {
     var crowd = new HostileCrowd(cluster.All);
@@ -60,13 +61,13 @@ async Task SurviveAsync(Cluster cluster)
     Console.WriteLine($"hostile load; {crowd}");
     foreach (ClusterNode node in cluster.All) PeakMiB(node);
     foreach (ClusterNode node in cluster.All) node.Send(Signals.Terminate);
-    foreach (ClusterNode node in cluster.All) verdict.Check($"node {node.Id} lives and stops in order", node.WaitForEnd() == 0);
-    cluster.Start(); // only what is on disk counts
+    foreach (ClusterNode node in cluster.All) verdict.Check($"node {node.Id} survives and shuts down gracefully", node.WaitForEnd() == 0);
+    cluster.Start(); // restart, so that only data on disk counts
     foreach (SteadyClient client in clients)
     {
         int missing = await client.CountMissingAsync();
-        Console.WriteLine($"  a well-behaved client got {client.Acks:N0} acks through, and {missing:N0} of its {client.Confirmed:N0} confirmed jobs are missing");
-        verdict.Check("acks get through", client.Acks > 0);
+        Console.WriteLine($"  a well-behaved client completed {client.Acks:N0} acks, and {missing:N0} of its {client.Confirmed:N0} confirmed jobs are missing");
+        verdict.Check("acks succeed", client.Acks > 0);
         verdict.Check("no confirmed job is missing", missing == 0);
     }
 
@@ -80,14 +81,14 @@ Cluster Start(string name, int shards)
     return cluster;
 }
 
-// The most that was resident, as Linux counts it: no sampling that could miss a peak.
+// Returns the peak resident memory as recorded by Linux, because sampling could miss a peak.
 long PeakMiB(ClusterNode node)
 {
     const string field = "VmHWM:";
     string line = File.ReadLines($"/proc/{node.ProcessId}/status").FirstOrDefault(line => line.StartsWith(field, StringComparison.Ordinal))
-        ?? throw new IOException($"Node {node.Id} has ended; see {node.LogFile}.");
+        ?? throw new IOException($"Node {node.Id} has exited; see {node.LogFile}.");
     long peak = long.Parse(line.AsSpan(field.Length).Trim().TrimEnd(" kB"), CultureInfo.InvariantCulture) / 1024;
-    Console.WriteLine($"  node {node.Id} took at most {peak} MiB");
+    Console.WriteLine($"  node {node.Id} peaked at {peak} MiB");
     return peak;
 }
 

@@ -12,8 +12,8 @@ internal sealed class SteadyClient(Uri server)
 
     public int Acks => _states.Values.Count(state => state == JobState.Succeeded);
 
-    /// <summary>Leaves one job waiting, and brings, leases and acks another, again and again.</summary>
-    /// <exception cref="RaftQueueException">A call did not get through.</exception>
+    /// <summary>Repeatedly enqueues one job that stays queued, and enqueues, leases and acks another.</summary>
+    /// <exception cref="RaftQueueException">A call failed.</exception>
     public async Task WorkAsync(TimeSpan duration)
     {
         string queue = $"steady-{server.Port}";
@@ -30,7 +30,9 @@ internal sealed class SteadyClient(Uri server)
         while (!end.IsCancellationRequested);
     }
 
-    /// <summary>How many confirmed jobs are not there as this client left them.</summary>
+    /// <summary>
+    /// Returns the number of confirmed jobs that are missing or not in the state in which this client left them.
+    /// </summary>
     public async Task<int> CountMissingAsync()
     {
         int missing = 0;

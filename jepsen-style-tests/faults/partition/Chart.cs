@@ -4,7 +4,7 @@ using System.Text;
 
 namespace RaftQueue.Partition;
 
-/// <summary>A chart over the time of a run as inline SVG: bands for faults, marks for new leaders, and lines.</summary>
+/// <summary>An inline SVG time chart of a run, with bands for faults, marks for new leaders, and data lines.</summary>
 internal sealed class Chart
 {
     private const double Left = 60;
@@ -17,12 +17,12 @@ internal sealed class Chart
     private readonly bool _isLogarithmic;
     private readonly StringBuilder _svg = new();
 
-    /// <param name="title">For those who cannot see it.</param>
-    /// <param name="story">Of the run.</param>
-    /// <param name="seconds">Where it ends.</param>
+    /// <param name="title">The label for screen readers.</param>
+    /// <param name="story">The timeline of the run.</param>
+    /// <param name="seconds">The end of the time axis.</param>
     /// <param name="most">The highest value.</param>
-    /// <param name="isLogarithmic">From 1 on.</param>
-    /// <param name="ticks">Values at the side, and how they are written.</param>
+    /// <param name="isLogarithmic">Whether the value axis is logarithmic, starting at 1.</param>
+    /// <param name="ticks">The ticks of the value axis and their labels.</param>
     public Chart(string title, Story story, double seconds, double most, bool isLogarithmic, IEnumerable<(double Value, string Text)> ticks)
     {
         (_seconds, _most, _isLogarithmic) = (seconds, most, isLogarithmic);
@@ -45,7 +45,7 @@ internal sealed class Chart
             Add($"""<line class="leader" x1="{X(leader):0.0}" x2="{X(leader):0.0}" y1="{Top}" y2="{Top + Height}"><title>another node leads from here on</title></line>""");
     }
 
-    /// <summary>One value for each second from the first on; where there is none the line is broken.</summary>
+    /// <summary>Adds a line with one value per second. A null value leaves a gap.</summary>
     public Chart Line(string name, IEnumerable<double?> values)
     {
         var path = new StringBuilder();

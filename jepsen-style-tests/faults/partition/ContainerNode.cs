@@ -4,7 +4,7 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.Partition;
 
-/// <summary>A node of docker-compose.cluster.yml. Whoever made the container removes it.</summary>
+/// <summary>A node of docker-compose.cluster.yml. The script that created the container also removes it.</summary>
 internal sealed class ContainerNode : ClusterNode
 {
     private readonly string _container;
@@ -18,7 +18,7 @@ internal sealed class ContainerNode : ClusterNode
         DataDirectory = $"{volume.GetProperty("Source")}/data";
     }
 
-    /// <summary>A container may have another address after each start, and always has a new namespace.</summary>
+    /// <summary>A container gets a new network namespace on every start, and may get a new address.</summary>
     public override NodePlace? Place => _place;
 
     public override string DataDirectory { get; }
@@ -29,7 +29,7 @@ internal sealed class ContainerNode : ClusterNode
 
     public override bool IsRunning => _place is not null;
 
-    /// <summary>The container that Compose has made for it.</summary>
+    /// <summary>Finds the container that Compose created for the node.</summary>
     public static ContainerNode Of(int id)
     {
         string project = Environment.GetEnvironmentVariable("COMPOSE_PROJECT_NAME")!;
@@ -46,7 +46,7 @@ internal sealed class ContainerNode : ClusterNode
         _place = new NodePlace(raft.GetProperty("IPAddress").GetString()!, HttpPort: 8080, PeerPort: 9090, network.GetProperty("SandboxKey").GetString());
     }
 
-    /// <summary>By way of Docker, which would start a node at once that anybody else has killed.</summary>
+    /// <summary>Signals through Docker, which would immediately restart a node that was killed in any other way.</summary>
     public override void Send(int signal) => Tool.Run("docker", ["kill", "--signal", signal.ToString(CultureInfo.InvariantCulture), _container]);
 
     public override int WaitForEnd()

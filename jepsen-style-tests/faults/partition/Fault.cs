@@ -3,18 +3,18 @@ using System.Globalization;
 namespace RaftQueue.Partition;
 
 /// <summary>One fault of a <see cref="Schedule"/>.</summary>
-/// <param name="Kind">What happens.</param>
-/// <param name="Node">To whom, from 1; null for the leader of that moment.</param>
-/// <param name="IsDeaf">Of a one-way cut: the node does not hear the others, else they do not hear it.</param>
-/// <param name="AfterMs">Since the begin of the one before.</param>
-/// <param name="DurationMs">Then it is mended.</param>
+/// <param name="Kind">The kind of fault.</param>
+/// <param name="Node">The target node, starting at 1; null for the current leader.</param>
+/// <param name="IsDeaf">For a one-way cut: true blocks traffic to the node, false blocks traffic from it.</param>
+/// <param name="AfterMs">The delay since the start of the previous fault.</param>
+/// <param name="DurationMs">The time until the fault is healed.</param>
 internal sealed record Fault(FaultKind Kind, int? Node, bool IsDeaf, int AfterMs, int DurationMs)
 {
-    /// <summary>Reads what <see cref="ToString"/> writes.</summary>
-    /// <exception cref="FormatException">Says how a fault is written.</exception>
+    /// <summary>Parses the format that <see cref="ToString"/> writes.</summary>
+    /// <exception cref="FormatException">The text is invalid; the message shows the expected format.</exception>
     public static Fault Parse(string text)
     {
-        FormatException Wrong() => new($"A fault is written as 'after 1.5s kill 3 for 2s', not as '{text}'.");
+        FormatException Wrong() => new($"Invalid fault '{text}'; expected a form like 'after 1.5s kill 3 for 2s'.");
         int Ms(string time) =>
             time.EndsWith('s') && decimal.TryParse(time[..^1], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal seconds)
                 && seconds < 100_000 ? (int)(1000 * seconds) : throw Wrong();
@@ -31,7 +31,7 @@ internal sealed record Fault(FaultKind Kind, int? Node, bool IsDeaf, int AfterMs
         };
     }
 
-    /// <summary>For the command line; see the head of run.sh.</summary>
+    /// <summary>Returns the command-line form, which is described at the top of run.sh.</summary>
     public override string ToString()
     {
         string way = Kind != FaultKind.OneWay ? "" : IsDeaf ? " to" : " from";
@@ -39,12 +39,12 @@ internal sealed record Fault(FaultKind Kind, int? Node, bool IsDeaf, int AfterMs
         return string.Create(CultureInfo.InvariantCulture, $"after {AfterMs / 1000m:0.###}s {Options.NameOf(Kind)}{way}{node} for {DurationMs / 1000m:0.###}s");
     }
 
-    /// <summary>Which ways a node's messages do not go while it lasts.</summary>
-    /// <param name="target">The node that it hits.</param>
-    /// <param name="nodes">How many there are.</param>
+    /// <summary>Returns the directed links that the fault cuts.</summary>
+    /// <param name="target">The target node.</param>
+    /// <param name="nodes">The number of nodes.</param>
     public IEnumerable<(int From, int To)> Ways(int target, int nodes)
     {
-        // Places are counted from the target on.
+        // Positions are relative to the target.
         int Place(int node) => (node - target + nodes) % nodes;
         int Side(int node) => Place(node).CompareTo(nodes / 2);
         bool IsCut(int from, int to) => Kind switch

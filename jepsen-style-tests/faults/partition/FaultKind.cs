@@ -1,23 +1,23 @@
 namespace RaftQueue.Partition;
 
-/// <summary>What can happen to a cluster's cables and machines.</summary>
+/// <summary>The network and process faults that can be injected.</summary>
 internal enum FaultKind
 {
-    /// <summary>The largest minority that holds the node is cut off from the others.</summary>
+    /// <summary>Isolates the largest minority that includes the node.</summary>
     Cut,
 
-    /// <summary>What the node sends does not arrive, or what is sent to it.</summary>
+    /// <summary>Blocks either the node's outgoing or its incoming traffic.</summary>
     OneWay,
 
-    /// <summary>Two halves that hear each other only by way of one node between them.</summary>
+    /// <summary>Splits the cluster into two halves, with one node that reaches both.</summary>
     Bridge,
 
-    /// <summary>Of five nodes each hears its two neighbours: every one has a majority, and no two have the same.</summary>
+    /// <summary>Each of five nodes reaches only its two neighbours, so every node sees a different majority.</summary>
     Ring,
 
-    /// <summary>The process is killed and started again.</summary>
+    /// <summary>Kills the process and restarts it.</summary>
     Kill,
 
-    /// <summary>The process is stopped and goes on later, as a machine that swaps or moves does.</summary>
+    /// <summary>Suspends the process and resumes it later, as happens when a machine swaps or is migrated.</summary>
     Pause,
 }

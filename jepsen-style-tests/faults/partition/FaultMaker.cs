@@ -3,20 +3,20 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.Partition;
 
-/// <summary>Makes the faults of a schedule, and mends each when its time is over.</summary>
+/// <summary>Injects the faults of a schedule, and heals each when its duration has passed.</summary>
 internal sealed class FaultMaker(Cluster cluster, Network network, SharedHistory calls)
 {
     private readonly long _start = Stopwatch.GetTimestamp();
     private readonly List<MadeFault> _made = [];
     private readonly List<(MadeFault Fault, double EndMs)> _open = [];
 
-    /// <summary>Gives what happened to which node, and when.</summary>
+    /// <summary>Runs the schedule and returns which fault hit which node, and when.</summary>
     public IReadOnlyList<MadeFault> Make(Schedule schedule)
     {
         double begunMs = NowMs();
         foreach (Fault fault in schedule.Faults)
         {
-            // On a busy machine the last one may have begun late: they must not pile up.
+            // Time each fault from the actual start of the previous one, so that faults do not pile up on a busy machine.
             double atMs = begunMs + fault.AfterMs;
             MendUntil(atMs);
             SleepUntil(atMs);
@@ -32,7 +32,7 @@ internal sealed class FaultMaker(Cluster cluster, Network network, SharedHistory
     {
         ClusterNode wanted = fault.Node is { } id ? cluster.All[id - 1] : cluster.Leader(cluster.All.Where(node => !IsDown(node))) ?? cluster.All[0];
         bool isOfProcess = fault.Kind is FaultKind.Kill or FaultKind.Pause;
-        // Who is down already cannot be stopped once more: the next one is.
+        // If the node is already down, stop the next one instead.
         ClusterNode? target = cluster.All.Skip(wanted.Id - 1).Concat(cluster.All).FirstOrDefault(node => !isOfProcess || !IsDown(node));
         if (target is null) return;
         var made = new MadeFault(fault, target.Id, cluster.All.Count, calls.NowNs());
@@ -52,7 +52,7 @@ internal sealed class FaultMaker(Cluster cluster, Network network, SharedHistory
             ClusterNode node = cluster.All[next.Fault.Node - 1];
             if (next.Fault.Fault.Kind == FaultKind.Pause) node.Send(Signals.Continue);
             else if (next.Fault.Fault.Kind == FaultKind.Kill) node.Start();
-            if (next.Fault.Fault.Kind != FaultKind.Pause) CutWays(); // a container comes back without rules
+            if (next.Fault.Fault.Kind != FaultKind.Pause) CutWays(); // a restarted container has no firewall rules
             next.Fault.EndNs = calls.NowNs();
         }
     }

@@ -5,16 +5,16 @@ using RaftQueue.Harness;
 namespace RaftQueue.Partition;
 
 /// <summary>
-/// The cables between the nodes, each of which has a network namespace of its own. A cut cable is silence: the receiver's firewall drops what
-/// comes, and nobody is told. Clients come from an address of their own and reach every node always.
+/// The links between the nodes, each of which has its own network namespace. A cut is silent: the receiver's firewall drops the
+/// packets without notifying the sender. Clients use a separate address and can always reach every node.
 /// </summary>
 internal sealed class Network(Cluster cluster)
 {
-    /// <summary>How many packets did not arrive because of cuts that are mended.</summary>
+    /// <summary>The number of packets dropped by cuts that have ended.</summary>
     public long Lost { get; private set; }
 
-    /// <summary>From now on exactly these ways are cut. A node without a place has no rules when it comes back.</summary>
-    /// <exception cref="IOException">A firewall did not take its rules.</exception>
+    /// <summary>Cuts exactly these directed links from now on. A node that is down has no rules when it returns.</summary>
+    /// <exception cref="IOException">A firewall rejected its rules.</exception>
     public void Cut(IReadOnlyCollection<(int From, int To)> ways)
     {
         foreach (ClusterNode node in cluster.All)

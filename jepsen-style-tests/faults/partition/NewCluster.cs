@@ -2,18 +2,18 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.Partition;
 
-/// <summary>Nodes without any data.</summary>
+/// <summary>Creates a cluster of nodes without any data.</summary>
 internal static class NewCluster
 {
     public static Cluster Of(Options options)
     {
-        // Also the history goes there.
+        // The history is written to this directory too.
         if (Directory.Exists(options.Directory)) Directory.Delete(options.Directory, recursive: true);
         Directory.CreateDirectory(options.Directory);
         return options.Compose.Length > 0 ? OfContainers(options) : OfProcesses(options);
     }
 
-    /// <summary>Each in the network namespace that run.sh made for it.</summary>
+    /// <summary>Creates processes, each in the network namespace that run.sh set up for it.</summary>
     private static Cluster OfProcesses(Options options)
     {
         IEnumerable<NodePlace> places = Enumerable.Range(1, options.Nodes)
@@ -22,8 +22,8 @@ internal static class NewCluster
     }
 
     /// <summary>
-    /// Of docker-compose.cluster.yml; run.sh says in the environment which images and ports. Compose has to start the containers, or they lack a
-    /// network.
+    /// Creates the containers of docker-compose.cluster.yml; run.sh sets the images and ports in the environment. Compose must
+    /// start the containers, or they would have no network.
     /// </summary>
     private static Cluster OfContainers(Options options)
     {

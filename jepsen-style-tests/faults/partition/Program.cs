@@ -4,8 +4,8 @@ using RaftQueue.Checkers;
 using RaftQueue.Partition;
 using RaftQueue.Harness;
 
-// Cuts the network between real nodes, kills and pauses them while clients work, and has the history judged. When something is broken, the same
-// is tried with fewer faults, each time on new nodes. Started by run.sh, which makes the network.
+// Partitions, kills and pauses real nodes while clients work, then checks the history. After a failure it retries with fewer
+// faults, each time on fresh nodes. Started by run.sh, which sets up the network.
 Options options;
 try
 {
@@ -23,8 +23,9 @@ History? history = Try(schedule, verdict);
 IReadOnlyList<string> broken = Broken(verdict);
 if (history is not null && options.Schedule is null)
 {
-    // What it was not given a checker cannot have found wrong. Nobody fills the nodes here, so P11 is about the repair alone, and after some minutes
-    // there may be no log, which tells the terms, to find open calls in. A schedule by hand may be too short for any of this.
+    // A checker passes trivially if the history contains nothing for it to check, so require evidence. P11 is exempt because this
+    // test does not overload nodes. P10 is exempt if the log, which provides the terms, has been released, as happens after some
+    // minutes. An explicit schedule may be too short to produce any evidence.
     bool hasLog = history.Operations.Any(call => call.Term > 0);
     foreach ((string what, int count) in Evidence.Of(history).Where(one => one.What[..3] != "P11" && (hasLog || one.What[..3] != "P10")))
         verdict.Check($"there are no {what}", count > 0);
@@ -33,15 +34,15 @@ if (history is not null && options.Schedule is null)
 if (broken.Count > 0 && options.ShrinkTime > TimeSpan.Zero)
 {
     long start = Stopwatch.GetTimestamp();
-    Console.WriteLine($"now with fewer than these {schedule.Faults.Count} faults; after {options.ShrinkTime.TotalMinutes} minutes no other run begins");
+    Console.WriteLine($"shrinking the schedule of {schedule.Faults.Count} faults; no new run starts after {options.ShrinkTime.TotalMinutes} minutes");
     schedule = schedule.Shortest(shorter => Stopwatch.GetElapsedTime(start) < options.ShrinkTime && FailsAlike(shorter));
 }
 
-if (verdict.Failed > 0) Console.WriteLine($"the same faults again: {options.CommandFor(schedule)}");
+if (verdict.Failed > 0) Console.WriteLine($"to replay these faults: {options.CommandFor(schedule)}");
 Console.WriteLine($"{verdict.Passed} passed, {verdict.Failed} failed");
 return verdict.Failed == 0 && verdict.Passed > 0 ? 0 : 1;
 
-// The first word of everything that does not hold, which is the name of a property where it is one.
+// Returns the first word of each failure, which is the property's name if it concerns a property.
 static IReadOnlyList<string> Broken(Verdict verdict) => [.. verdict.Failures.Select(failure => failure.Split(' ')[0])];
 
 bool FailsAlike(Schedule shorter)
@@ -49,11 +50,11 @@ bool FailsAlike(Schedule shorter)
     var its = new Verdict();
     Try(shorter, its);
     bool isAlike = Broken(its).Intersect(broken, StringComparer.Ordinal).Any();
-    Console.WriteLine($"{(isAlike ? "still broken" : "not broken")} with {shorter.Faults.Count}: {shorter}");
+    Console.WriteLine($"{(isAlike ? "still fails" : "does not fail")} with {shorter.Faults.Count}: {shorter}");
     return isAlike;
 }
 
-// Null when it did not come to an end.
+// Returns null if the run was aborted.
 History? Try(Schedule faults, Verdict into)
 {
     try
@@ -71,19 +72,19 @@ History Run(Schedule faults, Verdict into)
 {
     using Cluster cluster = NewCluster.Of(options);
     var network = new Network(cluster);
-    network.Cut([]); // what another run left
+    network.Cut([]); // remove rules left by an earlier run
     cluster.Start();
     cluster.WaitUntilEven();
     Console.WriteLine($"{options.Nodes} nodes are ready; {faults.Faults.Count} faults in about {faults.Faults.Sum(fault => fault.AfterMs) / 1000:0} seconds");
-    // For each node a client that stays with it and one that asks them all, now this one and now that.
+    // For each node, start one client that uses only that node and one that alternates between all nodes.
     IEnumerable<IReadOnlyList<ClusterNode>> clients = cluster.All.SelectMany(node => new[] { cluster.All, [node] });
     using var run = new HistoryRun(cluster, into, options.Directory, "partition", options.Seed, clients);
     IReadOnlyList<MadeFault> made = new FaultMaker(cluster, network, run.Calls).Make(faults);
     (History history, IReadOnlyList<(string Property, string? Finding)> findings) = run.End();
     foreach ((string property, string? finding) in findings) into.Check(finding ?? property, finding is null);
-    if (made.Any(fault => fault.Fault.Kind is not (FaultKind.Kill or FaultKind.Pause))) into.Check("cut cables lost no packet", network.Lost > 0);
+    if (made.Any(fault => fault.Fault.Kind is not (FaultKind.Kill or FaultKind.Pause))) into.Check("the cuts dropped no packets", network.Lost > 0);
 
-    // The report is about the last run that failed, else about the only one.
+    // The report covers the last failing run, or the first run if none failed.
     if (into != verdict && into.Failed == 0) return history;
     var story = new Story(history.Operations, made, Promise.Of(findings), options.CommandFor(faults));
     foreach (string line in story.Summary()) Console.WriteLine(line);

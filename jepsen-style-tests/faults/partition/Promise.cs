@@ -1,21 +1,21 @@
 namespace RaftQueue.Partition;
 
-/// <summary>What users may rely on, in their words, and what came of it.</summary>
-/// <param name="Text">What holds.</param>
-/// <param name="Finding">What was found against it; null when it holds.</param>
+/// <summary>A guarantee in user terms, with the result of checking it.</summary>
+/// <param name="Text">The guarantee.</param>
+/// <param name="Finding">The violation that was found, or null if the guarantee held.</param>
 internal sealed record Promise(string Text, string? Finding)
 {
-    /// <summary>The properties of the simulator's judges that stand for each.</summary>
+    /// <summary>Each guarantee with the checker properties that it corresponds to.</summary>
     private static readonly (string Text, string[] Properties)[] All =
     [
         ("No confirmed job was lost", ["P1"]),
-        ("No job was with two workers at once", ["P2"]),
-        ("No finished job came back", ["P3"]),
-        ("No job was made twice, though requests were repeated", ["P4", "P9"]),
-        ("No job came before its time", ["P5"]),
-        ("No answer was out of date", ["P6", "P8"]),
+        ("No job was held by two workers at the same time", ["P2"]),
+        ("No finished job was delivered again", ["P3"]),
+        ("No job was duplicated, although requests were retried", ["P4", "P9"]),
+        ("No job was delivered early", ["P5"]),
+        ("No response was stale", ["P6", "P8"]),
         ("In the end all machines had the same jobs", ["P10"]),
-        ("After the last repair all work got done", ["P11"]),
+        ("All work completed after the last fault was healed", ["P11"]),
     ];
 
     public static IReadOnlyList<Promise> Of(IReadOnlyList<(string Property, string? Finding)> findings) =>

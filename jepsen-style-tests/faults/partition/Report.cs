@@ -4,7 +4,7 @@ using System.Text;
 
 namespace RaftQueue.Partition;
 
-/// <summary>A run as one HTML page that needs nothing from outside, for people who have never heard of Raft.</summary>
+/// <summary>Renders a run as a self-contained HTML page, written for readers who do not know Raft.</summary>
 internal static class Report
 {
     private const string Style = """
@@ -23,7 +23,7 @@ internal static class Report
         .ok { color: light-dark(#15803d, #4ade80); } .bad { color: light-dark(#b91c1c, #f87171); } .ok, .bad { font-weight: 600; white-space: nowrap; }
         """;
 
-    private const string MajorityOut = "<br><small>With another fault at the same time most machines are out: work has to wait.</small>";
+    private const string MajorityOut = "<br><small>Together with an overlapping fault, this left no majority available, so work had to wait.</small>";
 
     public static void Write(string path, Story story, int nodes) => File.WriteAllText(path, Page(story, nodes));
 
@@ -33,7 +33,7 @@ internal static class Report
         bool isGood = kept == story.Promises.Count;
         string headline = isGood
             ? $"{story.Jobs:N0} jobs went through {story.Faults.Count} faults, and none was lost"
-            : $"{story.Promises.Count - kept} of {story.Promises.Count} promises were broken";
+            : $"{story.Promises.Count - kept} of {story.Promises.Count} guarantees were violated";
         double[] waits = [.. story.Writes.Select(write => write.Answered - write.Sent).Order().DefaultIfEmpty()];
         double seconds = Math.Max(1, Math.Ceiling(Math.Max(story.Writes.Select(write => write.Answered).DefaultIfEmpty(1).Last(), story.Faults.Select(fault => fault.End).DefaultIfEmpty(1).Max())));
         return string.Create(CultureInfo.InvariantCulture, $"""
@@ -80,7 +80,7 @@ internal static class Report
     {
         FaultKind.Cut => "cut off",
         FaultKind.OneWay => "cut in one direction",
-        FaultKind.Bridge => "joined by one machine only",
+        FaultKind.Bridge => "connected through one machine only",
         FaultKind.Ring => "neighbours only",
         FaultKind.Kill => "dead",
         _ => "frozen",
@@ -107,7 +107,7 @@ internal static class Report
         double step = Math.Pow(10, Math.Floor(Math.Log10(highest / 2)));
         if (highest / step > 8) step *= 4;
         IEnumerable<(double, string)> ticks = Enumerable.Range(0, 20).Select(tick => (tick * step, (tick * step).ToString("N0", CultureInfo.InvariantCulture)));
-        return new Chart("jobs a second over time", story, seconds, highest * 1.05, isLogarithmic: false, ticks).Line("accepted", Of(true)).Line("finished", Of(false));
+        return new Chart("jobs per second over time", story, seconds, highest * 1.05, isLogarithmic: false, ticks).Line("accepted", Of(true)).Line("finished", Of(false));
     }
 
     private static Chart Times(Story story, double seconds)
@@ -115,7 +115,7 @@ internal static class Report
         ILookup<int, double> times = story.Writes.ToLookup(write => (int)write.Answered, write => 1000 * (write.Answered - write.Sent));
         IEnumerable<double?> At(double share) => Enumerable.Range(0, (int)seconds).Select(second =>
             times[second].Order().ToList() is { Count: > 0 } sorted ? sorted[(int)((sorted.Count - 1) * share)] : (double?)null);
-        return new Chart("time to an answer over time", story, seconds, 10_000, isLogarithmic: true, [(1, "1 ms"), (10, "10 ms"), (100, "0.1 s"), (1_000, "1 s"), (10_000, "10 s")])
+        return new Chart("response time over time", story, seconds, 10_000, isLogarithmic: true, [(1, "1 ms"), (10, "10 ms"), (100, "0.1 s"), (1_000, "1 s"), (10_000, "10 s")])
             .Line("middle", At(0.5)).Line("slowest", At(1));
     }
 }

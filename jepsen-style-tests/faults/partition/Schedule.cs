@@ -3,21 +3,22 @@ using FsCheck.Fluent;
 
 namespace RaftQueue.Partition;
 
-/// <summary>The faults of a run, in the order in which they begin.</summary>
+/// <summary>The faults of a run, in the order in which they start.</summary>
 internal sealed record Schedule(IReadOnlyList<Fault> Faults)
 {
     private const int MostDurationMs = 4_000;
     private const int MostCalmMs = 2_500;
 
     /// <summary>
-    /// What FsCheck draws from a seed: every kind in turn, in another order each time. One in four begins before the last one is mended.
+    /// Generates a schedule from a seed with FsCheck. Each round contains every kind once, in random order. One fault in four
+    /// starts before the previous one is healed.
     /// </summary>
     public static Schedule Draw(ulong seed, int nodes, int seconds, IReadOnlyList<FaultKind> kinds)
     {
         int rounds = 1 + (seconds * 1000 / kinds.Count / 1_000);
         Gen<FaultKind[]> order = Gen.CollectToArray(Enumerable.Range(0, rounds), _ => Gen.Shuffle<FaultKind>([.. kinds])).Select(all => all.SelectMany(round => round).ToArray());
         Gen<(Fault Fault, int NextMs)[]> faults = order.SelectMany(all => Gen.CollectToArray(all, kind => Of(kind, nodes)));
-        // The second number is odd by contract, hence the factor.
+        // FsCheck requires the second number to be odd.
         (Fault Fault, int NextMs)[] drawn = faults.Sample(1, new Rnd(seed, (2 * seed) + 1), 1).Single();
         var schedule = new List<Fault>();
         int atMs = 0;
@@ -33,18 +34,18 @@ internal sealed record Schedule(IReadOnlyList<Fault> Faults)
         return new Schedule(schedule);
     }
 
-    /// <summary>Reads what <see cref="ToString"/> writes.</summary>
-    /// <exception cref="FormatException">Says what is wrong.</exception>
+    /// <summary>Parses the format that <see cref="ToString"/> writes.</summary>
+    /// <exception cref="FormatException">The text is invalid.</exception>
     public static Schedule Parse(string text) => new([.. text.Split(';', StringSplitOptions.TrimEntries).Select(Fault.Parse)]);
 
     public override string ToString() => string.Join("; ", Faults);
 
     /// <summary>
-    /// The shortest schedule that was seen to fail: parts are left out, from halves down to single faults, as long as the rest fails. A real run
-    /// that passes proves nothing, so then another part is left out instead. FsCheck only draws: its runner takes any exception for a failure, and
-    /// would spend minutes on making a mistake of the test small.
+    /// Returns the shortest schedule that was seen to fail. It removes chunks, from halves down to single faults, as long as the
+    /// rest still fails. A passing real run proves nothing, so another chunk is tried instead. FsCheck's shrinker is not used,
+    /// because it treats any exception as a failure and would spend minutes shrinking an error in the test itself.
     /// </summary>
-    /// <param name="fails">Runs one. When time is up it gives false for all the rest.</param>
+    /// <param name="fails">Runs one schedule. Returns false once time is up.</param>
     public Schedule Shortest(Func<Schedule, bool> fails)
     {
         Schedule shortest = this;
@@ -56,7 +57,7 @@ internal sealed record Schedule(IReadOnlyList<Fault> Faults)
     {
         for (int size = Faults.Count / 2; size > 0; size /= 2)
         {
-            // From the end: what comes after the failure is idle.
+            // Start from the end, because faults after the failure have no effect.
             for (int end = Faults.Count; end > 0; end -= size)
                 yield return new Schedule([.. Faults.Where((_, place) => place < end - size || place >= end)]);
         }
@@ -70,6 +71,6 @@ internal sealed record Schedule(IReadOnlyList<Fault> Faults)
         from nextMs in Gen.Frequency((3, Tenths(500, MostCalmMs).Select(calm => durationMs + calm)), (1, Tenths(200, durationMs)))
         select (new Fault(kind, hitsLeader || kind == FaultKind.Ring ? null : node, isDeaf && kind == FaultKind.OneWay, 0, durationMs), nextMs);
 
-    /// <summary>Milliseconds, in tenths of a second: they are short to write.</summary>
+    /// <summary>Generates milliseconds in multiples of 100, which keeps schedules short to write.</summary>
     private static Gen<int> Tenths(int leastMs, int mostMs) => Gen.Choose(leastMs / 100, mostMs / 100).Select(tenths => 100 * tenths);
 }

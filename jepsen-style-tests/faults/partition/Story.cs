@@ -2,15 +2,15 @@ using RaftQueue.Checkers;
 
 namespace RaftQueue.Partition;
 
-/// <summary>A run as people want to see it. Times are seconds since the first call.</summary>
+/// <summary>A human-readable summary of a run. Times are in seconds since the first call.</summary>
 internal sealed class Story
 {
     private readonly long _startNs;
 
-    /// <param name="calls">All calls, the terms of their entries known.</param>
-    /// <param name="faults">In the order in which they began.</param>
-    /// <param name="promises">The verdicts.</param>
-    /// <param name="again">The command that makes the same faults again.</param>
+    /// <param name="calls">All calls, with the terms of their entries.</param>
+    /// <param name="faults">The faults in the order in which they started.</param>
+    /// <param name="promises">The guarantees and their results.</param>
+    /// <param name="again">The command that replays the faults.</param>
     public Story(IReadOnlyList<Operation> calls, IReadOnlyList<MadeFault> faults, IReadOnlyList<Promise> promises, string again)
     {
         (Promises, Again) = (promises, again);
@@ -21,7 +21,7 @@ internal sealed class Story
             .Select(call => new Write(call.Kind == OperationKind.Enqueue, Seconds(call.InvokedNs), Seconds(call.ReturnedNs)))
             .OrderBy(write => write.Answered)];
         (Calls, Unanswered) = (calls.Count, calls.Count(call => call.Type == "info"));
-        // A new leader shows itself by the first answer of its term.
+        // A new leader is detected by the first response in its term.
         NewLeaders = [.. calls
             .Where(call => call is { Term: > 0, Replayed: false } && call.ReturnedNs != long.MaxValue)
             .GroupBy(call => call.Term).OrderBy(term => term.Key).Skip(1).Select(term => Seconds(term.Min(call => call.ReturnedNs)))];
@@ -33,26 +33,26 @@ internal sealed class Story
 
     public string Again { get; }
 
-    /// <summary>All that there were, also those of which only the log tells because the answer did not arrive.</summary>
+    /// <summary>The number of jobs created, including those known only from the log because the response was lost.</summary>
     public int Jobs { get; }
 
     public int Calls { get; }
 
-    /// <summary>Calls that got no answer, or one that says that the outcome is open.</summary>
+    /// <summary>The number of calls with no response or an unknown outcome.</summary>
     public int Unanswered { get; }
 
-    /// <summary>Confirmed enqueues and acks, by when they were answered.</summary>
+    /// <summary>Confirmed enqueues and acks, ordered by response time.</summary>
     public IReadOnlyList<Write> Writes { get; }
 
     public IReadOnlyList<double> NewLeaders { get; }
 
     public IReadOnlyList<Happened> Faults { get; }
 
-    /// <summary>Ten lines: what was done, how long clients waited, and a line for each promise.</summary>
+    /// <summary>Returns ten lines: the totals, how long clients waited, and one line per guarantee.</summary>
     public IEnumerable<string> Summary()
     {
         yield return $"{Jobs:N0} jobs; {Faults.Count} faults; the leader changed {NewLeaders.Count} times";
-        yield return "nothing was confirmed for, by fault: " + string.Join("; ", Faults.GroupBy(fault => fault.Made.Fault.Kind).OrderBy(kind => kind.Key).Select(Waits));
+        yield return "time without a confirmation, by fault: " + string.Join("; ", Faults.GroupBy(fault => fault.Made.Fault.Kind).OrderBy(kind => kind.Key).Select(Waits));
         foreach (Promise promise in Promises) yield return $"{(promise.Finding is null ? "ok    " : "FAILED")}  {promise.Text}";
     }
 
@@ -62,7 +62,7 @@ internal sealed class Story
         return $"{Options.NameOf(kind.Key)} {waits[(waits.Count - 1) / 2]:0} ms, at most {waits[^1]:0} ms";
     }
 
-    /// <summary>Between two answers that confirm something, anywhere, of which the second came after the begin and the first before the end.</summary>
+    /// <summary>Returns the longest gap between confirmations from any node, among the gaps that overlap the interval.</summary>
     private double LongestWaitMs(double start, double end)
     {
         double longest = 0;
@@ -77,7 +77,9 @@ internal sealed class Story
         return 1000 * longest;
     }
 
-    /// <summary>Whether so many machines were out at one moment of a fault that the others were no majority.</summary>
+    /// <summary>
+    /// Returns whether at any time during the fault so many machines were unavailable that the rest were not a majority.
+    /// </summary>
     private static bool IsMajorityOut(IReadOnlyList<MadeFault> faults, MadeFault fault) =>
         faults.Where(other => other.StartNs >= fault.StartNs && other.StartNs < fault.EndNs).Any(last =>
             2 * faults.Where(other => other.StartNs <= last.StartNs && other.EndNs > last.StartNs).SelectMany(other => other.Out).Distinct().Count() >= fault.Nodes);
@@ -87,9 +89,9 @@ internal sealed class Story
     internal readonly record struct Write(bool IsEnqueue, double Sent, double Answered);
 
     /// <param name="Made">The fault.</param>
-    /// <param name="Start">When it began.</param>
-    /// <param name="End">When it was mended.</param>
-    /// <param name="WaitMs">The longest time without a confirmed call, from its begin on.</param>
-    /// <param name="IsMajorityOut">Work had to wait then.</param>
+    /// <param name="Start">When it started.</param>
+    /// <param name="End">When it was healed.</param>
+    /// <param name="WaitMs">The longest time without a confirmed call after it started.</param>
+    /// <param name="IsMajorityOut">Whether no majority was available, so that work had to wait.</param>
     internal readonly record struct Happened(MadeFault Made, double Start, double End, double WaitMs, bool IsMajorityOut);
 }

@@ -2,11 +2,11 @@ using System.Diagnostics;
 
 namespace RaftQueue.Partition;
 
-/// <summary>Other programs.</summary>
+/// <summary>Runs external programs.</summary>
 internal static class Tool
 {
-    /// <summary>Runs one to its end and gives what it printed.</summary>
-    /// <exception cref="IOException">It failed.</exception>
+    /// <summary>Runs a program to completion and returns its output.</summary>
+    /// <exception cref="IOException">The program failed.</exception>
     public static string Run(string program, IReadOnlyList<string> arguments, string input = "")
     {
         var start = new ProcessStartInfo(program, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true, UseShellExecute = false };
@@ -15,6 +15,6 @@ internal static class Tool
         process.StandardInput.Close();
         string output = process.StandardOutput.ReadToEnd().TrimEnd();
         process.WaitForExit();
-        return process.ExitCode == 0 ? output : throw new IOException($"{program} {string.Join(' ', arguments)} ended with {process.ExitCode}. {output}");
+        return process.ExitCode == 0 ? output : throw new IOException($"{program} {string.Join(' ', arguments)} exited with {process.ExitCode}. {output}");
     }
 }

@@ -1,38 +1,38 @@
 namespace RaftQueue.Primitives;
 
-/// <summary>
-/// Mistakes that somebody could make, each a switch of a test build (configuration Planted) that the tests have to catch.
-/// </summary>
+/// <summary>Plausible defects that the tests must catch. Each can be switched on in the Mutants build configuration.</summary>
 public enum Mutant
 {
-    /// <summary>The code as it is meant.</summary>
+    /// <summary>The unmodified code.</summary>
     None,
 
-    /// <summary>A vote is told before it is durable.</summary>
+    /// <summary>A vote is sent before it is durable.</summary>
     VoteBeforeDurable,
 
-    /// <summary>Messages speak in a term that is not durable yet.</summary>
+    /// <summary>Messages carry a term that is not durable yet.</summary>
     TermBeforeDurable,
 
-    /// <summary>Of the two files of the hard state the second one counts where it is whole, also when its copy is older.</summary>
+    /// <summary>The second hard state file is used whenever it is intact, even if its copy is older.</summary>
     OlderPromisesCount,
 
-    /// <summary>Stepping down within a term forgets whom the node voted for.</summary>
+    /// <summary>Stepping down within a term clears the node's vote.</summary>
     VoteClearedOnStepDown,
 
-    /// <summary>Entries of older terms are committed by counting copies.</summary>
+    /// <summary>Entries of older terms are committed by counting replicas.</summary>
     OldTermCommittedByCounting,
 
-    /// <summary>A leader grants reads before an entry of its own term is committed.</summary>
+    /// <summary>A leader serves reads before an entry of its own term is committed.</summary>
     ReadBeforeOwnTermEntry,
 
-    /// <summary>A leader takes for granted that the others hear it: cut off, it stays in office and grants reads.</summary>
+    /// <summary>
+    /// A leader assumes that its followers hear it, so it keeps leading and serving reads when it is partitioned.
+    /// </summary>
     CutOffLeaderReads,
 
     /// <summary>Any reply confirms the newest read round.</summary>
     LateReplyConfirmsRead,
 
-    /// <summary>One node's answer to a read round counts for the next one as well.</summary>
+    /// <summary>One node's response to a read round also counts for the next round.</summary>
     ReadAnswerCountsTwice,
 
     /// <summary>The longer log counts as the newer one, whatever its last term.</summary>
@@ -41,40 +41,42 @@ public enum Mutant
     /// <summary>A follower acknowledges its whole log instead of the part that matches.</summary>
     MatchBeyondPrefix,
 
-    /// <summary>An append behind an entry of another term is taken.</summary>
+    /// <summary>An append is accepted although the previous entry has a different term.</summary>
     MismatchTakenForMatch,
 
-    /// <summary>An append that arrives late cuts off what came after it.</summary>
+    /// <summary>A delayed append truncates the entries that follow it.</summary>
     LateAppendTruncates,
 
     /// <summary>A term that the log no longer knows is read as zero.</summary>
     MissingTermReadAsZero,
 
-    /// <summary>The log is not restarted behind an installed checkpoint.</summary>
+    /// <summary>The log is not restarted after a checkpoint is installed.</summary>
     LogNotRestartedAfterInstall,
 
-    /// <summary>The directory is not synced after a segment got its name.</summary>
+    /// <summary>The directory is not synced after a segment is renamed.</summary>
     RenameNotSynced,
 
-    /// <summary>A received checkpoint takes the old one's place before its content is synced.</summary>
+    /// <summary>A received checkpoint replaces the old one before its content is synced.</summary>
     ReceivedCheckpointNotSynced,
 
-    /// <summary>Being asked for a vote puts the own election off, granted or not; lost rounds are repeated quickly for ever.</summary>
+    /// <summary>
+    /// Any vote request resets the election timer, granted or not, and lost elections are retried quickly forever.
+    /// </summary>
     TimerResetWithoutVote,
 
-    /// <summary>Campaigns begin without a pre-vote, and nobody sticks to a leader.</summary>
+    /// <summary>Campaigns start without a pre-vote, and followers are not sticky to their leader.</summary>
     NoPreVote,
 
-    /// <summary>A leader of an earlier term is not told that there is a later one.</summary>
+    /// <summary>A leader with a stale term is not notified of the higher term.</summary>
     HigherTermNotTold,
 
     /// <summary>Memberships change before an entry of the leader's term is committed.</summary>
     MembershipBeforeTermCommit,
 
-    /// <summary>A membership is in effect when it is committed, not when it is appended.</summary>
+    /// <summary>A membership takes effect when it is committed instead of when it is appended.</summary>
     MembershipAtCommit,
 
-    /// <summary>Of a joint membership only the incoming half has to agree.</summary>
+    /// <summary>In a joint membership, only the incoming half has to agree.</summary>
     JointOfOneHalf,
 
     /// <summary>A membership stays in effect when its entry is truncated.</summary>
@@ -83,70 +85,74 @@ public enum Mutant
     /// <summary>A checkpoint holds the newest membership of the log instead of the one at its index.</summary>
     UncommittedMembershipInCheckpoint,
 
-    /// <summary>A wiped node votes in the place of its former life, and is counted.</summary>
+    /// <summary>A wiped node votes as its previous incarnation, and the vote is counted.</summary>
     WipedNodeVotes,
 
     /// <summary>A leader stamps entries with its wall clock.</summary>
     WallClockStamps,
 
-    /// <summary>A leader with a hung disk or a stuck apply goes on.</summary>
+    /// <summary>A leader with a hung disk or a stuck apply loop does not step down.</summary>
     HungLeaderStays,
 
-    /// <summary>An error of fdatasync is ignored.</summary>
+    /// <summary>An fdatasync error is ignored.</summary>
     SyncErrorIgnored,
 
-    /// <summary>After an error fdatasync is tried again and believed.</summary>
+    /// <summary>A failed fdatasync is retried, and the retry's success is trusted.</summary>
     SyncRetried,
 
-    /// <summary>A bad batch is the end of the log, also when it was synced once.</summary>
+    /// <summary>A corrupt batch is treated as the end of the log even if it had been synced.</summary>
     DamageTakenForTornTail,
 
     /// <summary>The applied index in a checkpoint is older than the state.</summary>
     AppliedIndexApart,
 
-    /// <summary>Apply looks at which node it runs on.</summary>
+    /// <summary>Applying an entry depends on which node does it.</summary>
     ApplyLooksAtNode,
 
-    /// <summary>A lease that ended while there was no leader starts anew.</summary>
+    /// <summary>A lease that expired while there was no leader is restarted.</summary>
     LeaseRestartsAtFailover,
 
-    /// <summary>The second copy of a request is applied too.</summary>
+    /// <summary>The second copy of a request is also applied.</summary>
     RetryAppliedTwice,
 
-    /// <summary>A state from a checkpoint does not remember which requests were applied.</summary>
+    /// <summary>A state loaded from a checkpoint does not remember which requests were applied.</summary>
     DedupLostFromCheckpoint,
 
-    /// <summary>A node that loses leadership says of its proposals that they were not applied.</summary>
+    /// <summary>A node that loses leadership reports its pending proposals as not applied.</summary>
     LostLeadershipDecides,
 
-    /// <summary>Any fence is good for a leased job.</summary>
+    /// <summary>Any fencing token is accepted for a leased job.</summary>
     StaleTokenAccepted,
 
-    /// <summary>A replace does not forget that the lease ran out: a late ack finishes a payload that nobody has begun.</summary>
+    /// <summary>Replacing a job keeps its expired lease, so a late ack finishes a payload that no worker has started.</summary>
     LateAckFinishesOtherWork,
 
-    /// <summary>Any verb on a lease that has ended is told ok as a repeat of the verb that ended it.</summary>
+    /// <summary>
+    /// Any operation on an ended lease returns ok, as if it were a retry of the operation that ended the lease.
+    /// </summary>
     AnyVerbIsARepeat,
 
-    /// <summary>Every unique key is free again when its job is leased, whatever was asked for.</summary>
+    /// <summary>Every unique key is released when its job is leased, regardless of the requested scope.</summary>
     KeyFreeWhenLeased,
 
-    /// <summary>What time does to a job, the end of its lease or its turn, leaves its version as it was.</summary>
+    /// <summary>Timer-driven changes to a job, such as lease expiry or becoming due, do not increase its version.</summary>
     VersionKeptByTime,
 
-    /// <summary>The window of idempotency keys is taken for seconds where it is milliseconds.</summary>
+    /// <summary>The idempotency window confuses seconds with milliseconds.</summary>
     KeyWindowInSeconds,
 
-    /// <summary>A new leader does not know of the timers that were set before.</summary>
+    /// <summary>A new leader does not know the timers that were set before.</summary>
     TimersOnlyInLeaderMemory,
 
-    /// <summary>Open requests are not bounded.</summary>
+    /// <summary>The number of in-flight requests is unbounded.</summary>
     UnboundedRequests,
 
     /// <summary>The commit index is the median of the replies received.</summary>
     CommitByRepliesReceived,
 
-    /// <summary>A leader takes for granted that the others store what it does: cut off, it stays in office and commits.</summary>
+    /// <summary>
+    /// A leader assumes that its followers store its entries, so it keeps leading and committing when it is partitioned.
+    /// </summary>
     CutOffLeaderCommits,
 
     /// <summary>A follower acknowledges entries before they are durable.</summary>
@@ -155,76 +161,86 @@ public enum Mutant
     /// <summary>A leader counts its own entries before they are durable.</summary>
     LeaderCountsUnsynced,
 
-    /// <summary>A page that was evicted, read back and changed leaves memory again without being written.</summary>
+    /// <summary>A page that was evicted, reloaded and changed is evicted again without being written.</summary>
     StalePageAfterEviction,
 
-    /// <summary>A checkpoint's superblock is written before what it leads to is synced.</summary>
+    /// <summary>A checkpoint's superblock is written before the pages that it references are synced.</summary>
     SuperblockBeforePages,
 
-    /// <summary>The slots of a checkpoint that a peer still reads are used for something else.</summary>
+    /// <summary>The slots of a checkpoint are reused while a peer is still reading them.</summary>
     SlotReusedUnderReader,
 
-    /// <summary>Pages are taken by their number, whatever index the peer's checkpoint is at.</summary>
+    /// <summary>Pages are fetched by number, regardless of the index of the peer's checkpoint.</summary>
     PagesOfAnotherIndex,
 
-    /// <summary>A log that was cut or lost behind a checkpoint votes as if it ended there always.</summary>
+    /// <summary>A node whose log was truncated or lost after a checkpoint votes as if the log had always ended there.</summary>
     VoteFloorForgotten,
 
-    /// <summary>A leader proposes a membership before the last one is committed.</summary>
+    /// <summary>A leader proposes a membership before the previous one is committed.</summary>
     MembershipsOverlap,
 
-    /// <summary>Cluster time steps forward on the word of one clock.</summary>
+    /// <summary>Cluster time steps forward based on a single clock.</summary>
     StepOnOneClock,
 
-    /// <summary>Of two lease requests one is told that there is nothing, though jobs are ready.</summary>
+    /// <summary>One of two lease requests returns empty although jobs are ready.</summary>
     ReadyJobsNotGiven,
 
-    /// <summary>A lease request that waits is not told that there is a job now.</summary>
+    /// <summary>A waiting lease request is not woken when a job becomes ready.</summary>
     ReadyJobWakesNobody,
 
-    /// <summary>What a lease request leaves of the jobs that it counted on wakes nobody who was held back for it.</summary>
+    /// <summary>
+    /// Jobs that a lease request reserved but did not take do not wake the requests that were held back for it.
+    /// </summary>
     LeftJobsWakeNobody,
 
-    /// <summary>A lease request is told that there is nothing where others under way count on all that is ready.</summary>
+    /// <summary>A lease request returns empty if other requests in flight have reserved all ready jobs.</summary>
     CountedOnIsTaken,
 
-    /// <summary>A reader that waits for a job is not told that it is finished.</summary>
+    /// <summary>A reader that waits for a job is not woken when the job finishes.</summary>
     FinishedJobWakesNobody,
 
-    /// <summary>An enqueue that waits for room is not told that there is some.</summary>
+    /// <summary>An enqueue that waits for capacity is not woken when there is some.</summary>
     RoomWakesNobody,
 
-    /// <summary>What was under way to the leader when the connection broke is not sent again.</summary>
+    /// <summary>Requests that were in flight to the leader when the connection broke are not resent.</summary>
     RequestsNotSentAgain,
 
-    /// <summary>A bulk retry begins jobs anew that have succeeded.</summary>
+    /// <summary>A bulk retry restarts jobs that have succeeded.</summary>
     BulkRetriesSucceeded,
 
-    /// <summary>A purge, redrive or bulk change that runs when a state is opened begins again where its walk, or the part of it, began.</summary>
+    /// <summary>
+    /// A purge, redrive or bulk change that is running when a state is opened restarts its scan, or the current part of it, from
+    /// the beginning.
+    /// </summary>
     OperationBeginsAgain,
 
     /// <summary>A lease request takes a job that an accepted bulk cancel has not reached yet.</summary>
     LeaseIgnoresBulkCancel,
 
-    /// <summary>A failed attempt counts towards its queue's <c>concurrency</c> for ever.</summary>
+    /// <summary>A failed attempt counts towards its queue's <c>concurrency</c> forever.</summary>
     FailedJobKeepsItsSlot,
 
-    /// <summary>While a failed job waits for its next attempt others of its group run.</summary>
+    /// <summary>Other jobs of a group run while a failed job of that group waits for its next attempt.</summary>
     FailedJobLeavesItsGroup,
 
-    /// <summary>From index 201 on the root page holds a byte of the node's own, on which no outcome depends.</summary>
+    /// <summary>From index 201 on, the root page holds a node-specific byte that affects no result.</summary>
     LocalByteInRootPage,
 
-    /// <summary>From index 201 on pages of jobs hold one, behind the last record.</summary>
+    /// <summary>From index 201 on, job pages hold a node-specific byte after the last record.</summary>
     LocalByteInJobPage,
 
-    /// <summary>What of a recurring schedule is due when a new leader's term begins is fired twice.</summary>
+    /// <summary>A recurring schedule that is due when a new leader's term begins fires twice.</summary>
     ScheduleFiresTwiceAtFailover,
 
-    /// <summary>A leader brings a dead job to another shard without a key, and again before what came of it is applied.</summary>
+    /// <summary>
+    /// A leader delivers a dead job to another shard without an idempotency key, and resends it before the result is applied.
+    /// </summary>
     DeadLetterWithoutKey,
 
-    /// <summary>A leader brings jobs that follow one of its shard to another shard without a key, and again before what came of it is applied.</summary>
+    /// <summary>
+    /// A leader delivers follow-up jobs to another shard without an idempotency key, and resends them before the result is
+    /// applied.
+    /// </summary>
     FollowUpsWithoutKey,
 
     /// <summary>A backup takes the checkpoints of the shards while delivery between them continues.</summary>
@@ -233,13 +249,13 @@ public enum Mutant
     /// <summary>Idempotency keys expire between a backup and its restore, so a message that was already received is applied again.</summary>
     RestoreForgetsMessages,
 
-    /// <summary>Jobs that follow another one are enqueued only by the node whose client asked for it.</summary>
+    /// <summary>Follow-up jobs are enqueued only on the node that received the client's request.</summary>
     FollowUpsOnlyWhereAsked,
 
-    /// <summary>A job that waits for several others goes on when the first of them has ended.</summary>
+    /// <summary>A job with several dependencies starts when the first of them has ended.</summary>
     DependentStartsEarly,
 
-    /// <summary>A job that is cancelled, or dies without a lease, tells nobody who waits for it.</summary>
+    /// <summary>A job that is cancelled, or dies without a lease, does not notify its dependents.</summary>
     DependentNeverStarts,
 
     /// <summary>A retried job does not wait for a dependency that is dead or cancelled.</summary>
@@ -251,6 +267,6 @@ public enum Mutant
     /// <summary>A job with dependencies moves to the dead letter queue, where its copy has none.</summary>
     DependentIsDeadLettered,
 
-    /// <summary>A job whose lease ran out, because its worker or its node died, counts towards its named limits for ever.</summary>
+    /// <summary>A job whose lease expired because its worker or node died counts towards its named limits forever.</summary>
     ExpiredLeaseKeepsItsPlace,
 }

@@ -1,6 +1,6 @@
 namespace RaftQueue.Primitives;
 
-/// <summary>Which mistake is in effect. Only the build that has them has this.</summary>
+/// <summary>Selects the active mutant. This class exists only in the mutant build.</summary>
 public static class Mutants
 {
     private static readonly Mutant OfProcess =
@@ -9,7 +9,10 @@ public static class Mutants
     [ThreadStatic]
     private static Mutant _ofThread;
 
-    /// <summary>On this thread, as a simulated cluster runs on one; else what the environment names for the whole process.</summary>
+    /// <summary>
+    /// The mutant that is active on this thread, which is how a simulated cluster selects one. Defaults to the one that the
+    /// environment names for the whole process.
+    /// </summary>
     public static Mutant Active
     {
         get => _ofThread == Mutant.None ? OfProcess : _ofThread;

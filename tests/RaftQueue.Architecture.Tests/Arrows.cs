@@ -1,9 +1,9 @@
 namespace RaftQueue.Architecture.Tests;
 
-/// <summary>The arrows between the rooms: who may reference whom.</summary>
+/// <summary>The allowed references between projects.</summary>
 internal static class Arrows
 {
-    /// <summary>Each room with the rooms that its project file names.</summary>
+    /// <summary>Each project with the projects that it references directly.</summary>
     public static IReadOnlyDictionary<string, string[]> Direct { get; } = new Dictionary<string, string[]>(StringComparer.Ordinal)
     {
         ["RaftQueue.Primitives"] = [],
@@ -28,7 +28,7 @@ internal static class Arrows
         ["RaftQueue"] = ["RaftQueue.Server", "RaftQueue.Client", "RaftQueue.Import", "RaftQueue.Outbox"],
     };
 
-    /// <summary>Everything that a room can see: its arrows and theirs.</summary>
+    /// <summary>Returns all projects that a project references, directly or transitively.</summary>
     public static HashSet<string> Reachable(string room)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);

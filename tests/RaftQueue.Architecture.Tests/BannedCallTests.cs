@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace RaftQueue.Architecture.Tests;
 
 /// <summary>
-/// Time, randomness and threads are inputs in the pure rooms. The analyzer holds this at compile time; the scan holds it where
-/// the analyzer was switched off or does not know the call.
+/// Pure projects receive time, randomness and threads as inputs. An analyzer enforces this at compile time, and this scan also
+/// covers code where the analyzer is disabled or does not know the call.
 /// </summary>
 public sealed partial class BannedCallTests
 {
@@ -27,7 +27,7 @@ public sealed partial class BannedCallTests
     public void NothingInSourceUsesTheSyncCallsThatHideErrors() =>
         Assert.Empty(Find([.. Repository.Rooms], HiddenSyncErrors()));
 
-    /// <summary>A catch that does nothing is right only for a named case, by a filter, with the reason in its place.</summary>
+    /// <summary>An empty catch block is allowed only with an exception filter and a comment that gives the reason.</summary>
     [Fact]
     public void NothingInSourceSwallowsAnException() =>
         Assert.Empty(Find([.. Repository.Rooms], EmptyCatch(), (code, text) => !code.Contains("when", StringComparison.Ordinal) || !text.Contains("//", StringComparison.Ordinal)));

@@ -5,14 +5,14 @@ using Microsoft.CodeAnalysis.Text;
 
 namespace RaftQueue.Architecture.Tests;
 
-/// <summary>Source files as the compiler reads them, planted bugs included.</summary>
+/// <summary>Parses source files as the compiler does, including code for mutants.</summary>
 internal static class CodeText
 {
     private static readonly CSharpParseOptions Options = new(LanguageVersion.Preview, preprocessorSymbols: ["MUTANTS"]);
 
     public static CompilationUnitSyntax Parse(string source) => CSharpSyntaxTree.ParseText(source, Options).GetCompilationUnitRoot();
 
-    /// <summary>The same text with blanks for comments and for what strings say, so that all else stays in its place.</summary>
+    /// <summary>Replaces comments and string contents with spaces, so that all other code keeps its position.</summary>
     public static string WithoutComments(string source)
     {
         CompilationUnitSyntax root = Parse(source);
@@ -39,7 +39,7 @@ internal static class CodeText
         }
     }
 
-    /// <summary>How many lines of a declaration hold code: blank ones and comments do not count.</summary>
+    /// <summary>Returns the number of code lines in a declaration, excluding blank lines and comments.</summary>
     public static int LinesOf(SyntaxNode declaration) =>
         declaration.DescendantTokens().Select(token => token.GetLocation().GetLineSpan().StartLinePosition.Line).Distinct().Count();
 }

@@ -5,10 +5,10 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace RaftQueue.Architecture.Tests;
 
-/// <summary>The C# of the guides compiles.</summary>
+/// <summary>Checks that the C# examples in the guides compile.</summary>
 public sealed class GuideTests
 {
-    /// <summary>What a reader's program has: types that the text only mentions, and packages that it names.</summary>
+    /// <summary>Stubs for the rest of a reader's program: the types and packages that the guides only mention.</summary>
     private const string Program = """
         using System.Data.Common; using System.Security.Claims; using System.Text.Json; using Microsoft.AspNetCore.Http;
         using Microsoft.EntityFrameworkCore; using Microsoft.Extensions.DependencyInjection; using Microsoft.Extensions.Hosting; using Npgsql;
@@ -88,7 +88,7 @@ public sealed class GuideTests
     private static string Text(Diagnostic error) =>
         $"{error.GetMessage()} {error.Location.SourceTree?.GetText().Lines[error.Location.GetLineSpan().StartLinePosition.Line]}";
 
-    /// <summary>What stands between <c>```csharp</c> and <c>```</c>.</summary>
+    /// <summary>Returns the contents of the fenced C# code blocks.</summary>
     private static IReadOnlyList<string> Blocks(string text) =>
         [.. text.Split("```csharp\n").Skip(1).Select(rest => rest[..rest.IndexOf("```", StringComparison.Ordinal)])];
 }

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace RaftQueue.Architecture.Tests;
 
-/// <summary>The mistakes that the tests have to catch are in a test build alone.</summary>
+/// <summary>Checks that mutants exist only in the test build.</summary>
 public sealed class MutantTests
 {
     [Theory]
@@ -13,7 +13,9 @@ public sealed class MutantTests
         Assert.Equal(-1, assembly.AsSpan().IndexOf("Mutant"u8));
     }
 
-    /// <summary>Who changes code beside a mistake is told at once, not by the scripts that need the mistakes.</summary>
+    /// <summary>
+    /// Editing code near a mutant fails this test immediately, rather than later in the scripts that use the mutants.
+    /// </summary>
     [Fact]
     public void TheirPatchesFit()
     {
@@ -26,6 +28,6 @@ public sealed class MutantTests
         })!;
         string misfits = git.StandardError.ReadToEnd();
         git.WaitForExit();
-        Assert.True(git.ExitCode == 0, $"{misfits}jepsen-style-tests/mutants/apply.sh says how to mend the patches in mistakes");
+        Assert.True(git.ExitCode == 0, $"{misfits}jepsen-style-tests/mutants/apply.sh explains how to update the mutant patches");
     }
 }

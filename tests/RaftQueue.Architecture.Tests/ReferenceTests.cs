@@ -4,10 +4,12 @@ using System.Xml.Linq;
 
 namespace RaftQueue.Architecture.Tests;
 
-/// <summary>The arrows hold in the project files and in what the compiler wrote into the assemblies.</summary>
+/// <summary>Checks the allowed project references, both in the project files and in the compiled assemblies.</summary>
 public sealed class ReferenceTests
 {
-    /// <summary>Packages that a room may use besides the framework; analyzers are not in the product and do not count.</summary>
+    /// <summary>
+    /// The packages that each project may use in addition to the framework. Analyzers are not shipped and do not count.
+    /// </summary>
     private static readonly Dictionary<string, string[]> AllowedPackages = new(StringComparer.Ordinal)
     {
         ["RaftQueue"] = ["Microsoft.Extensions.DependencyInjection.Abstractions", "Microsoft.Extensions.Logging.Abstractions", "MySqlConnector", "Npgsql", "Spectre.Console", "System.CommandLine"],
@@ -73,7 +75,9 @@ public sealed class ReferenceTests
                 || (!mayUseExtensions && name.StartsWith("Microsoft.Extensions", StringComparison.Ordinal)));
     }
 
-    /// <summary>What one can do with jobs, and how it is written, is the same for other protocols.</summary>
+    /// <summary>
+    /// Job operations and their serialization are shared with other protocols, so they must not depend on HTTP.
+    /// </summary>
     [Fact]
     public void OnlyThreeFoldersOfTheServerNameHttpTypes() =>
         Assert.DoesNotContain(
@@ -96,7 +100,10 @@ public sealed class ReferenceTests
         }
     }
 
-    /// <summary>A program that references an older patch than a library of ours does not restore: NU1605. Templates reference one.</summary>
+    /// <summary>
+    /// Restore fails with NU1605 if an application references an older patch version than one of our libraries does, as project
+    /// templates do.
+    /// </summary>
     [Fact]
     public void LibrariesForProgramsNeedNoPatchOfAPackage()
     {

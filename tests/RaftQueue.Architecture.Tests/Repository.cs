@@ -1,13 +1,13 @@
 namespace RaftQueue.Architecture.Tests;
 
-/// <summary>The working tree that the tests read: found by walking up from the test assembly to RaftQueue.sln.</summary>
+/// <summary>The working tree that the tests read, found by walking up from the test assembly to RaftQueue.sln.</summary>
 internal static class Repository
 {
     public static string Root { get; } = FindRoot();
 
     public static string Source => Path.Combine(Root, "src");
 
-    /// <summary>Names of the rooms under src, sorted.</summary>
+    /// <summary>The sorted names of the projects under src.</summary>
     public static IReadOnlyList<string> Rooms { get; } =
         [.. Directory.GetDirectories(Source).Select(directory => Path.GetFileName(directory)!).Order(StringComparer.Ordinal)];
 
@@ -20,7 +20,7 @@ internal static class Repository
             .Where(file => !IsBuildOutput(file))
             .Order(StringComparer.Ordinal)];
 
-    /// <summary>The built file of a room; those of commands are called as one types them.</summary>
+    /// <summary>Returns the path of a project's assembly. Executables are named after their commands.</summary>
     public static string AssemblyOf(string room) =>
         Path.Combine(AppContext.BaseDirectory, room switch { "RaftQueue" => "raftqueue", "RaftQueue.Kafka" => "raftqueue-kafka", _ => room } + ".dll");
 

@@ -4,7 +4,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace RaftQueue.Architecture.Tests;
 
-/// <summary>Files and methods stay short enough to be read at once.</summary>
+/// <summary>Checks that files and methods stay short enough to read easily.</summary>
 public sealed class SizeTests
 {
     private const int MostLinesOfAFile = 600;

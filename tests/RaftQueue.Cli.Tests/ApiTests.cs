@@ -5,7 +5,9 @@ using System.Text.Json;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>The HTTP interface of three real nodes: whatever is asked of one is seen by all, and each answers in the same way.</summary>
+/// <summary>
+/// Tests the HTTP API of three real nodes: a change made through one node is visible on all, and all respond the same way.
+/// </summary>
 public sealed class ApiTests(SteadyCluster cluster) : IClassFixture<SteadyCluster>
 {
     private static readonly HttpClient Client = new() { Timeout = Run.Patience };
@@ -39,7 +41,7 @@ public sealed class ApiTests(SteadyCluster cluster) : IClassFixture<SteadyCluste
             Assert.Equal("succeeded", job.Text("state"));
             Assert.Equal("1.50", job.Body.GetProperty("result").GetRawText());
             Assert.Equal("""{"n":1.0}""", job.Body.GetProperty("payload").GetRawText());
-            Assert.True(job.Index >= acked.Index, "a read shows what was answered before it");
+            Assert.True(job.Index >= acked.Index, "a read reflects every write that completed before it");
         }
     }
 

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>The load generator does what its report says: counted against the servers, never by how fast it was.</summary>
+/// <summary>Checks the load generator's report against the servers' counts. Speed is never asserted.</summary>
 [Trait("Category", "Long")]
 public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluster>
 {
@@ -49,11 +49,12 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
     {
         using var server = new RefusingServer();
         Run.Result result = await Run.ToEndAsync("bench", "enqueue", "--server", server.Address, "--seconds", "0.3", "--connections", "2", "--json");
-        Assert.Equal(1, result.Code); // nothing was done
+        Assert.Equal(1, result.Code); // no job was processed
         JsonElement report = JsonDocument.Parse(result.Output).RootElement;
         Assert.Equal(0, report.GetProperty("jobs").GetInt64());
         Assert.True(report.GetProperty("refused").GetInt64() > 0);
-        Assert.Equal(0, report.GetProperty("unknown").GetInt64()); // the server ends a connection after a hundred requests: that ended no run
+        // the server closes each connection after a hundred requests, which must not count as an unknown outcome
+        Assert.Equal(0, report.GetProperty("unknown").GetInt64());
     }
 
     [Fact]

@@ -2,7 +2,9 @@ using RaftQueue.Work;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>What is kept of a command's output while something that it left behind prints on: nothing that was not printed.</summary>
+/// <summary>
+/// Checks that captured command output contains only bytes that were printed, even while a leftover child process keeps writing.
+/// </summary>
 public sealed class CommandOutputTests
 {
     private const int Period = 251;
@@ -24,7 +26,7 @@ public sealed class CommandOutputTests
 
     private delegate void Add(ReadOnlySpan<byte> bytes);
 
-    /// <summary>Prints 0, 1, 2 … 250, 0, 1 … and sees that every copy goes on like that.</summary>
+    /// <summary>Writes 0, 1, 2 … 250, 0, 1 … and checks that every concurrent copy follows that sequence.</summary>
     private static async Task WhileWritingAsync(Add add, Func<byte[]> copy, int times)
     {
         byte[] printed = [.. Enumerable.Range(0, Period).Select(value => (byte)value)];

@@ -6,7 +6,7 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>Every command against three real nodes.</summary>
+/// <summary>Runs every command against three real nodes.</summary>
 public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalCluster>
 {
     [Fact]
@@ -39,7 +39,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         Assert.Contains($"waited for: {parts[0]}, {parts[1]}", dead, StringComparison.Ordinal);
     }
 
-    /// <summary>As deep as a payload may be: replies nest it deeper than the request did.</summary>
+    /// <summary>Uses a payload of the maximum depth, which responses nest more deeply than the request did.</summary>
     [Fact]
     [Trait("Category", "Long")]
     public async Task WhatIsAcceptedCanBeReadByEveryCommand()
@@ -68,7 +68,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
             && transfer.Ok() == $"node {node} leads" && await cluster.LeaderAsync() == node);
         Run.Result wrong = await cluster.CommandAsync("cluster", "leader", "4");
         Assert.Equal(2, wrong.Code);
-        Assert.Contains("there are 1, 2, 3", wrong.Error, StringComparison.Ordinal);
+        Assert.Contains("The members are 1, 2, 3", wrong.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -85,7 +85,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         using Process added = Run.Start(environment: null, "serve", "--config", scratch.Path("node4.json"));
         try
         {
-            Assert.Equal("node 4 is a member and votes", (await cluster.CommandAsync("cluster", "add", "4", "--peer", peer, "--http", http)).Ok());
+            Assert.Equal("node 4 is now a voting member", (await cluster.CommandAsync("cluster", "add", "4", "--peer", peer, "--http", http)).Ok());
             Assert.Equal("node 4 leads", (await cluster.CommandAsync("cluster", "leader", "4")).Ok());
             Assert.Equal("node 4 is removed", (await cluster.CommandAsync("cluster", "remove", "4")).Ok());
             Assert.Equal(0, await Run.ExitAsync(added));
@@ -152,9 +152,9 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         await File.WriteAllBytesAsync(cut, (await File.ReadAllBytesAsync(file))[..^5]);
         Run.Result refused = await Run.ToEndAsync("restore", cut, "--config", config);
         Assert.Equal(1, refused.Code);
-        Assert.StartsWith($"raftqueue: '{cut}' is not whole", Assert.Single(refused.ErrorLines), StringComparison.Ordinal);
+        Assert.StartsWith($"raftqueue: '{cut}' is incomplete", Assert.Single(refused.ErrorLines), StringComparison.Ordinal);
 
-        // The secret may be where only the service finds it.
+        // Restoring must not need the cluster secret, which may be available only to the service.
         UsageTests.Config(scratch, "copy", port, settings => settings["Peer"] = $"0.0.0.0:{port + 1}");
         string said = (await Run.ToEndAsync("restore", file, "--config", config)).Ok();
         UsageTests.Config(scratch, "copy", port);
@@ -268,14 +268,14 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     [Trait("Category", "Long")]
     public async Task ANamedLimitHoldsOverSeveralQueues()
     {
-        Assert.Equal("provider: 1 at once, 100/s, over all shards", (await cluster.CommandAsync("limits", "set", "provider", "--concurrency", "1", "--rate", "100/s", "--burst", "2", "--scope", "cluster")).Ok());
+        Assert.Equal("provider: 1 at once, 100/s, across all shards", (await cluster.CommandAsync("limits", "set", "provider", "--concurrency", "1", "--rate", "100/s", "--burst", "2", "--scope", "cluster")).Ok());
         (await cluster.CommandAsync("enqueue", "charges", "1", "--limit", "provider", "--limit", "anything")).Ok();
         Assert.Contains("payouts: limit provider", (await cluster.CommandAsync("queues", "set", "payouts", "--limit", "provider")).Ok(), StringComparison.Ordinal);
         string held = (await cluster.CommandAsync("enqueue", "payouts", "2")).Ok();
         using var client = new RaftQueueClient(cluster.Http(1));
         Job job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["charges"])));
         Assert.Equal(["provider", "anything"], job.Limits);
-        Assert.Matches("provider +1 at once, 100/s, over all shards +1(\n|$)", (await cluster.CommandAsync("limits")).Ok());
+        Assert.Matches("provider +1 at once, 100/s, across all shards +1(\n|$)", (await cluster.CommandAsync("limits")).Ok());
         Assert.Empty(await client.LeaseAsync(new LeaseRequest(["payouts"])));
         Assert.Equal(
             new HoldingLimit { Limit = "provider", Jobs = 1 }, Assert.Single((await client.GetQueueAsync("payouts"))!.HeldBy));
@@ -283,7 +283,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         Assert.Contains("ready, held back by provider", (await cluster.CommandAsync("jobs", "payouts")).Ok(), StringComparison.Ordinal);
         Assert.Contains("ready, held back by provider", (await cluster.CommandAsync("job", held)).Ok(), StringComparison.Ordinal);
 
-        // What is not given stays.
+        // Settings that are not specified are unchanged.
         JsonElement limit = await cluster.JsonAsync("limits", "set", "provider", "--concurrency", "2");
         Assert.Equal((2, 2, "cluster"), (limit.GetProperty("concurrency").GetInt32(), limit.GetProperty("rate").GetProperty("burst").GetInt32(), limit.GetProperty("scope").GetString()));
         Assert.Equal("provider: 2 at once", (await cluster.CommandAsync("limits", "set", "provider", "--rate", "none", "--scope", "shard")).Ok());
@@ -333,7 +333,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         Assert.Contains("cancelled, now in letters", (await cluster.CommandAsync("jobs", "dying")).Ok(), StringComparison.Ordinal);
     }
 
-    /// <summary>As a script has it whose variable is empty: <c>--type="$TYPE"</c>.</summary>
+    /// <summary>This happens in a script with an empty variable: <c>--type="$TYPE"</c>.</summary>
     [Fact]
     public async Task AnOptionWithAnEmptyValueDoesNotTakeTheNextWord()
     {
@@ -389,7 +389,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     {
         Run.Result refused = await cluster.CommandAsync(arguments);
         Assert.Equal(2, refused.Code);
-        Assert.Equal(2, refused.Error.Split(what).Length); // a slow node adds a line of its own
+        Assert.Equal(2, refused.Error.Split(what).Length); // a slow node causes an additional line
     }
 
     [Fact]
@@ -398,7 +398,8 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         JsonElement seen = await cluster.JsonAsync("cluster");
         Assert.Equal(3, seen.GetProperty("shards")[0].GetProperty("members").GetArrayLength());
 
-        // A follower does not know how far the others are, so the command also asks the leader, and waits one second for it.
+        // A follower does not know the other members' progress, so the command also queries the leader and waits one second for
+        // it.
         await Run.UntilAsync("a follower shows the leader and the progress of all members", async () =>
         {
             int follower = (await cluster.LeaderAsync() % 3) + 1;

@@ -7,9 +7,9 @@ using System.Text.Json;
 namespace RaftQueue.Cli.Tests;
 
 /// <summary>
-/// Data directories that earlier versions left behind, each of a node that was alone and was killed, under the day on which it was made: a
-/// checkpoint with jobs in every state, limits, groups and a schedule; after it in the log a job with a unique key, a dead one and a finished one. Those under
-/// Refused are of formats that are not read any more.
+/// Tests data directories written by earlier versions, named by their creation date. Each comes from a single node that was
+/// killed. Its checkpoint has jobs in every state, limits, groups and a schedule, and its log adds a job with a unique key, a
+/// dead job and a finished job. The directories under Refused have formats that are no longer supported.
 /// </summary>
 [Trait("Category", "Long")]
 public sealed class EarlierDirectoryTests : IDisposable
@@ -36,7 +36,7 @@ public sealed class EarlierDirectoryTests : IDisposable
         await ServedAsync(data);
     }
 
-    /// <summary>Taken for damaged, the files would be dropped one after the other.</summary>
+    /// <summary>If the files were mistaken for corrupt ones, they would be discarded one after the other.</summary>
     [Theory]
     [MemberData(nameof(RefusedDays))]
     public async Task ADirectoryOfAnotherFormatIsRefusedAndLeftAsItIs(string day)
@@ -47,7 +47,7 @@ public sealed class EarlierDirectoryTests : IDisposable
         {
             Run.Result refused = await Run.ToEndAsync(command);
             Assert.NotEqual(0, refused.Code);
-            Assert.Contains("the data directory was made by a version of this program whose files have the format", refused.Output + refused.Error, StringComparison.Ordinal);
+            Assert.Contains("the data directory was created by a version of this program that uses the format", refused.Output + refused.Error, StringComparison.Ordinal);
         }
 
         Assert.Equal(before, Contents(data));
@@ -89,7 +89,7 @@ public sealed class EarlierDirectoryTests : IDisposable
         Task<string> said = node.StandardOutput.ReadToEndAsync();
         await Run.UntilAsync("the node is ready", async () =>
         {
-            Assert.False(node.HasExited, "the node ended");
+            Assert.False(node.HasExited, "the node exited");
             return (await Run.ToEndAsync("health", address)).Code == 0;
         });
 

@@ -4,11 +4,11 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>What three real nodes do when they are killed and stopped. In order within one test: each starts a cluster of its own.</summary>
+/// <summary>Kills and stops three real nodes. Each test starts its own cluster.</summary>
 [Trait("Category", "Long")]
 public sealed class FaultTests
 {
-    /// <param name="isPortable">The nodes do without Linux's own calls, as on Windows and macOS.</param>
+    /// <param name="isPortable">Whether the nodes avoid Linux-specific system calls, as on Windows and macOS.</param>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -49,10 +49,11 @@ public sealed class FaultTests
         try
         {
             Task<Run.Result> load = cluster.CommandAsync("bench", "enqueue", "--queue", "load", "--jobs", "6000", "--rate", "1500", "--connections", "4", "--json");
-            await Run.UntilAsync("some jobs are in", async () => await cluster.CountAsync("load", "ready") > 100);
+            await Run.UntilAsync("some jobs are enqueued", async () => await cluster.CountAsync("load", "ready") > 100);
             Run.Signal(cluster.ProcessOf(await cluster.LeaderAsync()), Run.SigKill);
             JsonElement report = JsonDocument.Parse((await load).Output).RootElement;
-            Assert.InRange(report.GetProperty("unknown").GetInt64(), 0, 8); // what was under way, and what a process took in while it ended
+            // requests in flight, plus those that the process accepted while it was exiting
+            Assert.InRange(report.GetProperty("unknown").GetInt64(), 0, 8);
             Assert.Equal(6000, report.GetProperty("jobs").GetInt64() + report.GetProperty("unknown").GetInt64());
         }
         finally
@@ -72,8 +73,8 @@ public sealed class FaultTests
         {
             int before = cluster.ProcessOf(2);
             Run.Signal(before, signal);
-            await Run.UntilAsync("node 2 has another process", () => Task.FromResult(cluster.ProcessOf(2) != before));
-            await Run.UntilAsync("and is ready", async () => (await cluster.CommandAsync("health", $"{cluster.Http(2)}")).Code == 0);
+            await Run.UntilAsync("node 2 has a new process", () => Task.FromResult(cluster.ProcessOf(2) != before));
+            await Run.UntilAsync("node 2 is ready", async () => (await cluster.CommandAsync("health", $"{cluster.Http(2)}")).Code == 0);
         }
         finally
         {
@@ -91,7 +92,7 @@ public sealed class FaultTests
             int[] nodes = [cluster.ProcessOf(1), cluster.ProcessOf(2), cluster.ProcessOf(3)];
             Assert.All(nodes, node => Assert.True(Run.IsAlive(node)));
             await cluster.StopAsync(Run.SigKill);
-            await Run.UntilAsync("the nodes have ended", () => Task.FromResult(!nodes.Any(Run.IsAlive)));
+            await Run.UntilAsync("the nodes have exited", () => Task.FromResult(!nodes.Any(Run.IsAlive)));
         }
         finally
         {
@@ -99,7 +100,10 @@ public sealed class FaultTests
         }
     }
 
-    /// <summary>A node that needs a damaged page ends, and begins anew in the same process, which mends it: nobody else starts it.</summary>
+    /// <summary>
+    /// A node that needs a corrupted page restarts itself in the same process and repairs the page, without an external
+    /// supervisor.
+    /// </summary>
     [Fact]
     public async Task ADamagedPageIsMendedThoughNobodyStartsTheNode()
     {
@@ -114,14 +118,14 @@ public sealed class FaultTests
             string shard = Path.Combine(cluster.Data, $"node{node}", "shard-0");
             DamagePages(Path.Combine(shard, "checkpoint"));
             long jobs = Jobs;
-            await Run.UntilAsync("the node has begun anew", async () =>
+            await Run.UntilAsync("the node has restarted itself", async () =>
             {
                 (await cluster.CommandAsync("bench", "enqueue", "--queue", "load", "--jobs", "2000", "--batch", "500", "--payload-bytes", "1000", "--delay-over", "30d")).Ok();
                 jobs += 2000;
                 return HasBegunAnew(process);
             });
             using var http = new HttpClient { BaseAddress = cluster.Http(node) };
-            await Run.UntilAsync("the node has the whole state", async () =>
+            await Run.UntilAsync("the node has the complete state", async () =>
             {
                 try
                 {
@@ -132,12 +136,13 @@ public sealed class FaultTests
                 }
                 catch (HttpRequestException exception) when (exception.HttpRequestError == HttpRequestError.ConnectionError)
                 {
-                    return false; // it does not listen yet
+                    return false; // not listening yet
                 }
             });
 
-            // Where the log reached back far enough the state came from there, and the damage stands until the next checkpoint.
-            await Run.UntilAsync("the damage is off the disk", () => Task.FromResult(!File.Exists(Path.Combine(shard, "damaged"))));
+            // If the log reached back far enough, the state was rebuilt from it and the corruption remains until the next
+            // checkpoint.
+            await Run.UntilAsync("the corruption is gone from the disk", () => Task.FromResult(!File.Exists(Path.Combine(shard, "damaged"))));
             Assert.Equal(0, await cluster.StopAsync());
             (await Run.ToEndAsync("check", Path.Combine(cluster.Data, $"node{node}"))).Ok();
         }
@@ -147,7 +152,7 @@ public sealed class FaultTests
         }
     }
 
-    /// <summary>Started as a backup, it has the identity of a node that has run on since.</summary>
+    /// <summary>A copy that is started as a backup has the identity of a node that has kept running since.</summary>
     [Fact]
     public async Task ACopyOfADataDirectoryIsRefusedWhileTheOriginalRuns()
     {
@@ -167,7 +172,7 @@ public sealed class FaultTests
                 "serve", "--config", $"{original}.json", $"--RaftQueue:DataDirectory={scratch.Path("copy")}",
                 $"--RaftQueue:Http=http://127.0.0.1:{port}", $"--RaftQueue:Peer=127.0.0.1:{port + 1}");
             Assert.Equal(2, copy.Code);
-            Assert.StartsWith($"raftqueue: node {node} runs already, at 127.0.0.1:", Assert.Single(copy.ErrorLines), StringComparison.Ordinal);
+            Assert.StartsWith($"raftqueue: node {node} is already running at 127.0.0.1:", Assert.Single(copy.ErrorLines), StringComparison.Ordinal);
             Assert.True(Run.IsAlive(cluster.ProcessOf(node)));
             jobs = await EnqueueAsync(cluster, jobs);
             Assert.Equal(jobs, await cluster.CountAsync("kept", "ready"));
@@ -178,7 +183,9 @@ public sealed class FaultTests
         }
     }
 
-    /// <summary>All files as they are at one moment. (The framework's own copying respects the lock on the directory.)</summary>
+    /// <summary>
+    /// Copies all files at a single point in time. It uses cp because the framework's copy respects the directory lock.
+    /// </summary>
     private static async Task CopyAsync(string directory, string to, int ofProcess)
     {
         Run.Signal(ofProcess, Run.SigStop);
@@ -201,11 +208,11 @@ public sealed class FaultTests
         }
         catch (IOException exception) when (exception.Message.Contains("No such process", StringComparison.Ordinal))
         {
-            return false; // just between the two programs
+            return false; // the process is in the middle of exec
         }
     }
 
-    /// <summary>One byte of every page that stands in the file.</summary>
+    /// <summary>Corrupts one byte of every page in the file.</summary>
     private static void DamagePages(string path)
     {
         using FileStream file = File.Open(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
@@ -229,10 +236,10 @@ public sealed class FaultTests
     {
         int process = cluster.ProcessOf(node);
         Run.Signal(process, Run.SigKill);
-        await Run.UntilAsync($"node {node} is started again", () => Task.FromResult(cluster.ProcessOf(node) != process));
+        await Run.UntilAsync($"node {node} is restarted", () => Task.FromResult(cluster.ProcessOf(node) != process));
     }
 
-    /// <summary>One flipped bit in the middle of the log is found, and its place is named.</summary>
+    /// <summary>Checks that one flipped bit in the middle of the log is detected and its location reported.</summary>
     private static async Task FindsDamageAsync(LocalCluster cluster)
     {
         await cluster.StopAsync();

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>Enqueues that wait for room in a full queue, at three real nodes.</summary>
+/// <summary>Tests enqueues that wait for capacity in a full queue, on three real nodes.</summary>
 [Trait("Category", "Long")]
 public sealed class FullQueueTests(LocalCluster cluster) : IClassFixture<LocalCluster>
 {
@@ -21,7 +21,7 @@ public sealed class FullQueueTests(LocalCluster cluster) : IClassFixture<LocalCl
         (await waiting).Ok();
     }
 
-    /// <summary>Requests wait through two nodes when the third one, which leads, dies.</summary>
+    /// <summary>Requests are waiting on two followers when the leader dies.</summary>
     [Fact]
     public async Task AWaitOutlivesTheLeader()
     {
@@ -29,9 +29,9 @@ public sealed class FullQueueTests(LocalCluster cluster) : IClassFixture<LocalCl
         int leader = await cluster.LeaderAsync();
         Task<HttpStatusCode>[] waiting = [.. new[] { 1, 2 }.Select(next => PostAsync(((leader - 1 + next) % 3) + 1, "outlived"))];
         Run.Signal(cluster.ProcessOf(leader), Run.SigKill);
-        await Run.UntilAsync("another one leads", async () => await cluster.LeaderAsync() != leader);
+        await Run.UntilAsync("another node leads", async () => await cluster.LeaderAsync() != leader);
         Assert.DoesNotContain(waiting, answer => answer.IsCompleted);
-        await Run.UntilAsync("all have got in", async () =>
+        await Run.UntilAsync("all waiting enqueues are admitted", async () =>
         {
             await WorkOffAsync("outlived");
             return waiting.All(answer => answer.IsCompleted);

@@ -5,7 +5,7 @@ using RaftQueue.Help;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>What somebody finds who does not know the command line yet.</summary>
+/// <summary>Tests the help pages and error hints that a new user sees.</summary>
 public sealed partial class HelpTests
 {
     public static TheoryData<string> Commands()
@@ -21,7 +21,7 @@ public sealed partial class HelpTests
         }
     }
 
-    /// <summary>They are understood; whether the jobs and files in them exist is another matter.</summary>
+    /// <summary>The examples must parse; the jobs and files that they mention need not exist.</summary>
     [Theory]
     [MemberData(nameof(Commands))]
     public void EveryCommandHasTwoExamplesThatAreRight(string command)
@@ -53,10 +53,10 @@ public sealed partial class HelpTests
     }
 
     [Theory]
-    [InlineData("'raftqueue' has no 'quues'. Did you mean 'queues'?", "quues")]
-    [InlineData("'raftqueue jobs' has no '--sate'. Did you mean '--state'?", "jobs q --sate dead")]
-    [InlineData("there is no option --onec.", "work q --onec")]
-    [InlineData("'raftqueue' has no 'nonsense'.", "nonsense")]
+    [InlineData("unknown command or option 'quues' for 'raftqueue'. Did you mean 'queues'?", "quues")]
+    [InlineData("unknown command or option '--sate' for 'raftqueue jobs'. Did you mean '--state'?", "jobs q --sate dead")]
+    [InlineData("unknown option --onec.", "work q --onec")]
+    [InlineData("unknown command or option 'nonsense' for 'raftqueue'.", "nonsense")]
     public async Task AWrongWordIsNamedWithTheRightOne(string said, string arguments)
     {
         Run.Result result = await Run.ToEndAsync(arguments.Split(' '));

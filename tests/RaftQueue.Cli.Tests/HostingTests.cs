@@ -7,14 +7,14 @@ using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>A .NET program with handlers, on three real nodes.</summary>
+/// <summary>Tests a hosted .NET application with job handlers against three real nodes.</summary>
 public sealed class HostingTests(LocalCluster cluster) : IClassFixture<LocalCluster>
 {
     public sealed record Mail(string To, int Fails = 0);
 
     public sealed record Invoice(decimal Amount);
 
-    /// <summary>What handlers saw; each host has its own.</summary>
+    /// <summary>Records what the handlers saw. Each host has its own instance.</summary>
     public sealed class Seen
     {
         public ConcurrentQueue<string> Jobs { get; } = new();

@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>`raftqueue dev` with three nodes, in a directory of its own.</summary>
+/// <summary>Runs <c>raftqueue dev</c> with three nodes in a temporary directory.</summary>
 public class LocalCluster : IAsyncLifetime
 {
     private readonly Scratch _scratch = new();
@@ -15,18 +15,18 @@ public class LocalCluster : IAsyncLifetime
 
     public string Data => _scratch.Path("data");
 
-    /// <summary>Whether a node that ended is started again.</summary>
+    /// <summary>Whether a node that exits is restarted.</summary>
     public bool Restarts { get; init; } = true;
 
-    /// <summary>What the nodes find in their environment.</summary>
+    /// <summary>Environment variables for the nodes.</summary>
     public IReadOnlyDictionary<string, string>? Settings { get; init; }
 
-    /// <summary>Null: nobody needs one.</summary>
+    /// <summary>The access token, or null to allow anonymous access.</summary>
     public string? Token { get; init; }
 
     public string DevArguments => $"dev --port {_port} --peer-port {_port + 3} --data {Data}{(Restarts ? " --restart" : "")}{(Token is null ? "" : $" --token {Token}")}";
 
-    /// <summary>The process that keeps the nodes.</summary>
+    /// <summary>The process that supervises the nodes.</summary>
     public Process Dev => _dev ?? throw new InvalidOperationException("The cluster is not running.");
 
     public IReadOnlyDictionary<string, string> Environment => new Dictionary<string, string>
@@ -35,7 +35,7 @@ public class LocalCluster : IAsyncLifetime
         ["RAFTQUEUE_TOKEN"] = Token ?? "",
     };
 
-    /// <summary>Where a node answers.</summary>
+    /// <summary>Returns a node's HTTP address.</summary>
     public Uri Http(int node) => new($"http://127.0.0.1:{_port + node - 1}/");
 
     public Task InitializeAsync() => StartAsync();
@@ -75,14 +75,14 @@ public class LocalCluster : IAsyncLifetime
     internal async Task<JsonElement> JsonAsync(params string[] arguments) =>
         JsonDocument.Parse((await CommandAsync([.. arguments, "--json"])).Ok(), new JsonDocumentOptions { MaxDepth = 100 }).RootElement;
 
-    /// <summary>The last process of a node that was started.</summary>
+    /// <summary>Returns the id of the node's most recently started process.</summary>
     public int ProcessOf(int node) => _said
         .Select(line => line.Split("  process "))
         .Where(parts => parts.Length == 2 && parts[0] == $"node {node}")
         .Select(parts => int.TryParse(parts[1], out int process) ? process : 0)
         .Last(process => process > 0);
 
-    /// <summary>The leader as the first node sees it that answers; waits for one.</summary>
+    /// <summary>Waits for a leader and returns it, as seen by the first node that responds.</summary>
     public async Task<int> LeaderAsync()
     {
         int leader = 0;

@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>One node with https, whose certificate an authority of its own signed, and with a token.</summary>
+/// <summary>A single node that requires a token and serves HTTPS with a certificate from a private authority.</summary>
 public sealed class LockedNode : IAsyncLifetime
 {
     public const string Token = "0123456789abcdef";
@@ -15,12 +15,12 @@ public sealed class LockedNode : IAsyncLifetime
     private readonly int _port = Scratch.FreePorts(2);
     private Process? _node;
 
-    /// <summary>The certificate is in a PFX file, not in two PEM files.</summary>
+    /// <summary>Whether the certificate is in a PFX file instead of two PEM files.</summary>
     public bool HasPfx { get; init; }
 
     public Uri Address => new($"https://127.0.0.1:{_port}/");
 
-    /// <summary>A PEM file.</summary>
+    /// <summary>The path of the authority's PEM file.</summary>
     public string Authority => _scratch.Path("ca.pem");
 
     public async Task InitializeAsync()

@@ -7,7 +7,7 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>Who gets into a node with a certificate and a token, and what the others are told.</summary>
+/// <summary>Tests access to a node with a certificate and a token, and the errors that rejected clients get.</summary>
 [Trait("Category", "Long")]
 public sealed class LockedNodeTests(LockedNode node) : IClassFixture<LockedNode>
 {
@@ -38,7 +38,7 @@ public sealed class LockedNodeTests(LockedNode node) : IClassFixture<LockedNode>
     public async Task ACertificateOfAnUnknownAuthorityIsNotBelieved()
     {
         // On a busy machine the probe's two seconds can pass before the handshake fails.
-        await Run.UntilAsync("the probe names the certificate", async () =>
+        await Run.UntilAsync("the probe reports a certificate error", async () =>
         {
             Run.Result health = await Run.ToEndAsync("health", $"{node.Address}");
             Assert.Equal(1, health.Code);
@@ -103,7 +103,7 @@ public sealed class LockedNodeTests(LockedNode node) : IClassFixture<LockedNode>
         }
     }
 
-    /// <summary>Whoever answers at a server's address could else send the token wherever it likes.</summary>
+    /// <summary>Otherwise a server could redirect the token to any address.</summary>
     [Theory]
     [InlineData("queues", "--server")]
     [InlineData("health")]

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>Tells of a cluster that it leads alone, and answers everything else with 429.</summary>
+/// <summary>A fake server that reports a single-node cluster and responds to every other request with 429.</summary>
 internal sealed class RefusingServer : IDisposable
 {
     private readonly HttpListener _listener = new();
@@ -35,7 +35,7 @@ internal sealed class RefusingServer : IDisposable
             }
             catch (Exception exception) when (exception is HttpListenerException or ObjectDisposedException)
             {
-                return; // closed
+                return; // the listener was closed
             }
 
             bool asksForCluster = context.Request.Url!.AbsolutePath == "/v1/cluster";

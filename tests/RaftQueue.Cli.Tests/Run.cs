@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>The built command `raftqueue` as a user runs it: a process of its own.</summary>
+/// <summary>Runs the built <c>raftqueue</c> command in its own process, as a user would.</summary>
 internal static partial class Run
 {
     public const int SigInt = 2;
@@ -12,10 +12,10 @@ internal static partial class Run
     public const int SigCont = 18;
     public const int SigStop = 19;
 
-    /// <summary>Far beyond what any step takes; it only keeps a broken build from waiting for ever.</summary>
+    /// <summary>Far longer than any step takes. It only keeps a broken build from hanging forever.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
-    /// <summary>CI has published the program already, as users have it; compiled ahead it starts sooner.</summary>
+    /// <summary>CI provides the published program, which is what users run and starts faster because it is precompiled.</summary>
     private static readonly string ProgramDirectory = Environment.GetEnvironmentVariable("RAFTQUEUE_PUBLISHED") ?? AppContext.BaseDirectory;
 
     private static readonly string Binary = Path.Combine(ProgramDirectory, "raftqueue");
@@ -26,7 +26,7 @@ internal static partial class Run
 
         public string[] ErrorLines => Error.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
-        /// <summary>The output of a command that must have succeeded.</summary>
+        /// <summary>Asserts that the command succeeded and returns its output.</summary>
         public string Ok()
         {
             Assert.True(Code == 0, $"exit code {Code}\n{Output}\n{Error}");
@@ -50,7 +50,7 @@ internal static partial class Run
         return Process.Start(start)!;
     }
 
-    /// <summary>Runs a script of bash that finds `raftqueue`.</summary>
+    /// <summary>Runs a bash script with <c>raftqueue</c> on its PATH.</summary>
     public static Task<Result> ShellAsync(IReadOnlyDictionary<string, string> environment, string script)
     {
         var found = new Dictionary<string, string>(environment) { ["PATH"] = $"{ProgramDirectory}:{Environment.GetEnvironmentVariable("PATH")}" };
@@ -73,7 +73,7 @@ internal static partial class Run
 
     public static Task<Result> ToEndAsync(params string[] arguments) => ToEndAsync(environment: null, input: null, arguments);
 
-    /// <summary>Waits for the end; a process that does not end is killed and fails the test.</summary>
+    /// <summary>Waits for the process to exit. If it does not, kills it and fails the test.</summary>
     public static async Task<int> ExitAsync(Process process)
     {
         using var patience = new CancellationTokenSource(Patience);
@@ -85,7 +85,7 @@ internal static partial class Run
         catch (OperationCanceledException exception)
         {
             process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"Process {process.Id} did not end.", exception);
+            throw new TimeoutException($"Process {process.Id} did not exit.", exception);
         }
     }
 
@@ -93,13 +93,13 @@ internal static partial class Run
 
     public static bool IsAlive(int process) => Kill(process, 0) == 0 && !IsZombie(process);
 
-    /// <summary>Asks again and again until the answer is yes.</summary>
+    /// <summary>Polls until the condition is true.</summary>
     public static async Task UntilAsync(string what, Func<Task<bool>> condition)
     {
         long end = Environment.TickCount64 + (long)Patience.TotalMilliseconds;
         while (!await condition())
         {
-            if (Environment.TickCount64 > end) throw new TimeoutException($"It never came about that {what}.");
+            if (Environment.TickCount64 > end) throw new TimeoutException($"Timed out waiting until {what}.");
             await Task.Delay(50);
         }
     }

@@ -4,7 +4,10 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>Some of everything that a backup has to bring back: jobs in all states, one of them leased, a queue with settings, a schedule, keys.</summary>
+/// <summary>
+/// A sample of everything that a backup must restore: jobs in all states (one of them leased), a queue with settings, a schedule,
+/// and keys.
+/// </summary>
 internal sealed class SavedWork
 {
     private const string Queue = "saved";
@@ -34,7 +37,7 @@ internal sealed class SavedWork
         return work;
     }
 
-    /// <summary>Somebody watches on after the backup was taken.</summary>
+    /// <summary>Watches events after the backup was taken and records the last event id.</summary>
     public async Task WatchAsync(RaftQueueClient client)
     {
         await using IAsyncEnumerator<JobEvent> events = client.WatchAsync("watched").GetAsyncEnumerator();
@@ -44,7 +47,9 @@ internal sealed class SavedWork
         _lastEvent = events.Current.Id;
     }
 
-    /// <summary>All of it is there as it was, but that the lease has run out, and no number is given out again.</summary>
+    /// <summary>
+    /// Asserts that everything was restored unchanged, except that the lease has expired, and that no version or fence is reused.
+    /// </summary>
     public async Task AssertIsInAsync(RaftQueueClient copy)
     {
         await using IAsyncEnumerator<JobEvent> events = copy.WatchAsync("watched", _lastEvent).GetAsyncEnumerator();
@@ -64,7 +69,7 @@ internal sealed class SavedWork
 
     private static NewJob Job(string payload) => new() { Payload = JsonText.Parse(payload), Tags = ["kept"] };
 
-    /// <summary>Without what passes with the time.</summary>
+    /// <summary>Returns the resource without the fields that change over time.</summary>
     private static async Task<string> ShowAsync(RaftQueueClient client, string path)
     {
         using JsonDocument answer = await client.GetJsonAsync(path);

@@ -4,12 +4,12 @@ using System.Net.Sockets;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>A directory and ports that nobody else uses.</summary>
+/// <summary>Provides a temporary directory and ports that no other test uses.</summary>
 internal sealed class Scratch : IDisposable
 {
     private const int BlockSize = 8;
 
-    /// <summary>Open until the process ends.</summary>
+    /// <summary>These listeners stay open until the process exits.</summary>
     private static readonly ConcurrentBag<TcpListener> Reservations = [];
 
     public string Directory { get; } = System.IO.Directory.CreateTempSubdirectory("raftqueue-test-").FullName;
@@ -33,7 +33,7 @@ internal sealed class Scratch : IDisposable
             if (Enumerable.Range(block + 1, count).All(IsFree)) return block + 1;
         }
 
-        throw new InvalidOperationException($"No {count} free ports in a row.");
+        throw new InvalidOperationException($"Could not find {count} consecutive free ports.");
     }
 
     private static bool IsFree(int port)

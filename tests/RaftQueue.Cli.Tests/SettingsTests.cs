@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>`queues set` and `schedules set` change what they are given, and nothing else.</summary>
+/// <summary>Checks that <c>queues set</c> and <c>schedules set</c> change only the specified settings.</summary>
 public sealed class SettingsTests(LocalCluster cluster) : IClassFixture<LocalCluster>
 {
     [Fact]
@@ -68,7 +68,7 @@ public sealed class SettingsTests(LocalCluster cluster) : IClassFixture<LocalClu
         Assert.Equal("skip", every.GetProperty("overlap").GetString());
     }
 
-    /// <summary>A queue's line in the table.</summary>
+    /// <summary>Returns a queue's row in the table.</summary>
     private async Task<string> LineAsync(string queue) =>
         Assert.Single((await cluster.CommandAsync("queues")).Lines, line => line.StartsWith(queue + " ", StringComparison.Ordinal));
 

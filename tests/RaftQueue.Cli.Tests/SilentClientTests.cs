@@ -4,7 +4,7 @@ using System.Text;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>What a node's log says of clients that fall silent.</summary>
+/// <summary>Checks what a node logs about clients that stop sending.</summary>
 [Trait("Category", "Long")]
 public sealed class SilentClientTests : IDisposable
 {
@@ -28,7 +28,7 @@ public sealed class SilentClientTests : IDisposable
         Task<string> complained = node.StandardError.ReadToEndAsync();
         await Run.UntilAsync("the node is ready", async () =>
         {
-            Assert.False(node.HasExited, "the node ended");
+            Assert.False(node.HasExited, "the node exited");
             return (await Run.ToEndAsync("health", $"http://127.0.0.1:{_port}")).Code == 0;
         });
 

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>How one node, a process of its own, takes being asked to stop.</summary>
+/// <summary>Tests how a node process handles requests to stop.</summary>
 public sealed class StopTests : IDisposable
 {
     private readonly Scratch _scratch = new();
@@ -25,8 +25,8 @@ public sealed class StopTests : IDisposable
     public void Dispose() => _scratch.Dispose();
 
     /// <summary>
-    /// A terminal's Ctrl-C reaches `dev` and its nodes: `dev` closes their input, and they get the signal as well. That is not a
-    /// second Ctrl-C.
+    /// Ctrl-C in a terminal reaches both <c>dev</c> and its nodes, so a node sees its input closed and also receives the signal.
+    /// That must not count as a second Ctrl-C.
     /// </summary>
     [Fact]
     public async Task ASignalToWhoStopsAlreadyIsNotTheSecondOne()
@@ -50,7 +50,7 @@ public sealed class StopTests : IDisposable
         using Process node = Run.Start(environment: null, "serve", "--config", _config);
         await SaysAsync(node, "Listening");
         using TcpClient client = await HalfARequestAsync();
-        // Not SIGINT, which a shell makes its background processes ignore.
+        // Use SIGTERM, because a shell makes its background processes ignore SIGINT.
         Run.Signal(node.Id, Run.SigTerm);
         await SaysAsync(node, "Stopping");
         Run.Signal(node.Id, Run.SigTerm);
@@ -67,7 +67,9 @@ public sealed class StopTests : IDisposable
         Assert.Equal(0, await Run.ExitAsync(node));
     }
 
-    /// <summary>Keeps an orderly stop waiting for as long as the client is there.</summary>
+    /// <summary>
+    /// Sends an incomplete request, which delays a graceful shutdown for as long as the client stays connected.
+    /// </summary>
     private async Task<TcpClient> HalfARequestAsync()
     {
         var client = new TcpClient();
@@ -85,6 +87,6 @@ public sealed class StopTests : IDisposable
             if (line.Contains(text, StringComparison.Ordinal)) return;
         }
 
-        Assert.Fail($"The node ended without \"{text}\".");
+        Assert.Fail($"The node exited without printing \"{text}\".");
     }
 }

@@ -4,7 +4,9 @@ using System.Text.Json.Nodes;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>A program that knows a cluster's id and addresses, but not its secret, takes the place of a node that is down.</summary>
+/// <summary>
+/// A process that knows the cluster's id and addresses, but not its secret, tries to impersonate a node that is down.
+/// </summary>
 [Trait("Category", "Long")]
 public sealed class StrangerTests
 {
@@ -25,16 +27,16 @@ public sealed class StrangerTests
             own.Remove("ClusterSecret");
             own["DataDirectory"] = scratch.Path("stranger");
             await File.WriteAllTextAsync(scratch.Path("stranger.json"), settings.ToJsonString());
-            await Run.UntilAsync("node 3 has ended", () => Task.FromResult(!Run.IsAlive(cluster.ProcessOf(3))));
+            await Run.UntilAsync("node 3 has exited", () => Task.FromResult(!Run.IsAlive(cluster.ProcessOf(3))));
             stranger = Run.Start(environment: null, "serve", "--config", scratch.Path("stranger.json"));
             string line = "";
             while (!line.Contains("ClusterSecret is missing here and set on node", StringComparison.Ordinal))
             {
                 Assert.DoesNotContain("is connected", line, StringComparison.Ordinal);
-                line = await stranger.StandardOutput.ReadLineAsync() ?? throw new EndOfStreamException("The stranger ended.");
+                line = await stranger.StandardOutput.ReadLineAsync() ?? throw new EndOfStreamException("The impostor exited.");
             }
 
-            await Run.UntilAsync("it answers", async () => (await Run.ToEndAsync("health", $"{cluster.Http(3)}healthz/live")).Code == 0);
+            await Run.UntilAsync("the impostor responds", async () => (await Run.ToEndAsync("health", $"{cluster.Http(3)}healthz/live")).Code == 0);
             using var http = new HttpClient { BaseAddress = cluster.Http(3) };
             Assert.Equal(HttpStatusCode.ServiceUnavailable, (await http.GetAsync(new Uri("v1/queues", UriKind.Relative))).StatusCode);
             Assert.Equal(HttpStatusCode.ServiceUnavailable, (await http.PostAsync(new Uri("v1/queues/secrets/purge", UriKind.Relative), null)).StatusCode);

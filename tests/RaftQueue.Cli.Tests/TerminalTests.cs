@@ -1,6 +1,6 @@
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>What is different where a person looks on; `script` makes the terminal.</summary>
+/// <summary>Tests the behavior on an interactive terminal, which <c>script</c> provides.</summary>
 [Trait("Category", "Long")]
 public sealed class TerminalTests(LocalCluster cluster) : IClassFixture<LocalCluster>
 {
@@ -35,7 +35,7 @@ public sealed class TerminalTests(LocalCluster cluster) : IClassFixture<LocalClu
     {
         for (int i = 0; i < 2; i++) (await cluster.CommandAsync("enqueue", "told", $"{i}", "--max-attempts", "1")).Ok();
         string said = await OnTerminalAsync("work told --drain -- grep 1");
-        Assert.Contains("waiting for jobs of told", said, StringComparison.Ordinal);
+        Assert.Contains("waiting for jobs in told", said, StringComparison.Ordinal);
         Assert.Contains("1 succeeded, 1 failed, 0 handed back", said, StringComparison.Ordinal);
     }
 
@@ -43,7 +43,7 @@ public sealed class TerminalTests(LocalCluster cluster) : IClassFixture<LocalClu
     public async Task TheShellCompletesNamesOfQueues()
     {
         (await cluster.CommandAsync("enqueue", "completed", "1")).Ok();
-        await Run.UntilAsync("the cluster tells its queues in time", async () => (await cluster.CommandAsync("[suggest:15]", "raftqueue work ")).Lines.Contains("completed"));
+        await Run.UntilAsync("the cluster returns its queues in time", async () => (await cluster.CommandAsync("[suggest:15]", "raftqueue work ")).Lines.Contains("completed"));
         string script = (await Run.ToEndAsync("completion", "bash")).Ok();
         const string Press = "\nCOMP_LINE='raftqueue queues pau' COMP_POINT=20 COMP_WORDS=(raftqueue queues pau) COMP_CWORD=2; _raftqueue; echo \"${COMPREPLY[@]}\"";
         Assert.Equal("pause", (await Run.ShellAsync(cluster.Environment, script + Press)).Ok());
@@ -63,7 +63,7 @@ public sealed class TerminalTests(LocalCluster cluster) : IClassFixture<LocalClu
         Assert.Matches("[123] +leader +http://127.0.0.1:", picture);
         Assert.Equal(id, (await cluster.JsonAsync("top")).GetProperty("running")[0].GetProperty("id").GetString());
 
-        // The screen of its own is left again.
+        // The command must leave the alternate screen when it exits.
         Run.Result live = await Run.ShellAsync(cluster.Environment, "printf q | TERM=xterm script -qec 'raftqueue top' /dev/null");
         Assert.Contains(id, live.Ok(), StringComparison.Ordinal);
         Assert.EndsWith("\e[?1049l", live.Output, StringComparison.Ordinal);

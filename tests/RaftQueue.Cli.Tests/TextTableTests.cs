@@ -2,7 +2,7 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>Tables are as wide as they must be, and no wider than the terminal.</summary>
+/// <summary>Checks that tables are as wide as needed but no wider than the terminal.</summary>
 public sealed class TextTableTests
 {
     [Theory]

@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>Wrong usage and wrong settings: exit code 2, and one line that says what to do.</summary>
+/// <summary>Checks that usage errors and invalid settings exit with code 2 and one line that explains the fix.</summary>
 public sealed class UsageTests
 {
     [Theory]
@@ -50,7 +50,7 @@ public sealed class UsageTests
         Assert.NotEmpty(result.ErrorLines);
     }
 
-    /// <summary>Each address is wrong, or stands in the wrong place.</summary>
+    /// <summary>Each address is invalid or in the wrong position. The error must not reveal its password.</summary>
     [Theory]
     [InlineData("relay oracle://shop:s3cret@host/name")]
     [InlineData("relay postgres://shop:12#s3cret@host/name")]
@@ -84,7 +84,7 @@ public sealed class UsageTests
         Assert.Contains(setting, Assert.Single(result.ErrorLines), StringComparison.Ordinal);
     }
 
-    /// <summary>An address of nobody, which the machine does not have.</summary>
+    /// <summary>Uses an address reserved for documentation, which no machine has.</summary>
     [Fact]
     public async Task AnHttpAddressThatCannotBeHadIsOneLineThatNamesIt()
     {
@@ -152,10 +152,10 @@ public sealed class UsageTests
         other.Start();
         Run.Result dev = await Run.ToEndAsync("dev", "--port", $"{port}", "--peer-port", $"{port + 3}", "--data", scratch.Path("data"));
         Assert.Equal(1, dev.Code);
-        Assert.Contains($"port {port + 1} is taken", Assert.Single(dev.ErrorLines), StringComparison.Ordinal);
+        Assert.Contains($"port {port + 1} is in use", Assert.Single(dev.ErrorLines), StringComparison.Ordinal);
         Assert.Empty(dev.Output);
         Run.Result faktory = await Run.ToEndAsync("dev", "--port", $"{port + 2}", "--peer-port", $"{port + 5}", "--faktory", $"{port}", "--nodes", "2", "--data", scratch.Path("data"));
-        Assert.Contains($"port {port + 1} is taken", Assert.Single(faktory.ErrorLines), StringComparison.Ordinal);
+        Assert.Contains($"port {port + 1} is in use", Assert.Single(faktory.ErrorLines), StringComparison.Ordinal);
         Assert.False(Directory.Exists(scratch.Path("data")));
     }
 
@@ -187,7 +187,7 @@ public sealed class UsageTests
     internal static Task ReadyAsync(int port) =>
         Run.UntilAsync("the node is ready", async () => (await Run.ToEndAsync("health", $"http://127.0.0.1:{port}")).Code == 0);
 
-    /// <summary>A settings file for one node.</summary>
+    /// <summary>Writes a settings file for one node and returns its path.</summary>
     internal static string Config(Scratch scratch, string cluster, int port, Action<JsonObject>? change = null)
     {
         var settings = new JsonObject

@@ -5,7 +5,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>What `raftqueue work` makes of commands that print too much, leave something behind, or run when it is stopped.</summary>
+/// <summary>
+/// Tests how <c>raftqueue work</c> handles commands that print too much, leave processes behind, or are running when the worker
+/// stops.
+/// </summary>
 public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster>, IDisposable
 {
     private readonly Scratch _scratch = new();
@@ -25,7 +28,7 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
         Assert.StartsWith("y\ny\n", result.GetString(), StringComparison.Ordinal);
     }
 
-    /// <summary>Each line's end takes two bytes in JSON.</summary>
+    /// <summary>Each newline takes two bytes in JSON.</summary>
     [Fact]
     [Trait("Category", "Long")]
     public async Task AResultThatIsTooLongAsJsonIsCutToo()
@@ -35,7 +38,7 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
         Assert.StartsWith("y\ny\n", (await cluster.JsonAsync("job", id)).GetProperty("result").GetString(), StringComparison.Ordinal);
     }
 
-    /// <param name="isPortable">The worker does without Linux's own calls, as on Windows and macOS.</param>
+    /// <param name="isPortable">Whether the worker avoids Linux-specific system calls, as on Windows and macOS.</param>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -54,7 +57,7 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
         await IsHandedBackAsync(id);
     }
 
-    /// <summary>The job runs again, and this must not go on beside it.</summary>
+    /// <summary>The job will run again, and the leftover process must not run concurrently with it.</summary>
     [Fact]
     [Trait("Category", "Long")]
     public async Task WhatAFailedCommandStartedEndsToo()
@@ -95,7 +98,9 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
         else Assert.Contains($"\"type\":\"{followUp}\"", Assert.Single(jobs), StringComparison.Ordinal);
     }
 
-    /// <summary>Neither the worker's last lease request nor what it was granted in the moment of the stop keeps a job from the others.</summary>
+    /// <summary>
+    /// Neither the worker's last lease request nor jobs granted just as it stops may keep a job from other workers.
+    /// </summary>
     [Fact]
     public async Task AWorkerThatStopsLeavesNoJobBehind()
     {
@@ -120,7 +125,7 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
         string slow = await EnqueueAsync("grace");
         string script = $"""echo $$ >> {_scratch.Path("left")}; test "$RAFTQUEUE_JOB_ID" = {slow} && exec sleep 1000; while ! test -e {_scratch.Path("go")}; do sleep 0.05; done""";
         using Process work = Run.Start(cluster.Environment, "work", "grace", "--concurrency", "2", "--grace", "3s", "--", "sh", "-c", script);
-        await Run.UntilAsync("both run", () => Task.FromResult(File.Exists(_scratch.Path("left")) && File.ReadAllLines(_scratch.Path("left")).Length == 2));
+        await Run.UntilAsync("both commands are running", () => Task.FromResult(File.Exists(_scratch.Path("left")) && File.ReadAllLines(_scratch.Path("left")).Length == 2));
         await StopAsync(work);
         await File.WriteAllTextAsync(_scratch.Path("go"), "");
         Assert.Equal(0, await Run.ExitAsync(work));
@@ -139,7 +144,7 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
         await IsHandedBackAsync(id);
     }
 
-    /// <summary>It opens the whole cluster, and the command may be anything.</summary>
+    /// <summary>The token grants access to the whole cluster, and the command is not trusted.</summary>
     [Fact]
     public async Task ACommandDoesNotSeeTheToken()
     {
@@ -159,18 +164,21 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
         Assert.Contains("from the command", work.ErrorLines);
     }
 
-    /// <summary>A script that leaves a process behind and writes down which; `timeout` gives it a process group of its own.</summary>
+    /// <summary>
+    /// Returns a script that starts a background process and records its id. <c>timeout</c> gives that process its own process
+    /// group.
+    /// </summary>
     private string Leaving(string end) => $"timeout 1000 sleep 1000 >/dev/null 2>&1 & echo $! > {_scratch.Path("left")}; {end}";
 
     private async Task<int> LeftAsync()
     {
         string text = "";
-        await Run.UntilAsync("the command runs", async () =>
+        await Run.UntilAsync("the command is running", async () =>
             File.Exists(_scratch.Path("left")) && (text = await File.ReadAllTextAsync(_scratch.Path("left"))).EndsWith('\n'));
         return int.Parse(text, CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Returns when the worker has said that it stops.</summary>
+    /// <summary>Signals the worker and waits until it reports that it is stopping.</summary>
     private static async Task StopAsync(Process work)
     {
         Run.Signal(work.Id, Run.SigTerm);

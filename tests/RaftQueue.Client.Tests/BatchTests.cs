@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace RaftQueue.Client.Tests;
 
-/// <summary>Many jobs and one for when all are done, as requests.</summary>
+/// <summary>Tests the requests that enqueue a batch of jobs plus one job that runs when all of them are done.</summary>
 public sealed class BatchTests
 {
     private readonly FakeServers _servers;
@@ -50,7 +50,7 @@ public sealed class BatchTests
         Assert.Equal(Enumerable.Range(0, 1500).Select(i => $"job{i}"), ids);
     }
 
-    /// <summary>Text beyond ASCII takes more bytes than it has characters.</summary>
+    /// <summary>Non-ASCII text has more bytes than characters.</summary>
     [Fact]
     public async Task NoPartIsLongerThanARequestMayBe()
     {
@@ -61,7 +61,7 @@ public sealed class BatchTests
         Assert.Equal("/v1/queues/other/jobs", _servers.Requests.Last().Path);
     }
 
-    /// <summary>A caller must not read in it that nothing was enqueued.</summary>
+    /// <summary>The caller must not conclude from the error that nothing was enqueued.</summary>
     [Theory]
     [InlineData(0, false)]
     [InlineData(1, true)]

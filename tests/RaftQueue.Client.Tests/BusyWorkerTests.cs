@@ -1,6 +1,6 @@
 namespace RaftQueue.Client.Tests;
 
-/// <summary>A worker without a free place tells of a job that is done with its next lease request.</summary>
+/// <summary>A worker without a free slot reports a finished job as part of its next lease request.</summary>
 public sealed class BusyWorkerTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -14,11 +14,11 @@ public sealed class BusyWorkerTests
         Assert.Equal(3, queue.Calls("ack").Count);
         Assert.DoesNotContain(queue.Servers.Requests, request => request.Path == "/v1/leases/ack");
         Assert.All(queue.Servers.Requests.Where(IsFinishing), request => Assert.Contains("\"waitMs\":0", request.Body, StringComparison.Ordinal));
-        // One after the other, as where each is told of by itself.
+        // The order is the same as if each job were reported in its own request.
         Assert.Equal(["begin 1", "Ok 1", "begin 2", "Ok 2", "begin 3", "Ok 3"], steps);
     }
 
-    /// <summary>Leases may be refused where finishing is admitted.</summary>
+    /// <summary>An overloaded node may reject leases while it still admits requests that finish jobs.</summary>
     [Fact]
     public async Task WhereThatIsRefusedTheJobIsFinishedByItself()
     {
@@ -29,7 +29,9 @@ public sealed class BusyWorkerTests
         Assert.Equal(2, queue.Servers.Requests.Count(IsFinishing));
     }
 
-    /// <summary>The next job is done while the first is still told of: the server took its ack, but not its result.</summary>
+    /// <summary>
+    /// The next job completes while the first is still being reported, because the server rejected the first job's result.
+    /// </summary>
     [Fact]
     public async Task AJobThatIsDoneBesideOneThatShouldBeGoneIsFinishedToo()
     {
@@ -43,7 +45,7 @@ public sealed class BusyWorkerTests
         Assert.Equal(3, queue.Calls("ack").Count);
     }
 
-    /// <summary>It may have been granted a job, which only the repeat tells.</summary>
+    /// <summary>The request may have been granted a job, which only a retry reveals.</summary>
     [Fact]
     public async Task ALostReplyIsAskedForAgain()
     {

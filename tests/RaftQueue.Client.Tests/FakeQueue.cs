@@ -2,7 +2,10 @@ using System.Text.Json;
 
 namespace RaftQueue.Client.Tests;
 
-/// <summary>A queue in a few lines, enough for a worker: leases jobs, takes acks, nacks, extends and releases, also those that come with a lease request.</summary>
+/// <summary>
+/// A minimal queue for worker tests. It leases jobs and accepts acks, nacks, extends and releases, including those sent with a
+/// lease request.
+/// </summary>
 internal sealed class FakeQueue
 {
     private readonly Lock _lock = new();
@@ -19,7 +22,7 @@ internal sealed class FakeQueue
 
     public FakeServers Servers { get; }
 
-    /// <summary>How many jobs are left.</summary>
+    /// <summary>The number of jobs that have not been leased.</summary>
     public int Ready
     {
         get
@@ -28,21 +31,21 @@ internal sealed class FakeQueue
         }
     }
 
-    /// <summary>What an extend answers; the tests change it.</summary>
+    /// <summary>The response to an extend.</summary>
     public string ExtendReply { get; set; } = """{"token":"TOKEN","status":"ok","remainingMs":30000}""";
 
-    /// <summary>The length of the leases.</summary>
+    /// <summary>The lease duration.</summary>
     public int RemainingMs { get; init; } = 30_000;
 
     public int MaxAttempts { get; init; } = 25;
 
-    /// <summary>So many lease requests get nothing, as where a limit holds the jobs back.</summary>
+    /// <summary>The number of lease requests that return nothing, as if a limit held the jobs back.</summary>
     public int HeldBack { get; set; }
 
-    /// <summary>Acks with a result are answered as invalid.</summary>
+    /// <summary>Whether acks with a result are rejected as invalid.</summary>
     public bool RefusesResults { get; init; }
 
-    /// <summary>Called for every request before it is answered; may return another answer.</summary>
+    /// <summary>Called before each request is handled. A non-null return value replaces the response.</summary>
     public Func<FakeRequest, HttpResponseMessage?>? Before { get; set; }
 
     public IReadOnlyList<JsonElement> Calls(string verb)

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace RaftQueue.Client.Tests;
 
-/// <summary>Stands in for the network: every request goes to a function, and is remembered.</summary>
+/// <summary>Replaces the network: records every request and passes it to a function.</summary>
 internal sealed class FakeServers(Func<FakeRequest, HttpResponseMessage> answer) : HttpMessageHandler
 {
     public ConcurrentQueue<FakeRequest> Requests { get; } = new();
@@ -13,7 +13,7 @@ internal sealed class FakeServers(Func<FakeRequest, HttpResponseMessage> answer)
 
     public static Uri Second { get; } = new("http://second.test:2/");
 
-    /// <summary>As an answer: there is none until the client hangs up.</summary>
+    /// <summary>Return this to send no response until the client disconnects.</summary>
     public static HttpResponseMessage Silence { get; } = new();
 
     public RaftQueueClient Client(TimeSpan? retryFor = null) => new(Options(retryFor));

@@ -7,7 +7,7 @@ using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Client.Tests;
 
-/// <summary>Handlers in a program of the .NET host, over a queue in memory.</summary>
+/// <summary>Tests handlers in a .NET generic host, against an in-memory queue.</summary>
 public sealed class HostedWorkerTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -30,7 +30,9 @@ public sealed class HostedWorkerTests
         }
     }
 
-    /// <summary>As in a rolling deploy, where the new version enqueues what the old one does not know.</summary>
+    /// <summary>
+    /// This happens in a rolling deployment, when the new version enqueues a type that the old version does not know.
+    /// </summary>
     [Fact]
     public async Task AJobOfATypeThatNoHandlerTakesIsHandedBack()
     {
@@ -54,7 +56,7 @@ public sealed class HostedWorkerTests
         Assert.Contains("ListDependenciesAsync", Assert.Single(queue.Calls("nack")).GetProperty("error").GetString(), StringComparison.Ordinal);
     }
 
-    /// <summary>Programs in other languages may give none.</summary>
+    /// <summary>Producers in other languages may not set a type.</summary>
     [Fact]
     public async Task AJobWithoutATypeGoesToAQueuesOnlyHandler()
     {
@@ -71,7 +73,7 @@ public sealed class HostedWorkerTests
         Assert.Contains("customer", Assert.Single(queue.Calls("nack")).GetProperty("error").GetString(), StringComparison.Ordinal);
     }
 
-    /// <summary>A token that changes must not end a web application.</summary>
+    /// <summary>Rotating a token must not stop a web application.</summary>
     [Fact]
     public async Task ARefusedLeaseRequestIsRepeatedAndTheHostGoesOn()
     {
@@ -119,7 +121,7 @@ public sealed class HostedWorkerTests
         Assert.Equal([true, false, true], new[] { "refused", "refused", "other" }.Select(recent.IsNews));
     }
 
-    /// <summary>The work is done: the cluster is told of it when the token is good again.</summary>
+    /// <summary>The work is already done, so it is reported once the token is valid again.</summary>
     [Fact]
     public async Task AJobThatIsDoneWhileTheTokenIsRefusedIsToldOfLater()
     {
@@ -198,7 +200,7 @@ public sealed class HostedWorkerTests
         Assert.Empty(_log.From(LogLevel.Warning));
     }
 
-    /// <summary>Until every job of the queue has been finished or handed back.</summary>
+    /// <summary>Runs the host until every job of the queue has been finished or released.</summary>
     private async Task<IHost> RunAsync(FakeQueue queue)
     {
         int jobs = queue.Ready;

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace RaftQueue.Client.Tests;
 
-/// <summary>Keeps what a program logs, with the scopes that each line was written in.</summary>
+/// <summary>Records log lines together with the scopes that they were written in.</summary>
 internal sealed class LogLines : ILoggerProvider, ISupportExternalScope
 {
     private IExternalScopeProvider _scopes = new LoggerExternalScopeProvider();
@@ -12,7 +12,7 @@ internal sealed class LogLines : ILoggerProvider, ISupportExternalScope
 
     public ConcurrentQueue<Line> Lines { get; } = new();
 
-    /// <summary>Those of at least this level, without the host's own.</summary>
+    /// <summary>Returns the lines of at least the given level.</summary>
     public IReadOnlyList<Line> From(LogLevel level) => [.. Lines.Where(line => line.Level >= level)];
 
     public ILogger CreateLogger(string categoryName) => new Logger(this);

@@ -4,12 +4,12 @@ using System.Text.Json;
 
 namespace RaftQueue.Client.Tests;
 
-/// <summary>The quick way of reading replies gives what the generated one gives.</summary>
+/// <summary>Checks that the fast response reader produces the same results as the generated serializer.</summary>
 public sealed class ReplyReaderTests
 {
     private const string Time = "\"2026-01-02T03:04:05.678Z\"";
 
-    /// <summary>What every leased job has.</summary>
+    /// <summary>The members that every leased job has.</summary>
     private static readonly string[] Usual =
     [
         "\"tags\":[]", "\"headers\":{}", "\"state\":\"leased\"", "\"priority\":3", "\"attempt\":2", "\"maxAttempts\":25", "\"runs\":4", "\"version\":5",
@@ -41,7 +41,7 @@ public sealed class ReplyReaderTests
     [Fact]
     public void SoIsOneThatLacksAMember() => AssertSame([.. Usual.Select(lacking => JobOf("q", Usual.Where(usual => usual != lacking)))]);
 
-    /// <summary>Only the quick way does that.</summary>
+    /// <summary>Only the fast reader shares the string, so this proves that it was used.</summary>
     [Fact]
     public void UsualJobsShareTheNameOfTheirQueue()
     {
@@ -83,7 +83,7 @@ public sealed class ReplyReaderTests
         Assert.Equal(("bad_reply", true), (error.Code, error.IsOutcomeUnknown));
     }
 
-    /// <summary>As a proxy may send it, and as a handler that decompresses hands it on.</summary>
+    /// <summary>A proxy or a decompressing handler may deliver a response without a length.</summary>
     [Fact]
     public async Task AReplyThatDoesNotTellItsLengthIsRead()
     {

@@ -5,12 +5,15 @@ using System.Text.Json;
 
 namespace RaftQueue.Client.Tests;
 
-/// <summary>What the client repeats, where it goes next, and what it says about the outcome.</summary>
+/// <summary>Tests which calls the client retries, which server it tries next, and what it reports about the outcome.</summary>
 public sealed class RetryTests
 {
     private const string Enqueued = """{"id":"a1","state":"ready"}""";
 
-    /// <summary>The servers refuse another body under the same key, and whoever repeats the call is in another span.</summary>
+    /// <summary>
+    /// Servers reject a different body with the same key, and a caller's retry runs in a different span, so the body must not
+    /// contain the trace context.
+    /// </summary>
     [Fact]
     public async Task ARepeatUnderAKeyOfTheCallersOwnIsTheSameRequest()
     {
@@ -115,7 +118,7 @@ public sealed class RetryTests
         Assert.Equal([2, 2], servers.Requests.CountBy(request => request.Uri.Host).Select(host => host.Value));
     }
 
-    /// <summary>Somebody waits for the answer to an enqueue, and nobody for a worker.</summary>
+    /// <summary>A user typically waits for an enqueue, whereas a worker runs in the background.</summary>
     [Fact]
     public async Task AnEnqueueGivesUpSoonerThanAWorker()
     {
@@ -126,7 +129,7 @@ public sealed class RetryTests
             : throw Refused());
         using var client = new RaftQueueClient(servers.Options() with { RetryFor = TimeSpan.Zero, WorkerRetryFor = TimeSpan.FromSeconds(20) });
         RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.EnqueueAsync("q", new NewJob()));
-        Assert.Equal(2, servers.Requests.Count); // one more after the first
+        Assert.Equal(2, servers.Requests.Count); // the first attempt and one retry
         Assert.EndsWith("nothing was applied", error.Message, StringComparison.Ordinal);
         Assert.Empty(await client.LeaseAsync(new LeaseRequest(["q"])));
     }
@@ -151,7 +154,7 @@ public sealed class RetryTests
         Assert.Contains($"{FakeServers.First}, {FakeServers.Second}", error.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>What a later try met does not tell what became of the first one.</summary>
+    /// <summary>The error of a later attempt does not reveal the outcome of the first.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -244,7 +247,7 @@ public sealed class RetryTests
         await serving;
     }
 
-    /// <summary>Neither the connection nor, with https, what follows it takes effect.</summary>
+    /// <summary>A timeout while connecting or in the TLS handshake means that the request was never sent.</summary>
     [Fact]
     public async Task AConnectionThatTakesTooLongIsDefinite()
     {
@@ -266,7 +269,7 @@ public sealed class RetryTests
         while (!System.Text.Encoding.ASCII.GetString(buffer, 0, read).Contains("\r\n\r\n{}", StringComparison.Ordinal))
         {
             int more = await stream.ReadAsync(buffer.AsMemory(read));
-            if (more == 0) throw new IOException("The client hung up.");
+            if (more == 0) throw new IOException("The client disconnected.");
             read += more;
         }
 

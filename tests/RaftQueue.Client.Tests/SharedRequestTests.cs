@@ -4,10 +4,13 @@ using System.Text.Json;
 
 namespace RaftQueue.Client.Tests;
 
-/// <summary>Calls that are made at the same time share requests, and nobody notices but the servers.</summary>
+/// <summary>Checks that concurrent calls are batched into shared requests, transparently to the callers.</summary>
 public sealed class SharedRequestTests
 {
-    /// <summary>Answers when told to, so that callers gather; refuses every request that holds a job with the payload "bad" or "later".</summary>
+    /// <summary>
+    /// Holds responses until it is opened, so that calls accumulate. Rejects every request that contains a job with the payload
+    /// "bad" or "later".
+    /// </summary>
     private sealed class Gate : DelegatingHandler
     {
         private int _count;
@@ -28,12 +31,12 @@ public sealed class SharedRequestTests
 
         public ConcurrentQueue<FakeRequest> Requests => ((FakeServers)InnerHandler!).Requests;
 
-        /// <summary>How many requests have come.</summary>
+        /// <summary>The number of requests received.</summary>
         public int Count => _count;
 
         public void Open() => _open.SetResult();
 
-        /// <summary>The first request is never answered, as on a connection that a firewall has forgotten.</summary>
+        /// <summary>Whether the first request never gets a response, as on a connection that a firewall has dropped.</summary>
         public bool LosesFirst { get; init; }
 
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)

@@ -4,7 +4,9 @@ using System.Text.Json;
 
 namespace RaftQueue.Client.Tests;
 
-/// <summary>A worker that stops leaves no lease request behind that takes jobs, and no job that it has not begun.</summary>
+/// <summary>
+/// Checks that a stopping worker leaves behind no lease request that could take jobs, and no leased job that it has not started.
+/// </summary>
 public sealed class StoppingTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -40,7 +42,7 @@ public sealed class StoppingTests : IDisposable
         Assert.Equal(2, queue.Calls("release").Count);
     }
 
-    /// <summary>No node answers any more, and the client would try for a day.</summary>
+    /// <summary>No node responds any more, and the client would retry for a day.</summary>
     [Fact]
     public async Task ADeadClusterDoesNotHoldUpTheStop()
     {
@@ -51,12 +53,12 @@ public sealed class StoppingTests : IDisposable
         Assert.True(Assert.Single(errors).IsOutcomeUnknown);
     }
 
-    /// <summary>Its lease request has reached no server, so that nothing can have been granted.</summary>
+    /// <summary>The lease request never reached a server, so nothing can have been granted.</summary>
     [Fact]
     public async Task AWorkerWithoutAClusterHasNothingToTellWhenItStops()
     {
         using var closed = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        closed.Bind(new IPEndPoint(IPAddress.Loopback, 0)); // and does not listen: connections are refused
+        closed.Bind(new IPEndPoint(IPAddress.Loopback, 0)); // bound but not listening, so connections are refused
         using var client = new RaftQueueClient(new RaftQueueClientOptions
         {
             Servers = [new Uri($"http://{closed.LocalEndPoint}")],

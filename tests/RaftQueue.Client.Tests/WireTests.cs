@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace RaftQueue.Client.Tests;
 
-/// <summary>What travels is what the contract says.</summary>
+/// <summary>Checks that the client's requests and its parsing of responses match the API contract.</summary>
 public sealed class WireTests
 {
     [Fact]
@@ -228,7 +228,7 @@ public sealed class WireTests
         Assert.StartsWith("""{"queues":[{"name":"mail","weight":3},{"name":"reports","weight":1}],""", queue.Servers.Requests.Single().Body, StringComparison.Ordinal);
     }
 
-    /// <summary>It asks for the queues by their names to see whether something is held back.</summary>
+    /// <summary>The worker must query the queues by name, without their weights, to see whether jobs are held back.</summary>
     [Fact]
     public async Task AWorkerOfQueuesWithWeightsStopsWhenTheyAreEmpty()
     {

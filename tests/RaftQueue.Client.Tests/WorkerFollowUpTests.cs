@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace RaftQueue.Client.Tests;
 
-/// <summary>Which follow-up jobs a worker sends, for each way in which a run can end.</summary>
+/// <summary>Tests which follow-up jobs a worker sends for each way in which a run can end.</summary>
 public sealed class WorkerFollowUpTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace RaftQueue.Client.Tests;
 
-/// <summary>The worker host over a queue in memory. Nothing here waits for a time: every step waits for an event.</summary>
+/// <summary>Tests the worker against an in-memory queue. Steps wait for events rather than for fixed times.</summary>
 public sealed class WorkerTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -26,7 +26,8 @@ public sealed class WorkerTests
         Assert.Equal(["""{"token":"t2","error":"not fine","delayMs":2000}""", """{"token":"t3","error":"never","dead":true}"""], nacks.Take(2).Select(Text));
         string thrown = nacks[2].GetProperty("error").GetString()!;
         Assert.StartsWith("System.InvalidOperationException: thrown", thrown, StringComparison.Ordinal);
-        Assert.Contains(nameof(FinishesByTheHandlersOutcome), thrown, StringComparison.Ordinal); // where it came from
+        // the error includes the stack trace
+        Assert.Contains(nameof(FinishesByTheHandlersOutcome), thrown, StringComparison.Ordinal);
         Assert.Equal(["""{"token":"t4"}"""], queue.Calls("release").Select(Text));
         Assert.Equal(["""{"token":"t5","delayMs":60000,"payload":[1]}"""], queue.Calls("reschedule").Select(Text));
     }
@@ -81,7 +82,7 @@ public sealed class WorkerTests
         Assert.Single(queue.Calls("ack"));
     }
 
-    /// <summary>The leases are so long that none is extended for its own sake.</summary>
+    /// <summary>The leases are so long that extensions are sent only to report progress.</summary>
     [Fact]
     public async Task ProgressIsSentSoonAndOnce()
     {
@@ -91,7 +92,7 @@ public sealed class WorkerTests
         {
             run.Progress = JsonText.Parse("1");
             await UntilAsync(() => queue.Calls("extend").Count > 0, cancel);
-            await Task.Delay(1500, cancel); // time to send it again
+            await Task.Delay(1500, cancel); // long enough for an unwanted resend
             run.Progress = JsonText.Parse("2");
             await UntilAsync(() => queue.Calls("extend").Count > 1, cancel);
             run.Progress = JsonText.Parse("3");
@@ -128,12 +129,12 @@ public sealed class WorkerTests
         Assert.Empty(queue.Calls("nack"));
     }
 
-    /// <summary>A late extension makes the job leased again, so the handler's work is not for nothing.</summary>
+    /// <summary>A late extension makes the job leased again, so the handler's work is not wasted.</summary>
     [Fact]
     public async Task ALeaseIsKeptThroughAnOutageThatIsLongerThanIt()
     {
         var queue = new FakeQueue("1") { RemainingMs = 100 };
-        var outage = new Lazy<Task>(() => Task.Delay(1000)); // begins with the first extension
+        var outage = new Lazy<Task>(() => Task.Delay(1000)); // starts with the first extension
         queue.Before = request => IsExtend(request) && !outage.Value.IsCompleted ? FakeServers.Problem(503, "no_leader") : null;
         await RunAsync(queue, 1, async (_, cancel) =>
         {
@@ -153,7 +154,7 @@ public sealed class WorkerTests
         Assert.True(lost);
     }
 
-    /// <summary>The job is dead by then: no other worker runs it, and an ack still counts.</summary>
+    /// <summary>The job is dead by then, so no other worker runs it and an ack still counts.</summary>
     [Fact]
     public async Task TheLastAttemptContinuesAfterItsLeaseExpired()
     {
@@ -180,7 +181,9 @@ public sealed class WorkerTests
         Assert.True(lost);
     }
 
-    /// <summary>The lease is lost, and a read returns the job with these JSON fields, or 404 for null.</summary>
+    /// <summary>
+    /// Creates a queue that reports the lease as lost. A read returns the job with these JSON fields, or 404 if they are null.
+    /// </summary>
     private static FakeQueue LastAttemptEndedAs(string? fields) => new("1")
     {
         MaxAttempts = 1,
@@ -206,7 +209,7 @@ public sealed class WorkerTests
         Assert.Single(queue.Calls("ack"));
     }
 
-    /// <summary>The work is done; it must not be done again because of what it returned.</summary>
+    /// <summary>The work is done and must not be repeated just because its result was rejected.</summary>
     [Fact]
     public async Task AResultThatIsRefusedIsLeftOut()
     {

@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Consensus.Tests;
 
-/// <summary>Logs that begin behind a checkpoint.</summary>
+/// <summary>Scenarios with logs that start after a checkpoint.</summary>
 public sealed class CheckpointScenarioTests
 {
     [Fact]
@@ -35,7 +35,7 @@ public sealed class CheckpointScenarioTests
         Assert.Equal(index, lab[3].CommitIndex);
         Receive(lab, crashInside: false);
 
-        // The older one arrives again: nothing goes back.
+        // The older checkpoint arrives again and must not roll anything back.
         LogIndex commit = lab[3].CommitIndex;
         lab[3].InstallCheckpoint(index, term, members, lab.NowMs);
         Assert.Equal(commit, lab[3].CommitIndex);
@@ -105,7 +105,7 @@ public sealed class CheckpointScenarioTests
         disk.Sync(2);
         lab.Node(1).Start();
 
-        // Term zero at a released index must not pass for a match; behind the checkpoint an unknown entry is a rejection.
+        // Term zero for an unknown entry must not count as a match. After the checkpoint, an unknown entry is rejected.
         lab[1].Step(Append(previous: 12, previousTerm: 0), lab.NowMs);
         lab.Sync(1);
         Assert.True(lab.InFlight[^1].Message.Reject);
@@ -120,7 +120,7 @@ public sealed class CheckpointScenarioTests
     [InlineData(6)]
     public void ALogThatBeginsBehindALostCheckpointAndIsEmptyWasLongerOnce(long older)
     {
-        // The checkpoint at 10 was received, the log restarted behind it, and then it turned out damaged.
+        // The checkpoint at 10 was received and the log restarted after it, and then the checkpoint turned out to be corrupted.
         var lab = new Lab(3, bootstrap: false);
         lab.Prepare(2, 4, 1, 1, 1, 1, 1, 1, 1);
         SimDisk disk = lab.Node(1).Disk;
@@ -135,7 +135,7 @@ public sealed class CheckpointScenarioTests
         Assert.False(lab[1].CanVote);
         Assert.NotEqual(Role.Leader, lab[2].Role);
 
-        // However often it starts, and whatever it has got meanwhile.
+        // The node still must not vote after a restart, regardless of what it has received in the meantime.
         lab.Node(1).Crash();
         lab.Node(1).Start();
         lab.Advance(5_000);

@@ -44,7 +44,7 @@ public sealed class CodecTests
             Assert.Equal(bytes, record!.Encode());
         }
 
-        Assert.True(decoded > 1_000, $"only {decoded} mutations were still memberships");
+        Assert.True(decoded > 1_000, $"only {decoded} mutations were still valid memberships");
     }
 
     [Fact]
@@ -107,7 +107,7 @@ public sealed class CodecTests
         Assert.True(LogEntry.TryParse(bytes, out _));
     }
 
-    /// <summary>Bodies are changed and sealed again, so that the checksum does not hide what lies behind it.</summary>
+    /// <summary>Mutated bodies are sealed with a new checksum, so that the parser behind the checksum is exercised.</summary>
     [Fact]
     public void EntriesWithGarbageUnderAValidChecksumNeverThrow()
     {
@@ -125,7 +125,7 @@ public sealed class CodecTests
             else refused++;
         }
 
-        Assert.True(parsed > 100 && refused > 100, $"{parsed} parsed, {refused} refused");
+        Assert.True(parsed > 100 && refused > 100, $"{parsed} parsed, {refused} rejected");
     }
 
     [Fact]

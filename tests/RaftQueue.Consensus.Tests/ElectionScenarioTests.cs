@@ -18,7 +18,7 @@ public sealed class ElectionScenarioTests
         Assert.Equal(Role.Candidate, lab[2].Role);
         Assert.Equal(new Term(1), lab[3].Term);
 
-        // The vote dies with the process: the node has promised nothing and may vote for another candidate of that term.
+        // The vote is lost with the process, so the node has promised nothing and may vote for another candidate in that term.
         lab.Node(3).Crash();
         Assert.Equal(default, lab.Node(3).Disk.DurableHardState);
         lab.Node(3).Start();
@@ -33,7 +33,7 @@ public sealed class ElectionScenarioTests
         Assert.Equal(new HardState(new Term(1), two), lab.Node(3).Disk.DurableHardState);
     }
 
-    /// <summary>Nobody else votes, so that nothing else could hold it up.</summary>
+    /// <summary>There are no other voters, so only the node's own disk can delay the election.</summary>
     [Fact]
     public void ASingleNodeLeadsOnlyWhenItsOwnVoteIsDurable()
     {
@@ -53,7 +53,7 @@ public sealed class ElectionScenarioTests
         var lab = new Lab(3, bootstrap: false);
         lab.Prepare(1, 1, 1, 1);
 
-        // Who is behind is refused, in a term that has to be stored for it; then another asks.
+        // A candidate with a stale log is rejected, which requires storing its term. Then another candidate requests the vote.
         lab[1].Step(VoteOf(2, 1, 5, 1, 1), lab.NowMs);
         lab.Node(1).Drain();
         lab[1].Step(VoteOf(3, 1, 5, 1, 2), lab.NowMs);
@@ -85,7 +85,7 @@ public sealed class ElectionScenarioTests
         lab.InFlight.Clear();
         Assert.Equal(Role.Follower, lab[1].Role);
 
-        // A request of the same term, repeated by the network, finds the votes cast.
+        // A duplicated request from the same term finds that the votes are already cast.
         foreach (int voter in new[] { 1, 2 })
         {
             lab[voter].Step(VoteOf(3, voter, term.Value, lab[voter].LastTerm.Value, lab[voter].LastIndex.Value, force: true), lab.NowMs);
@@ -206,7 +206,7 @@ public sealed class ElectionScenarioTests
         Assert.Equal(lab[1].CommitIndex, lab[3].CommitIndex);
     }
 
-    /// <summary>Nobody else could bring the two back what they lost.</summary>
+    /// <summary>No other node could restore the entries that the two have lost.</summary>
     [Fact]
     public void TwoDamagedNodesLetTheOneLeadThatHasAllThatTheyHad()
     {
@@ -223,7 +223,10 @@ public sealed class ElectionScenarioTests
         Assert.Equal(lab[1].CommitIndex, lab[3].CommitIndex);
     }
 
-    /// <summary>What was lost came back, and a later leader overwrote it: looking at the node in between changes nothing.</summary>
+    /// <summary>
+    /// The lost entries were restored and then overwritten by a later leader. Reading the flag in between must not change the
+    /// result.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -269,7 +272,7 @@ public sealed class ElectionScenarioTests
         lab.Settle();
         Assert.Equal(Role.Leader, lab[1].Role);
 
-        // Node 2 does not catch up: after an election timeout the leader takes proposals again.
+        // Node 2 does not catch up, so the leader accepts proposals again after an election timeout.
         lab.Advance(350);
         Assert.False(lab[1].IsTransferring);
         lab.Propose(1);

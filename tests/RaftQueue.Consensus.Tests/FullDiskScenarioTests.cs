@@ -2,7 +2,9 @@ using RaftQueue.Consensus.Tests.Support;
 
 namespace RaftQueue.Consensus.Tests;
 
-/// <summary>Whether a leader with room may take new work while others are full: <see cref="RaftNode.HasRoom"/>.</summary>
+/// <summary>
+/// Tests <see cref="RaftNode.HasRoom"/>: whether a leader with free disk space may accept new work while other disks are full.
+/// </summary>
 public sealed class FullDiskScenarioTests
 {
     private const long LongMs = 2_000;

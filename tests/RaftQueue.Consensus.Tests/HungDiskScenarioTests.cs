@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Consensus.Tests;
 
-/// <summary>Followers whose disks store nothing, or are full, while their loops answer.</summary>
+/// <summary>Scenarios with followers that still respond although their disks hang or are full.</summary>
 public sealed class HungDiskScenarioTests
 {
     private const long LongMs = 5_000;
@@ -18,7 +18,7 @@ public sealed class HungDiskScenarioTests
         lab.Cut(1, 5);
         lab.Propose(1);
 
-        // With 2 alone the leader commits nothing; 2, 4 and 5 hear each other and their disks work.
+        // The leader cannot commit with only node 2, while nodes 2, 4 and 5 reach each other and have working disks.
         lab.Advance(LongMs);
         int leader = lab.Leader();
         Assert.Contains(leader, new[] { 2, 4, 5 });
@@ -42,7 +42,7 @@ public sealed class HungDiskScenarioTests
         lab.Settle();
         Assert.Equal(granted + 1, lab.Checks.ReadsGranted);
 
-        // One disk goes on: the same leader commits.
+        // Once one disk recovers, the same leader commits.
         lab.StuckDisks.Remove(2);
         lab[2].LogHangs = false;
         lab.Advance(1_000);
@@ -90,7 +90,7 @@ public sealed class HungDiskScenarioTests
         lab.Isolate(1);
         Term term = lab[3].Term;
 
-        // Its vote could not be stored: whoever were encouraged would only raise the term.
+        // Node 2 could not store its vote, so granting a pre-vote would only make the candidate raise the term.
         lab.Advance(LongMs);
         Assert.Equal((Role.PreCandidate, term), (lab[3].Role, lab[3].Term));
         lab.StuckDisks.Remove(2);
@@ -111,7 +111,7 @@ public sealed class HungDiskScenarioTests
         lab.Settle();
         Assert.Equal(3, lab.Leader());
 
-        // Where nobody is fit somebody leads all the same.
+        // If no node is fit, leadership is still transferred.
         lab[1].IsUnfit = true;
         lab.Advance(200);
         Assert.True(lab[3].TransferLeadership(NodeId.None, lab.NowMs));

@@ -3,7 +3,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Consensus.Tests;
 
-/// <summary>When a leader whose own log or apply stands still should go: <see cref="RaftNode.ShouldMakeWay"/>.</summary>
+/// <summary>
+/// Tests <see cref="RaftNode.ShouldMakeWay"/>: when a leader whose log writer or apply loop is stalled should step down.
+/// </summary>
 public sealed class HungLeaderScenarioTests
 {
     private const long TimeoutMs = 300;
@@ -23,7 +25,7 @@ public sealed class HungLeaderScenarioTests
         _lab.Advance(20 * TimeoutMs);
         Assert.False(Goes(20 * TimeoutMs));
 
-        // One goes on, and says so with its next answer.
+        // One node recovers and reports that in its next response.
         _lab[3].ApplyStuckSinceMs = null;
         _lab.Advance(60);
         Assert.True(Goes());
@@ -68,7 +70,9 @@ public sealed class HungLeaderScenarioTests
         Assert.False(Goes());
     }
 
-    /// <summary>A leader whose disk hangs commits through the others' disks, and who could not apply would not campaign.</summary>
+    /// <summary>
+    /// A leader with a hung disk still commits through the followers' disks, and a follower that cannot apply would not campaign.
+    /// </summary>
     [Fact]
     public void WhoStoresAndDoesNotApplyWouldDoNoBetter()
     {
@@ -85,7 +89,10 @@ public sealed class HungLeaderScenarioTests
         Assert.False(LogGoes(TimeoutMs));
     }
 
-    /// <summary>Who does better in every respect needs a second disk for its election; without one the leader still confirms reads.</summary>
+    /// <summary>
+    /// Even a healthy successor needs a second working disk to be elected. Without one, the current leader can at least confirm
+    /// reads.
+    /// </summary>
     [Fact]
     public void WhereTooFewDisksStoreVotesNobodyIsElected()
     {
@@ -112,7 +119,10 @@ public sealed class HungLeaderScenarioTests
         Assert.Equal((Role.Leader, true), (_lab[1].Role, Goes(11 * TimeoutMs)));
     }
 
-    /// <summary>Its disk may have gone on since: else a leader whose own disk hangs stays in office for as long as it does not hear that voter.</summary>
+    /// <summary>
+    /// The voter's disk may have recovered since. Otherwise a leader with a hung disk would keep leading for as long as it cannot
+    /// reach that voter.
+    /// </summary>
     [Fact]
     public void WhatASilentVoterSaidOfItsDiskIsForgotten()
     {
@@ -125,7 +135,7 @@ public sealed class HungLeaderScenarioTests
         Assert.Equal((Role.Leader, true), (_lab[1].Role, LogGoes()));
     }
 
-    /// <summary>Answers of an older version tell only that a node should not lead.</summary>
+    /// <summary>Responses from an older version report only whether the node is unfit to lead.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -163,10 +173,10 @@ public sealed class HungLeaderScenarioTests
         Assert.Equal((Role.Follower, term, true), (_lab[2].Role, _lab[2].Term, _lab[2].ApplyHangs));
     }
 
-    /// <summary>Whether the leader should, when its apply has stood still for so long.</summary>
+    /// <summary>Returns whether the leader should step down if its apply loop has been stalled for the given time.</summary>
     private bool Goes(long stuckMs = TimeoutMs + 1) => _lab[1].ShouldMakeWay(0, stuckMs, _lab.NowMs);
 
-    /// <summary>The same when its log has.</summary>
+    /// <summary>Returns whether the leader should step down if its log writer has been stalled for the given time.</summary>
     private bool LogGoes(long stuckMs = TimeoutMs + 1) => _lab[1].ShouldMakeWay(stuckMs, 0, _lab.NowMs);
 
     private void Hang(int id) => _lab[id].ApplyStuckSinceMs = _lab.NowMs;

@@ -53,7 +53,8 @@ public sealed class MembershipScenarioTests
         lab.Elect(1);
         lab.Advance(60);
 
-        // {1..5} loses 4: the old half needs three of five, the new one three of four. With 1 and 2 alone nothing is decided.
+        // Removing node 4 from {1..5} needs three of five in the old half and three of four in the new one. Nodes 1 and 2 alone
+        // cannot commit.
         foreach (int away in new[] { 3, 4, 5 }) lab.Isolate(away);
         Assert.Equal(MembershipChangeResult.Accepted, lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(4)), lab.NowMs));
         lab.Settle();
@@ -75,7 +76,7 @@ public sealed class MembershipScenarioTests
         lab.Settle();
         Assert.Equal([1, 2], lab[1].Membership!.Voters.Select(voter => voter.Id.Value));
 
-        // Node 3 would be a majority with node 1 if it still counted.
+        // Nodes 1 and 3 would be a majority if node 3 still counted.
         lab.Cut(1, 2);
         LogIndex before = lab[1].CommitIndex;
         lab.Propose(1);
@@ -98,7 +99,7 @@ public sealed class MembershipScenarioTests
         Assert.Equal(term, lab[lab.Leader()].Term);
     }
 
-    /// <summary>Raft thesis 4.2.2: before, those who are left may not know that they are.</summary>
+    /// <summary>Raft thesis 4.2.2: until the removal is committed, the remaining nodes may not know the new membership.</summary>
     [Fact]
     public void ARemovedLeaderDoesNotLeaveWhileOnlyItKnowsOfItsRemoval()
     {
@@ -121,8 +122,8 @@ public sealed class MembershipScenarioTests
     }
 
     /// <summary>
-    /// Raft thesis 4.2.2: only the removed leader has the entry that removes it, and of those who are left one is gone for ever. Without its vote the
-    /// others are no majority of the membership that they know, and it votes for nobody who has less than it.
+    /// Raft thesis 4.2.2: only the removed leader has the entry that removes it, and one remaining node is permanently down. The
+    /// others are not a majority of their membership without its vote, and it votes for no node with a shorter log.
     /// </summary>
     [Fact]
     public void ARemovedNodeLeadsAgainWhereOnlyItHasItsRemoval()
@@ -152,7 +153,7 @@ public sealed class MembershipScenarioTests
         Assert.Equal(term, lab[lab.Leader()].Term);
     }
 
-    /// <summary>It would be a voter that cannot vote.</summary>
+    /// <summary>Otherwise it would be a voter that cannot vote.</summary>
     [Fact]
     public void ALearnerIsPromotedOnlyWhenItHoldsTheMembershipThatNamesIt()
     {
@@ -220,7 +221,7 @@ public sealed class MembershipScenarioTests
         lab.Node(3).Wipe(new Incarnation(999));
         Assert.False(lab[3].CanVote);
 
-        // Under its old identity it grants nothing, however it is asked.
+        // The node grants no vote under its old identity, even for a forced request.
         lab[3].Step(
             new Message
             {

@@ -5,7 +5,9 @@ namespace RaftQueue.Consensus.Tests;
 
 public sealed class QuorumTests
 {
-    /// <summary>The value is that of the quorum-th largest over all voters, not over those that answered.</summary>
+    /// <summary>
+    /// The result is the highest value that a quorum of all voters has reached, not just of those that responded.
+    /// </summary>
     [Theory]
     [InlineData(7, new long[] { 7 })]
     [InlineData(0, new long[] { 7, 0 })]
@@ -27,7 +29,7 @@ public sealed class QuorumTests
     [InlineData(new long[] { 4, 0, 4, 9, 8 }, 4)]
     public void AJointMembershipTakesTheLowerHalf(long[] values, long expected)
     {
-        // Outgoing 1 2 3, incoming 3 4 5.
+        // The outgoing voters are 1, 2 and 3, and the incoming voters are 3, 4 and 5.
         var members = new MembershipRecord(
             [Entries.Member(3), Entries.Member(4), Entries.Member(5)],
             outgoing: [Entries.Member(1), Entries.Member(2), Entries.Member(3)]);

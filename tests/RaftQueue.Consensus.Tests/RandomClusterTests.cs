@@ -5,8 +5,8 @@ using Xunit.Abstractions;
 namespace RaftQueue.Consensus.Tests;
 
 /// <summary>
-/// Random fault schedules over whole clusters of cores, safety checked after every step, then liveness after all faults end.
-/// RAFTQUEUE_SEED replays one seed and prints what happens, RAFTQUEUE_SEEDS sets how many are run.
+/// Runs random fault schedules on clusters of Raft cores, checking safety after every step and liveness after all faults end.
+/// RAFTQUEUE_SEED replays one seed with a trace, and RAFTQUEUE_SEEDS sets the number of seeds.
 /// </summary>
 public sealed class RandomClusterTests(ITestOutputHelper output)
 {
@@ -29,7 +29,7 @@ public sealed class RandomClusterTests(ITestOutputHelper output)
         var totals = new Totals();
         for (int seed = 1; seed <= seeds; seed++) RunReplayable((ulong)seed, nodes, totals);
 
-        // The schedule must reach what it is there for.
+        // Check that the schedules actually exercised the behavior under test.
         Assert.True(totals.Committed > seeds * 5L, $"only {totals} in {seeds} seeds");
         Assert.True(totals.Leaderships > seeds * 2L, $"only {totals} in {seeds} seeds");
         Assert.True(totals.ReadsGranted > seeds, $"only {totals} in {seeds} seeds");

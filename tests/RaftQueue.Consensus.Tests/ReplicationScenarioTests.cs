@@ -15,7 +15,8 @@ public sealed class ReplicationScenarioTests
         lab.Prepare(4, 3, 1);
         lab.Prepare(5, 3, 1, 3);
 
-        // (c) S1 leads term 4 and brings 2/2 to S3: a majority holds it, yet only entries of term 4 may be counted.
+        // (c) S1 leads term 4 and replicates entry 2/2 to S3. A majority now holds it, but only entries of term 4 may be
+        // committed by counting replicas.
         lab.Isolate(4);
         lab.Isolate(5);
         lab.NowMs = lab[1].NextDeadlineMs;
@@ -38,7 +39,7 @@ public sealed class ReplicationScenarioTests
         Assert.Equal(new LogIndex(2), Assert.Single(lab[1].DescribePeers(), peer => peer.Id.Value == 3).Match);
         Assert.Equal(LogIndex.Zero, lab[1].CommitIndex);
 
-        // (d) S1 crashes, S5 is elected by S3 and S4 and overwrites 2/2: allowed, because it was not committed.
+        // (d) S1 crashes. S5 is elected by S3 and S4 and overwrites 2/2, which is allowed because that entry was not committed.
         lab.Node(1).Crash();
         lab.InFlight.Clear();
         lab.Join();
@@ -48,14 +49,14 @@ public sealed class ReplicationScenarioTests
         Assert.Equal(5, lab.Leader());
         Assert.Equal([1, 3], lab.TermsOf(3)[..2]);
 
-        // Everybody ends with S5's log.
+        // All nodes converge on S5's log.
         lab.Node(1).Start();
         lab.Join();
         lab.Advance(2_000);
         for (int id = 1; id <= 5; id++) Assert.Equal(lab.TermsOf(5), lab.TermsOf(id));
     }
 
-    /// <summary>Else a node that was started again counts as ready while it has yet to apply what its log holds.</summary>
+    /// <summary>Otherwise a restarted node would report itself ready before it has applied the entries in its log.</summary>
     [Fact]
     public void WhatIsCommittedIsNotKnownBeforeAnEntryOfTheTermIs()
     {
@@ -97,7 +98,7 @@ public sealed class ReplicationScenarioTests
         Assert.Equal(before.Next, lab[1].CommitIndex);
     }
 
-    /// <summary>The loop that sends heartbeats waits for no disk, however much is proposed meanwhile.</summary>
+    /// <summary>The loop that sends heartbeats never blocks on the disk, regardless of how much is proposed.</summary>
     [Fact]
     public void WhatTheOwnDiskHasToReadFirstIsSentWithALaterHeartbeat()
     {
@@ -165,7 +166,7 @@ public sealed class ReplicationScenarioTests
         Assert.Equal(2, lab.Checks.ReadsGranted);
     }
 
-    /// <summary>Of five voters the leader and one other are two, whichever it is.</summary>
+    /// <summary>With five voters, the leader and one follower count as two, no matter how often that follower responds.</summary>
     [Theory]
     [InlineData(2)]
     [InlineData(3)]
@@ -198,7 +199,7 @@ public sealed class ReplicationScenarioTests
         lab.Node(1).Drain();
         lab.Deliver(message => message.Kind == MessageKind.Heartbeat);
 
-        // The process stops here; the replies wait in its sockets while others elect a leader and commit.
+        // The leader's process is paused here. The replies wait in its sockets while the other nodes elect a leader and commit.
         List<(Message Message, Incarnation From)> waiting = [.. lab.InFlight];
         lab.InFlight.Clear();
         lab.Isolate(1);
@@ -265,7 +266,7 @@ public sealed class ReplicationScenarioTests
         Assert.Equal(new LogIndex(5), reply.HintIndex);
         Assert.Equal(new Term(1), reply.HintTerm);
 
-        // A stale term gets no more than the news that it is stale.
+        // A request with a stale term is rejected with the current term.
         reply = AnswerTo(lab, Append(3, 1, previous: 2, previousTerm: 1));
         Assert.True(reply.Reject);
         Assert.Equal(new Term(3), reply.Term);
@@ -291,7 +292,9 @@ public sealed class ReplicationScenarioTests
         Assert.Equal(LogIndex.Zero, lab[1].CommitIndex);
     }
 
-    /// <summary>Two entries at one index are on their way to the disk: that the first is durable says nothing of the second.</summary>
+    /// <summary>
+    /// Two different entries with the same index are being written. The first becoming durable does not make the second durable.
+    /// </summary>
     [Fact]
     public void WhatTookAnothersPlaceIsAcknowledgedOnlyWhenItIsDurableItself()
     {
@@ -301,7 +304,7 @@ public sealed class ReplicationScenarioTests
         lab.Node(1).Drain();
         lab[1].Step(Append(3, 3, previous: 1, previousTerm: 1, entries: [Entries.Job(3, 2, 4), Entries.Job(3, 3, 5)]), lab.NowMs);
         lab.Node(1).Drain();
-        lab.Node(1).Sync(3); // the first term with its entries, and the second term
+        lab.Node(1).Sync(3); // The first term, its entries, and the second term.
         lab.Node(1).Drain();
         Assert.Equal(new Term(3), lab.Node(1).Disk.DurableHardState.Term);
         Assert.Equal(new LogIndex(1), lab[1].DurableIndex);
@@ -332,7 +335,7 @@ public sealed class ReplicationScenarioTests
         lab[1].Step(Append(2, 1, previous: 1, previousTerm: 1, entries: entries, commit: 3), lab.NowMs);
         Assert.Equal(new LogIndex(3), lab[1].CommitIndex);
 
-        // A leader whose log conflicts with what is committed cannot exist; nothing goes on when one seems to.
+        // A leader whose log conflicts with committed entries cannot exist, so the node must stop if it sees one.
         Message impossible = Append(3, 2, previous: 3, previousTerm: 2, entries: [Entries.Job(2, 4, 4)]);
         Assert.Throws<InvariantViolationException>(() => lab[1].Step(impossible, lab.NowMs));
     }
@@ -439,7 +442,7 @@ public sealed class ReplicationScenarioTests
         lab[1].Tick(lab.NowMs = due);
         lab.Settle();
         Assert.Equal([before + 2, before + 2], [lab[2].CommitIndex, lab[3].CommitIndex]);
-        Assert.True(lab[1].NextDeadlineMs > due, "it is told once");
+        Assert.True(lab[1].NextDeadlineMs > due, "the commit notice must be sent only once");
     }
 
     [Fact]

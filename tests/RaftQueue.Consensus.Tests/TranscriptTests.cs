@@ -4,8 +4,8 @@ using RaftQueue.Consensus.Tests.Support;
 namespace RaftQueue.Consensus.Tests;
 
 /// <summary>
-/// Each file of Transcripts is commands to one core and what it asked for after each. RAFTQUEUE_WRITE_TRANSCRIPTS=1 writes the
-/// answers anew: read the difference before it is committed.
+/// Each file in the Transcripts folder lists commands for one Raft core, each followed by the effects it produced. Set
+/// RAFTQUEUE_WRITE_TRANSCRIPTS=1 to regenerate the expected output, and review the diff before committing it.
 /// </summary>
 public sealed class TranscriptTests
 {
@@ -27,7 +27,7 @@ public sealed class TranscriptTests
         string written = string.Join('\n', lines) + '\n';
         Assert.True(
             now == written || Environment.GetEnvironmentVariable("RAFTQUEUE_WRITE_TRANSCRIPTS") == "1",
-            $"{name} differs from line {FirstDifference(written, now)} on:\n{now}\nIf that is meant: RAFTQUEUE_WRITE_TRANSCRIPTS=1 "
+            $"{name} differs starting at line {FirstDifference(written, now)}:\n{now}\nIf the change is intended, run: RAFTQUEUE_WRITE_TRANSCRIPTS=1 "
             + "dotnet test -c Release tests/RaftQueue.Consensus.Tests --filter FullyQualifiedName~Transcript");
     }
 

@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Consensus.Tests.Support;
 
-/// <summary>Entries and members for tests.</summary>
+/// <summary>Creates log entries and members for tests.</summary>
 internal static class Entries
 {
     public const ushort JobType = CommandFrame.FirstJobType;

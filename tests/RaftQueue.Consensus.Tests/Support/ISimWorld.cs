@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Consensus.Tests.Support;
 
-/// <summary>What surrounds simulated nodes: a random cluster or one driven by hand.</summary>
+/// <summary>The environment of simulated nodes: either a randomized cluster or one that a test drives manually.</summary>
 internal interface ISimWorld
 {
     IRandomSource Random { get; }
@@ -11,7 +11,7 @@ internal interface ISimWorld
 
     SafetyChecks Checks { get; }
 
-    /// <summary>Takes lines about what happens; null when nobody looks.</summary>
+    /// <summary>Gets the callback that receives trace lines, or null if tracing is off.</summary>
     Action<string>? Trace { get; }
 
     SimNode Node(NodeId id);

@@ -3,7 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus.Tests.Support;
 
 /// <summary>
-/// A cluster driven by hand: nothing moves unless the test says so. The checks of the random test watch here too.
+/// A manually driven cluster in which nothing happens unless the test triggers it. It runs the same safety checks as the
+/// randomized test.
 /// </summary>
 internal sealed class Lab : ISimWorld
 {
@@ -31,7 +32,7 @@ internal sealed class Lab : ISimWorld
 
     public List<(SimNode Node, CheckpointNeeded Needed)> Fetches { get; } = [];
 
-    /// <summary>Nodes whose disks finish nothing.</summary>
+    /// <summary>Gets the ids of the nodes whose disks never complete a write.</summary>
     public HashSet<int> StuckDisks { get; } = [];
 
     public RaftNode this[int id] => _nodes[id - 1].Core ?? throw new InvalidOperationException($"node {id} is down");
@@ -59,7 +60,7 @@ internal sealed class Lab : ISimWorld
 
     public void Join() => Cuts.Clear();
 
-    /// <summary>Delivers and syncs until nothing moves; messages into cut links are lost.</summary>
+    /// <summary>Delivers messages and syncs disks until the cluster is idle. Messages on cut links are lost.</summary>
     public void Settle()
     {
         for (int round = 0; round < 10_000; round++)
@@ -75,17 +76,19 @@ internal sealed class Lab : ISimWorld
             else if (_nodes.TrueForAll(node => node.Disk.PendingWrites == 0 || StuckDisks.Contains(node.Id.Value))) return;
         }
 
-        Assert.Fail("messages never end");
+        Assert.Fail("the nodes never stopped sending messages");
     }
 
-    /// <summary>Delivers those messages in order, and what they cause only if it is chosen too. Returns how many.</summary>
+    /// <summary>
+    /// Delivers the matching messages in order, including matching messages that they trigger. Returns the number delivered.
+    /// </summary>
     public int Deliver(Func<Message, bool> chosen)
     {
         int count = 0;
         for (int at = InFlight.FindIndex(packet => chosen(packet.Message)); at >= 0; at = InFlight.FindIndex(packet => chosen(packet.Message)))
         {
             DeliverAt(at);
-            Assert.True(++count < 10_000, "messages never end");
+            Assert.True(++count < 10_000, "the nodes never stopped sending messages");
         }
 
         return count;
@@ -100,7 +103,7 @@ internal sealed class Lab : ISimWorld
         Node(id).Drain();
     }
 
-    /// <summary>Time passes for everybody, in small steps.</summary>
+    /// <summary>Advances the time on all nodes in small steps.</summary>
     public void Advance(long ms)
     {
         for (long end = NowMs + ms; NowMs < end;)
@@ -111,7 +114,9 @@ internal sealed class Lab : ISimWorld
         }
     }
 
-    /// <summary>Only this node's clock rings: it campaigns, and with the links as they are it must win.</summary>
+    /// <summary>
+    /// Fires the election timeout of only this node, and asserts that it wins the election over the current links.
+    /// </summary>
     public void Elect(int id)
     {
         NowMs = Math.Max(NowMs, this[id].NextDeadlineMs);
@@ -128,7 +133,10 @@ internal sealed class Lab : ISimWorld
         Node(leader).Drain();
     }
 
-    /// <summary>Gives a node that is down a durable log with these terms and a hard state; the first entry is the membership.</summary>
+    /// <summary>
+    /// Gives a stopped node a hard state and a durable log with the given terms, then starts it. The first entry is the
+    /// membership.
+    /// </summary>
     public void Prepare(int id, long term, params long[] terms)
     {
         SimDisk disk = Node(id).Disk;

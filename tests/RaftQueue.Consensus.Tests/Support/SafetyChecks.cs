@@ -3,8 +3,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus.Tests.Support;
 
 /// <summary>
-/// What must hold at every moment (Raft thesis, figure 3.2), judged from outside the cores: one leader a term, log matching,
-/// leader completeness, committed entries never change, a vote a term and incarnation, nothing promised before it is durable.
+/// Checks Raft's safety properties (Raft thesis, figure 3.2) from outside the cores: at most one leader per term, log matching,
+/// leader completeness, committed entries never change, one vote per term and incarnation, and nothing is acknowledged before it
+/// is durable.
 /// </summary>
 internal sealed class SafetyChecks(ISimWorld cluster)
 {
@@ -40,9 +41,9 @@ internal sealed class SafetyChecks(ISimWorld cluster)
             if (!_entries.TryAdd((entry.Index, entry.Term), (entry, before)))
             {
                 (LogEntry known, Term knownBefore) = _entries[(entry.Index, entry.Term)];
-                Assert.True(knownBefore == before, $"log matching: before {entry} stands term {before} and term {knownBefore}");
+                Assert.True(knownBefore == before, $"log matching: {entry} is preceded by term {before} in one log and by term {knownBefore} in another");
                 Assert.True(
-                    ReferenceEquals(known, entry) || known.Bytes.Span.SequenceEqual(entry.Bytes.Span), $"log matching: two entries {entry}");
+                    ReferenceEquals(known, entry) || known.Bytes.Span.SequenceEqual(entry.Bytes.Span), $"log matching: two different entries are both {entry}");
             }
 
             before = entry.Term;
@@ -52,8 +53,8 @@ internal sealed class SafetyChecks(ISimWorld cluster)
     public void Leaves(SimNode node, RaftNode core, Message message)
     {
         bool asksOnly = message.Kind is MessageKind.PreVote or MessageKind.PreVoteReply;
-        Assert.True(asksOnly || message.Term <= node.Disk.DurableHardState.Term, $"{message.Kind} in a term that is not durable");
-        Assert.True(asksOnly || message.Term <= core.Term, "a message of a future term");
+        Assert.True(asksOnly || message.Term <= node.Disk.DurableHardState.Term, $"{message.Kind} was sent in a term that is not durable");
+        Assert.True(asksOnly || message.Term <= core.Term, "a message was sent with a future term");
         switch (message.Kind)
         {
             case MessageKind.Vote:
@@ -73,10 +74,10 @@ internal sealed class SafetyChecks(ISimWorld cluster)
 
     public void ReadAnswered(SimNode node, ReadResult read)
     {
-        Assert.True(node.Reads.Remove(read.Context, out LogIndex asked), "a read is answered once");
+        Assert.True(node.Reads.Remove(read.Context, out LogIndex asked), "a read must be resolved only once");
         if (!read.Granted) return;
         ReadsGranted++;
-        Assert.True(read.Index >= asked, $"stale read: granted at {read.Index}, but {asked} was committed when it was asked");
+        Assert.True(read.Index >= asked, $"stale read: granted at {read.Index}, but {asked} was already committed when it was requested");
     }
 
     public void AfterDrain(SimNode node, RaftNode core)
@@ -88,7 +89,7 @@ internal sealed class SafetyChecks(ISimWorld cluster)
         }
 
         if (core.Role == Role.Leader) Assert.True(_leaders[core.Term] == node.Info.Incarnation, $"two leaders in term {core.Term}");
-        Assert.True(core.CommitIndex >= node.Checked, "a commit index fell");
+        Assert.True(core.CommitIndex >= node.Checked, "the commit index decreased");
         for (LogIndex at = node.Checked.Next; at <= core.CommitIndex; at = at.Next) Commits(node, core, at);
         node.Checked = core.CommitIndex;
     }
@@ -104,8 +105,9 @@ internal sealed class SafetyChecks(ISimWorld cluster)
             return;
         }
 
-        // A leader may commit and step down before its effects are taken; a follower learns only of what a leader committed.
-        Assert.True(at == HighestCommitted.Next && _leaders.ContainsValue(node.Info.Incarnation), "only a leader commits what is new");
+        // A leader may commit and step down before its effects are drained. A follower only learns of entries that a leader has
+        // committed.
+        Assert.True(at == HighestCommitted.Next && _leaders.ContainsValue(node.Info.Incarnation), "only a leader may commit a new entry");
         _committed.Add(entry);
         if (at == core.CommitIndex && core.Role == Role.Leader) IsOnAQuorum(core, at, entry.Term);
     }
@@ -114,7 +116,7 @@ internal sealed class SafetyChecks(ISimWorld cluster)
     {
         MembershipRecord members = core.Membership!;
 
-        // A disk that acknowledged and was wiped since cannot be counted any more.
+        // The quorum cannot be verified if a disk that acknowledged the entry has been wiped since.
         if (members.Voters.Concat(members.Outgoing).Any(voter => cluster.Node(voter.Id).Info.Incarnation != voter.Incarnation)) return;
         foreach (IReadOnlyList<MemberInfo> half in new[] { members.Voters, members.Outgoing })
         {
@@ -123,7 +125,7 @@ internal sealed class SafetyChecks(ISimWorld cluster)
             Assert.True(holders > half.Count / 2, $"{at} committed but durable on {holders} of {half.Count}");
         }
 
-        Assert.True(term == core.Term, "a leader commits by counting in its own term only");
+        Assert.True(term == core.Term, "a leader may only commit entries of its own term by counting replicas");
     }
 
     private void LeaderIsComplete(SimNode node, RaftNode core)
@@ -137,7 +139,7 @@ internal sealed class SafetyChecks(ISimWorld cluster)
 
     private void CastVote(SimNode node, Term term, NodeId candidate)
     {
-        Assert.True(node.Disk.DurableHardState == new HardState(term, candidate), "a vote was told before it is durable");
+        Assert.True(node.Disk.DurableHardState == new HardState(term, candidate), "a vote was sent before it was durable");
         if (!_votes.TryAdd((node.Info.Incarnation, term), candidate))
         {
             Assert.True(_votes[(node.Info.Incarnation, term)] == candidate, $"node {node.Id} voted twice in term {term}");

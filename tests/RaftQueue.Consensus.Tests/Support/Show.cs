@@ -1,6 +1,6 @@
 namespace RaftQueue.Consensus.Tests.Support;
 
-/// <summary>One line of text for what is seen in traces and transcripts.</summary>
+/// <summary>Formats nodes and messages as single lines for traces and transcripts.</summary>
 internal static class Show
 {
     public static string Text(SimNode node, RaftNode core) =>

@@ -3,7 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus.Tests.Support;
 
 /// <summary>
-/// A few cores in one thread over a network that loses, repeats and reorders, with a fault schedule drawn from one seed.
+/// Runs several Raft cores on one thread over a network that drops, duplicates and reorders messages. The fault schedule is
+/// generated from a single seed.
 /// </summary>
 internal sealed class SimCluster : ISimWorld
 {
@@ -57,7 +58,7 @@ internal sealed class SimCluster : ISimWorld
         _fetches.Add((node, needed));
     }
 
-    /// <summary>One random event of the safety phase.</summary>
+    /// <summary>Performs one random event of the safety phase.</summary>
     public void Step()
     {
         long dice = Random.NextBelow(1_000);
@@ -81,7 +82,10 @@ internal sealed class SimCluster : ISimWorld
         if (Random.NextBelow(4) == 0) TellIncarnations();
     }
 
-    /// <summary>All faults end; everybody must converge within the time given. Returns what is missing, or null.</summary>
+    /// <summary>
+    /// Stops all faults and waits for every node to converge within the given time. Returns the unmet condition, or null on
+    /// success.
+    /// </summary>
     public string? Heal(long withinMs)
     {
         _healed = true;
@@ -133,7 +137,7 @@ internal sealed class SimCluster : ISimWorld
         {
             RaftNode core = node.Core!;
             if (core.CommitIndex != leader.Core.LastIndex) return $"node {node.Id} committed {core.CommitIndex} of {leader.Core.LastIndex}";
-            if (!core.Membership!.Names(node.Id, node.Info.Incarnation)) return $"node {node.Id} is not named";
+            if (!core.Membership!.Names(node.Id, node.Info.Incarnation)) return $"node {node.Id} is not in the membership";
             if (core.Leader != leader.Id) return $"node {node.Id} follows {core.Leader}";
         }
 
@@ -266,7 +270,9 @@ internal sealed class SimCluster : ISimWorld
         node.Receive(from.Disk.CheckpointIndex, from.Disk.CheckpointTerm, from.Disk.CheckpointMembership!, crashInside);
     }
 
-    /// <summary>Wipes a node only while the cluster is whole: Raft promises nothing when a majority loses its disks.</summary>
+    /// <summary>
+    /// Wipes a node only while all members are intact, because Raft guarantees nothing if a majority loses its disks.
+    /// </summary>
     private void MaybeWipe(SimNode node)
     {
         SimNode? leader = Nodes.Find(other => other.Core is { LeaderReady: true });
@@ -278,7 +284,7 @@ internal sealed class SimCluster : ISimWorld
         node.Wipe(new Incarnation(++_incarnations));
     }
 
-    /// <summary>Leaders learn in handshakes under which incarnation their peers live.</summary>
+    /// <summary>Reports each peer's incarnation to the leaders, as the connection handshake would.</summary>
     private void TellIncarnations()
     {
         foreach (SimNode leader in Nodes.Where(node => node.Core is { Role: Role.Leader }))

@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus.Tests.Support;
 
 /// <summary>
-/// A node's disk: writes are visible at once and become durable in order when synced. A crash keeps some prefix of what was not
-/// synced and loses the rest.
+/// A simulated disk. Writes are visible immediately and become durable in order when synced. A crash keeps a random prefix of the
+/// unsynced writes and loses the rest.
 /// </summary>
 internal sealed class SimDisk : IStoredLog
 {
@@ -23,7 +23,10 @@ internal sealed class SimDisk : IStoredLog
 
     public int PendingWrites => _pending.Count;
 
-    /// <summary>The first membership, kept so that a restart before the first entry can give it back.</summary>
+    /// <summary>
+    /// Gets or sets the initial membership, which is kept so that a node that restarts before its first entry can bootstrap
+    /// again.
+    /// </summary>
     public MembershipRecord? Bootstrap { get; set; }
 
     public LogIndex CheckpointIndex { get; private set; }
@@ -51,10 +54,12 @@ internal sealed class SimDisk : IStoredLog
         return count;
     }
 
-    /// <summary>What is read for others comes from the disk: it is there when it is asked for a second time.</summary>
+    /// <summary>
+    /// Gets or sets whether non-blocking reads miss the cache. If so, entries are available only on the second request.
+    /// </summary>
     public bool IsCold { get; set; }
 
-    /// <summary>How often it was not there.</summary>
+    /// <summary>Gets the number of reads that missed the cache.</summary>
     public int Waited { get; private set; }
 
     public int ReadNow(LogIndex from, LogIndex to, long maxBytes, List<LogEntry> into)
@@ -69,7 +74,7 @@ internal sealed class SimDisk : IStoredLog
         return Read(from, to, maxBytes, into);
     }
 
-    /// <summary>Whether this entry would survive a crash now.</summary>
+    /// <summary>Returns whether the entry would survive a crash now.</summary>
     public bool HoldsDurably(LogIndex index, Term term) =>
         index.Value == 0 || _durable.TermAt(index) == term || (CheckpointIndex >= index && (CheckpointIndex > index || CheckpointTerm == term));
 
@@ -84,7 +89,9 @@ internal sealed class SimDisk : IStoredLog
         CheckpointMembership = membership;
     }
 
-    /// <summary>The log begins behind this entry; what does not continue it is dropped.</summary>
+    /// <summary>
+    /// Restarts the log after the given entry. Existing entries are dropped unless the log contains that entry.
+    /// </summary>
     public void RestartAt(LogIndex index, Term term) => Queue(new Write(null, null, (index, term)));
 
     public void Release(LogIndex upTo)
@@ -93,7 +100,9 @@ internal sealed class SimDisk : IStoredLog
         _view.Release(upTo);
     }
 
-    /// <summary>Makes the oldest writes durable and returns what has to be reported, as the write-ahead log would: the last of each.</summary>
+    /// <summary>
+    /// Makes the oldest writes durable. Like the write-ahead log, it reports only the last hard state and the last log position.
+    /// </summary>
     public (HardState? State, (LogIndex Index, Term Term)? Log) Sync(int writes)
     {
         HardState? state = null;
@@ -168,7 +177,7 @@ internal sealed class SimDisk : IStoredLog
 
             if (write.Entries is not { } entries) return;
             int keep = (int)(entries[0].Index - First);
-            Assert.True(keep >= 0 && keep <= Entries.Count, "a write continues or supersedes the log");
+            Assert.True(keep >= 0 && keep <= Entries.Count, "a write must extend or overwrite the log without a gap");
             Entries.RemoveRange(keep, Entries.Count - keep);
             Entries.AddRange(entries);
         }

@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Consensus.Tests.Support;
 
-/// <summary>One node of a simulated cluster: a core, its disk, and the little that the runtime does between them.</summary>
+/// <summary>One node of a simulated cluster: a Raft core, its disk, and the minimal runtime logic that connects them.</summary>
 internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTimeoutMs = 300)
 {
     private long _nextContext;
@@ -13,16 +13,18 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
 
     public SimDisk Disk { get; private set; } = new();
 
-    /// <summary>Null while the process is down.</summary>
+    /// <summary>Gets the Raft core, or null while the process is down.</summary>
     public RaftNode? Core { get; private set; }
 
-    /// <summary>Reads asked and not answered: the highest index committed anywhere when each was asked.</summary>
+    /// <summary>
+    /// Gets the pending reads, each with the highest index that was committed on any node when the read was requested.
+    /// </summary>
     public Dictionary<ulong, LogIndex> Reads { get; } = [];
 
-    /// <summary>What recovery says about a damaged log.</summary>
+    /// <summary>Gets or sets the vote floor that recovery reports for a corrupted log.</summary>
     public (Term Term, LogIndex Index)? VoteFloor { get; set; }
 
-    /// <summary>Up to here the core's commits are checked against the cluster's.</summary>
+    /// <summary>Gets or sets the index up to which this core's commits have been checked against the cluster's.</summary>
     public LogIndex Checked { get; set; }
 
     public void Start()
@@ -60,7 +62,7 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
         Disk.Crash(cluster.Random);
     }
 
-    /// <summary>The data directory is gone; a blank node with another incarnation comes up.</summary>
+    /// <summary>Deletes the data directory and starts an empty node with a new incarnation.</summary>
     public void Wipe(Incarnation fresh)
     {
         cluster.Trace?.Invoke($"wipe {Id}");
@@ -98,7 +100,7 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
         return core.Propose(entry, cluster.NowMs, awaitedElsewhere) == ProposeResult.Accepted;
     }
 
-    /// <summary>Takes a checkpoint of what is committed and durable here, and lets older entries go.</summary>
+    /// <summary>Takes a checkpoint of the entries that are committed and locally durable, and releases older entries.</summary>
     public void TakeCheckpoint()
     {
         if (Core is not { } core) return;
@@ -112,7 +114,9 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
         Disk.Release(index - cluster.Random.NextBelow(4));
     }
 
-    /// <summary>A checkpoint arrives from a peer. A crash may come between its rename and the restart of the log.</summary>
+    /// <summary>
+    /// Installs a checkpoint from a peer, optionally crashing between the file's rename and the restart of the log.
+    /// </summary>
     public void Receive(LogIndex index, Term term, MembershipRecord membership, bool crashInside)
     {
         if (Core is not { } core || index <= core.CommitIndex) return;
@@ -129,7 +133,7 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
         Drain();
     }
 
-    /// <summary>What the replica loop does after a batch of inputs.</summary>
+    /// <summary>Processes the core's effects, as the replica loop does after a batch of inputs.</summary>
     public void Drain()
     {
         if (Core is not { } core) return;

@@ -5,10 +5,10 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus.Tests.Support;
 
 /// <summary>
-/// Runs a transcript against one core: lines that start with "&gt; " are commands, what follows each is what the core asked for.
-/// Commands: node ID voters IDS [term T] [vote N] [log TERMS] | after MS | saved | synced [INDEX] | propose [N] | propose wanted |
-/// read CONTEXT | transfer N | step down | closed N | opened N |
-/// KIND from N term T [at T/I] [entries T/I,...] [commit I] [reject] [hint T/I] [force] [round R].
+/// Runs a transcript against one Raft core. Lines that start with "&gt; " are commands, and the lines after each command are the
+/// effects it produced. Commands: node ID voters IDS [term T] [vote N] [log TERMS] | after MS | saved | synced [INDEX] | propose
+/// [N] | propose wanted | read CONTEXT | transfer N | step down | closed N | opened N | KIND from N term T [at T/I] [entries
+/// T/I,...] [commit I] [reject] [hint T/I] [force] [round R].
 /// </summary>
 internal sealed class Transcript
 {
@@ -19,7 +19,7 @@ internal sealed class Transcript
     private NodeId _self;
     private long _nowMs;
 
-    private RaftNode Node => _node ?? throw new InvalidOperationException("a transcript begins with: > node");
+    private RaftNode Node => _node ?? throw new InvalidOperationException("a transcript must begin with: > node");
 
     public static string Run(IEnumerable<string> lines)
     {
@@ -124,7 +124,7 @@ internal sealed class Transcript
             LogEntry entry = Node.WantsMembership is { } members
                 ? LogEntry.ForMembership(Entries.Shard, Node.Term, Node.LastIndex.Next, 0, members)
                 : LogEntry.TermStart(Entries.Shard, Node.Term, Node.LastIndex.Next, 0);
-            Assert.True(Node.WantsMembership is not null || Node.WantsTermStart, "nothing is wanted");
+            Assert.True(Node.WantsMembership is not null || Node.WantsTermStart, "the core does not want any entry proposed");
             _text.AppendLine(Node.Propose(entry, _nowMs).ToString());
             return;
         }

@@ -2,12 +2,12 @@ using RaftQueue.Faktory.Tests.Support;
 
 namespace RaftQueue.Faktory.Tests;
 
-/// <summary>Whatever one client sends, others are served.</summary>
+/// <summary>Verifies that other clients are still served regardless of what one client sends.</summary>
 public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>, IAsyncLifetime
 {
     public Task InitializeAsync() => Task.CompletedTask;
 
-    /// <summary>After each test.</summary>
+    /// <summary>Verifies after each test that the node still serves clients.</summary>
     public async Task DisposeAsync()
     {
         using FaktoryClient client = await node.ConnectAsync("after");
@@ -38,7 +38,7 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
         await loud.WriteAsync("HELLO " + new string('x', 20_000));
         Assert.StartsWith("-ERR ", await loud.ReadAsync() ?? "-ERR ", StringComparison.Ordinal);
         Assert.Null(await loud.ReadAsync());
-        Assert.Equal("-ERR HELLO did not come in time", await silent.ReadAsync());
+        Assert.Equal("-ERR timed out waiting for HELLO", await silent.ReadAsync());
         Assert.Null(await silent.ReadAsync());
     }
 
@@ -78,10 +78,10 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
         using FaktoryClient client = await node.ConnectAsync();
         string Job(int bytes) => $$"""{"jid":"{{bytes:D12}}","queue":"long","jobtype":"t","args":["{{new string('x', bytes)}}"]}""";
         await client.PushAsync(Job(1_000_000));
-        Assert.Contains("they may have 1048576", await client.AskAsync($"PUSH {Job(1_050_000)}"), StringComparison.Ordinal);
+        Assert.Contains("the limit is 1048576", await client.AskAsync($"PUSH {Job(1_050_000)}"), StringComparison.Ordinal);
         foreach (string line in new[] { $"PUSH {Job(1_500_000)}", $"PUSHB [{Job(9_000_000)}]", $"PUSHB [{string.Join(',', Enumerable.Repeat("{}", 500_000))}]", $"ACK {Job(200_000)}", $"NONSENSE {Job(200_000)}", new string('x', 100_000) })
             Assert.StartsWith("-ERR ", await client.AskAsync(line), StringComparison.Ordinal);
-        Assert.Contains("beside its args", await client.AskAsync($$"""PUSH {"jid":"custom-01","jobtype":"t","args":[],"custom":"{{new string('x', 61_000)}}"}"""), StringComparison.Ordinal);
+        Assert.Contains("excluding its args", await client.AskAsync($$"""PUSH {"jid":"custom-01","jobtype":"t","args":[],"custom":"{{new string('x', 61_000)}}"}"""), StringComparison.Ordinal);
         string deep = new string('[', 64) + new string(']', 64);
         await client.PushAsync($$"""{"jid":"deep-0064","queue":"deep","jobtype":"t","args":{{deep}}}""");
         Assert.StartsWith("-ERR ", await client.AskAsync($$"""PUSH {"jid":"deep-1000","queue":"deep","jobtype":"t","args":{{new string('[', 1000)}}{{new string(']', 1000)}}}"""), StringComparison.Ordinal);
@@ -127,7 +127,7 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
         Assert.Null(await client.ReadAsync());
     }
 
-    /// <summary>Its job would be nobody's for half an hour.</summary>
+    /// <summary>Otherwise the job would stay leased to a disconnected worker for half an hour.</summary>
     [Fact]
     public async Task AWorkerThatLeavesWhileItWaitsTakesNoJob()
     {

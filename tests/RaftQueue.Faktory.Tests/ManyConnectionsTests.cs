@@ -15,14 +15,14 @@ public sealed class ManyConnectionsTests
             using FaktoryClient two = await node.ConnectAsync("w1");
             await one.PushAsync("""{"jid":"busy-0001","queue":"busy","jobtype":"t","args":[]}""");
             Assert.NotNull(await one.FetchAsync("busy"));
-            await Task.Delay(1100); // what is idle for a second makes way
+            await Task.Delay(1100); // A connection that is idle for a second can be evicted.
 
             // A FETCH waits for two seconds, so these keep both connections busy for a minute.
             string fetches = string.Concat(Enumerable.Repeat("FETCH none\r\n", 30));
             await Task.WhenAll(one.WriteAsync(fetches), two.WriteAsync(fetches));
             Assert.Equal(("$-1", "$-1"), (await one.ReadAsync(), await two.ReadAsync()));
             using FaktoryClient three = await node.ConnectAsync("w1");
-            Assert.Contains("as many connections as it may", await three.AskAsync("FETCH busy"), StringComparison.Ordinal);
+            Assert.Contains("connection limit reached", await three.AskAsync("FETCH busy"), StringComparison.Ordinal);
             Assert.Equal("+OK", await three.AskAsync("""ACK {"jid":"busy-0001"}"""));
             Assert.Equal(("$-1", "$-1"), (await one.ReadAsync(), await two.ReadAsync()));
         }

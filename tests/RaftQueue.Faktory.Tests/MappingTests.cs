@@ -4,7 +4,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Faktory.Tests;
 
-/// <summary>The same job through both doors.</summary>
+/// <summary>Verifies how a job maps between the Faktory and HTTP front ends.</summary>
 public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
 {
     [Fact]
@@ -148,14 +148,14 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         return id;
     }
 
-    /// <summary>The text of a field as it came.</summary>
+    /// <summary>Returns the raw JSON text of a field.</summary>
     private static string TextOf(Reply reply, string field)
     {
         using var json = System.Text.Json.JsonDocument.Parse(reply.Text);
         return json.RootElement.GetProperty(field).GetRawText();
     }
 
-    /// <summary>As if the worker had taken longer than it may.</summary>
+    /// <summary>Expires the lease, as if the worker had exceeded its reservation.</summary>
     private async Task EndLeaseAsync(string queue)
     {
         JsonNode job = (await JobsAsync(queue))[0]!;

@@ -17,7 +17,7 @@ public sealed class ProtocolTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         JsonNode job = (await worker.FetchAsync("other", "life"))!;
         Assert.Equal(("life-0001", "greet", """[1,"two"]"""), (job["jid"]!.GetValue<string>(), job["jobtype"]!.GetValue<string>(), job["args"]!.ToJsonString()));
 
-        // On another connection, as clients with a pool do it.
+        // Acknowledge on another connection, as clients with a connection pool do.
         using FaktoryClient other = await node.ConnectAsync("w1");
         Assert.Equal("+OK", await other.AskAsync("""ACK {"jid":"life-0001"}"""));
         Assert.Equal("+OK", await other.AskAsync("""ACK {"jid":"life-0001"}"""));
@@ -47,7 +47,7 @@ public sealed class ProtocolTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         JsonNode job = (await node.Http.GetReplyAsync("/v1/jobs?queue=fail")).Json["jobs"]![0]!;
         Assert.Equal(("scheduled", "TypeError: boom\nat a\nat b", 2), (job["state"]!.GetValue<string>(), job["error"]!.GetValue<string>(), job["maxAttempts"]!.GetValue<int>()));
 
-        // Now rather than in a quarter of a minute.
+        // Retry now instead of in about 15 seconds.
         Assert.Equal(200, (await node.Http.SendAsync(HttpMethod.Patch, $"/v1/jobs/{job["id"]}", """{"delayMs":0}"""u8.ToArray(), "application/json")).Status);
         JsonNode again = await worker.FetchSoonAsync("fail");
         JsonNode failure = again["failure"]!;
@@ -55,7 +55,7 @@ public sealed class ProtocolTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         Assert.True(failure["failed_at"]!.GetValue<DateTime>() > DateTime.UtcNow.AddMinutes(-10));
         Assert.Equal("+OK", await worker.AskAsync("""FAIL {"jid":"fail-0001"}"""));
         Assert.Equal("dead", (await node.Http.GetReplyAsync("/v1/jobs?queue=fail")).Json["jobs"]![0]!["state"]!.GetValue<string>());
-        // Go's worker repeats it until it hears this.
+        // The Go worker repeats FAIL until it receives +OK.
         Assert.Equal("+OK", await worker.AskAsync("""FAIL {"jid":"fail-0001"}"""));
     }
 

@@ -7,7 +7,7 @@ using System.Text.Json.Nodes;
 
 namespace RaftQueue.Faktory.Tests.Support;
 
-/// <summary>A client that sends lines as they are, and reads the answers.</summary>
+/// <summary>A minimal Faktory client that sends raw lines and reads the responses.</summary>
 internal sealed class FaktoryClient : IDisposable
 {
     private readonly TcpClient _socket;
@@ -19,12 +19,11 @@ internal sealed class FaktoryClient : IDisposable
         _stream = new BufferedStream(stream);
     }
 
-    /// <summary>What the server says first, without the mark of a line.</summary>
+    /// <summary>Gets the JSON of the server's greeting, without the <c>+HI</c> prefix.</summary>
     public JsonNode Greeting { get; private set; } = new JsonObject();
 
-    /// <summary>Connects, and says nothing yet.</summary>
-    /// <param name="address">Of the node.</param>
-    /// <param name="certificate">With TLS: the node's.</param>
+    /// <summary>Connects and reads the greeting, without sending HELLO.</summary>
+    /// <param name="certificate">The node's certificate, or null to connect without TLS.</param>
     public static async Task<FaktoryClient> DialAsync(string address, X509Certificate2? certificate = null)
     {
         int colon = address.LastIndexOf(':');
@@ -45,10 +44,8 @@ internal sealed class FaktoryClient : IDisposable
         return client;
     }
 
-    /// <summary>Connects and is let in.</summary>
-    /// <param name="address">Of the node.</param>
-    /// <param name="worker">The wid of a worker; null for a client that only pushes.</param>
-    /// <param name="password">What the server asks for.</param>
+    /// <summary>Connects and completes the HELLO handshake.</summary>
+    /// <param name="worker">The worker id (wid), or null for a client that only pushes.</param>
     public static async Task<FaktoryClient> ConnectAsync(string address, string? worker = null, string? password = null)
     {
         FaktoryClient client = await DialAsync(address);
@@ -59,7 +56,7 @@ internal sealed class FaktoryClient : IDisposable
         return client;
     }
 
-    /// <summary>As the protocol's specification has it.</summary>
+    /// <summary>Hashes a password as the Faktory protocol specifies.</summary>
     public string Hash(string password)
     {
         byte[] hash = Encoding.UTF8.GetBytes(password + Greeting["s"]!.GetValue<string>());
@@ -81,7 +78,7 @@ internal sealed class FaktoryClient : IDisposable
 
     public async Task PushAsync(string job) => Assert.Equal("+OK", await AskAsync($"PUSH {job}"));
 
-    /// <summary>The next job, or null.</summary>
+    /// <summary>Fetches the next job, or returns null if there is none.</summary>
     public async Task<JsonNode?> FetchAsync(params string[] queues)
     {
         string answer = (await AskAsync($"FETCH {string.Join(' ', queues)}"))!;
@@ -90,7 +87,7 @@ internal sealed class FaktoryClient : IDisposable
         return JsonNode.Parse(answer);
     }
 
-    /// <summary>Waits for a job longer than one command does.</summary>
+    /// <summary>Repeats FETCH until a job is available.</summary>
     public async Task<JsonNode> FetchSoonAsync(params string[] queues)
     {
         for (int i = 0; i < 15; i++)
@@ -98,10 +95,13 @@ internal sealed class FaktoryClient : IDisposable
             if (await FetchAsync(queues) is { } job) return job;
         }
 
-        throw new TimeoutException("No job came.");
+        throw new TimeoutException("No job was fetched in time.");
     }
 
-    /// <summary>An answer: a line with its mark, or the text of a bulk string. Null when the server has closed the connection.</summary>
+    /// <summary>
+    /// Reads one response: either a line including its type prefix, or the content of a bulk string. Returns null if the server
+    /// has closed the connection.
+    /// </summary>
     public async Task<string?> ReadAsync()
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(40));
@@ -113,10 +113,10 @@ internal sealed class FaktoryClient : IDisposable
         return Encoding.UTF8.GetString(text[..^2]);
     }
 
-    /// <summary>Sends no more, and reads on.</summary>
+    /// <summary>Shuts down the sending side of the connection. Responses can still be read.</summary>
     public void EndSending() => _socket.Client.Shutdown(SocketShutdown.Send);
 
-    /// <summary>Leaves without a word: the server gets an error rather than an end.</summary>
+    /// <summary>Resets the connection, so that the server sees an error instead of the end of the stream.</summary>
     public void Reset() => _socket.Client.Close(timeout: 0);
 
     public void Dispose() => _socket.Dispose();
@@ -135,7 +135,7 @@ internal sealed class FaktoryClient : IDisposable
         }
         catch (IOException)
         {
-            // Closed by the server while it had not read all: as good as its end.
+            // The server closed the connection with input still unread. Treat that as the end of the stream.
         }
 
         return null;

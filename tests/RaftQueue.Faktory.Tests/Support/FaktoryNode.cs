@@ -2,7 +2,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Faktory.Tests.Support;
 
-/// <summary>A node that clients of Faktory can reach.</summary>
+/// <summary>A test node with the Faktory front end enabled.</summary>
 public sealed class FaktoryNode : IAsyncLifetime
 {
     private readonly TestNode _node;

@@ -5,7 +5,9 @@ using RaftQueue.Cli.Tests;
 
 namespace RaftQueue.Faktory.Tests.Support;
 
-/// <summary>A cluster whose nodes are stopped and started one by one. Each keeps its address for clients of Faktory.</summary>
+/// <summary>
+/// A three-node cluster whose nodes can be stopped and started individually. Each node keeps its Faktory address across restarts.
+/// </summary>
 internal sealed class ThreeNodes : IAsyncDisposable
 {
     private const int Count = 3;
@@ -15,7 +17,7 @@ internal sealed class ThreeNodes : IAsyncDisposable
         [.. Enumerable.Range(Scratch.FreePorts(2 * Count), 2 * Count).Select(port => $"127.0.0.1:{port}")];
     private readonly RaftQueueHost?[] _hosts = new RaftQueueHost?[Count];
 
-    /// <param name="id">1 to 3.</param>
+    /// <summary>Returns the Faktory address of a node. Ids range from 1 to 3.</summary>
     public string Address(int id) => _addresses[id - 1];
 
     public static async Task<ThreeNodes> StartAsync()
@@ -51,11 +53,11 @@ internal sealed class ThreeNodes : IAsyncDisposable
 
     public async Task StopAsync(int id)
     {
-        if (_hosts[id - 1] is { } host) await host.StopAsync("the test wants it");
+        if (_hosts[id - 1] is { } host) await host.StopAsync("stopped by the test");
         _hosts[id - 1] = null;
     }
 
-    /// <summary>Waits until there is one.</summary>
+    /// <summary>Waits until a leader is elected and returns its id.</summary>
     public async Task<int> FindLeaderAsync()
     {
         while (true)

@@ -26,7 +26,7 @@ public sealed class BullMqTests
         Assert.Equal(DueMs, found.Job.RunAt!.Value.ToUnixTimeMilliseconds());
     }
 
-    /// <summary>None comes first there, then 1, 2 and so on.</summary>
+    /// <summary>In BullMQ, jobs without a priority run first, then priority 1, 2 and so on.</summary>
     [Fact]
     public void PrioritiesAreTurnedAround()
     {

@@ -14,7 +14,7 @@ public sealed class CeleryTests
         return $$$"""{"body": "{{{body}}}", "content-type": "application/json", "headers": {"task": "tasks.add", "id": "0c75", "eta": {{{eta}}}, "expires": null, "retries": 1}, "properties": {"body_encoding": "base64", "priority": {{{priority}}}}}""";
     }
 
-    /// <summary>As Celery's own SQS transport sends it.</summary>
+    /// <summary>This is the format that Celery's own SQS transport sends.</summary>
     [Fact]
     public void ThePayloadIsTheWholeMessageInBase64()
     {

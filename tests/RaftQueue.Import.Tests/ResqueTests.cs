@@ -8,7 +8,7 @@ public sealed class ResqueTests
     private const string Job = """{"class":"Archive","args":[7]}""";
     private static readonly Place Queue = new("resque:queue:files", JobKind.Waiting, End.Left, "files");
 
-    /// <summary>Two equal jobs are two jobs.</summary>
+    /// <summary>Two identical jobs must be imported as two jobs.</summary>
     [Fact]
     public void TheNumberAndTheContentMakeTheKey()
     {

@@ -17,7 +17,7 @@ public sealed class SidekiqTests
         Assert.Equal(new UniqueOptions("sidekiq:mail:7260d54f") { Until = UniqueUntil.Window, Window = TimeSpan.FromDays(30) }, found.Job.Unique);
     }
 
-    /// <summary>Rails makes a new job of Sidekiq's for each of its own retries.</summary>
+    /// <summary>Rails creates a new Sidekiq job for each of its own retries.</summary>
     [Fact]
     public void AJobOfRailsHasItsNameAndId()
     {

@@ -3,7 +3,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>An entry says by which rules it is applied: a program that does not know them changes nothing.</summary>
+/// <summary>
+/// Each entry names the version of the rules that apply it. A build that does not know that apply level must not change the
+/// state.
+/// </summary>
 public sealed class ApplyLevelTests
 {
     [Theory]

@@ -3,7 +3,10 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>A job keeps its place, its back-off and its late token unless what is changed says otherwise.</summary>
+/// <summary>
+/// A changed job keeps its position, its backoff and the validity of its expired lease token, unless the changed fields affect
+/// them.
+/// </summary>
 public sealed class ChangeTests : IDisposable
 {
     private const long LeaseMs = 1_000;
@@ -81,7 +84,9 @@ public sealed class ChangeTests : IDisposable
     private void Change(JobId id, ChangedFields fields, PlainJob job) =>
         Assert.StartsWith("Ok", _shard.Run(CommandType.Change, Bodies.Change(id, fields, job)), StringComparison.Ordinal);
 
-    /// <summary>In which order the jobs are leased; they are handed back and stand as before.</summary>
+    /// <summary>
+    /// Returns the order in which the jobs are leased, then releases them so that their positions are unchanged.
+    /// </summary>
     private JobId[] Order()
     {
         List<LeaseToken> tokens = _shard.Lease("q", maxJobs: 10);

@@ -5,7 +5,7 @@ using RaftQueue.Jobs.Views;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Jobs that die in a queue with a dead letter queue go on there, in the step in which they die.</summary>
+/// <summary>A job that dies in a queue with a dead letter queue moves there in the same step.</summary>
 public sealed class DeadLetterTests : IDisposable
 {
     private readonly Shard _shard = new();
@@ -18,7 +18,7 @@ public sealed class DeadLetterTests : IDisposable
 
     public void Dispose() => _shard.Dispose();
 
-    /// <summary>Whoever looks into the dead letter queue sees what the job was and why it died.</summary>
+    /// <summary>The job in the dead letter queue shows the original job's content and why it died.</summary>
     [Theory]
     [InlineData(CommandType.Nack, true, JobReason.Nacked, "no such address")]
     [InlineData(CommandType.Nack, false, JobReason.Attempts, "no such address")]
@@ -46,7 +46,7 @@ public sealed class DeadLetterTests : IDisposable
         JobShot old = _shard.Replica.Shot(id)!;
         Assert.Equal((JobState.Cancelled, reason, $"{letter.Sequence} in dead"), (old.State, old.Reason, old.MovedTo));
         Assert.EndsWith("totals 1/0/1 settings {deadLetterQueue:dead }", _shard.Replica.Queue("q"), StringComparison.Ordinal);
-        Assert.True(_shard.Replica.Output.QueueWakes.Exists(name => name.AsSpan().SequenceEqual("dead"u8)), "who waits for the dead letter queue is woken");
+        Assert.True(_shard.Replica.Output.QueueWakes.Exists(name => name.AsSpan().SequenceEqual("dead"u8)), "waiters on the dead letter queue must be woken");
     }
 
     [Fact]
@@ -58,7 +58,9 @@ public sealed class DeadLetterTests : IDisposable
         Assert.Equal((JobState.Ready, JobReason.Expired, null), (letter.State, letter.Reason, letter.Error));
     }
 
-    /// <summary>"Of a job that died by the expiry only an ack counts …, unless it has moved to a dead letter queue."</summary>
+    /// <summary>
+    /// A late ack is accepted for a job that died because its lease expired, unless the job has moved to a dead letter queue.
+    /// </summary>
     [Fact]
     public void ALateAckIsTooLateForAJobThatMoved()
     {
@@ -69,7 +71,9 @@ public sealed class DeadLetterTests : IDisposable
         Assert.Equal(JobState.Cancelled, _shard.Replica.Shot(id)!.State);
     }
 
-    /// <summary>The one that moved stays readable for as long as a dead one, and is not tried again beside what it became.</summary>
+    /// <summary>
+    /// The original job stays readable as long as a dead job would, and cannot be retried in addition to its copy.
+    /// </summary>
     [Fact]
     public void WhatStaysBehindIsKeptLikeADeadJobAndNotRetried()
     {
@@ -102,7 +106,7 @@ public sealed class DeadLetterTests : IDisposable
         Assert.Empty(_shard.Lease("q"));
     }
 
-    /// <summary>Nothing is lost, and nobody waits.</summary>
+    /// <summary>The job is not lost, and the source queue is not blocked.</summary>
     [Theory]
     [InlineData("full")]
     [InlineData("too many queues")]
@@ -124,7 +128,10 @@ public sealed class DeadLetterTests : IDisposable
         Assert.StartsWith("Ok", _shard.Run(CommandType.Retry, Bodies.Steer(id), single: true), StringComparison.Ordinal);
     }
 
-    /// <summary>More is due than an entry may settle: the holder of the newcomer's key dies, and goes on elsewhere, in the midst of the enqueue.</summary>
+    /// <summary>
+    /// More timers are due than one entry may fire, so the holder of the new job's unique key dies and moves to the dead letter
+    /// queue in the middle of the enqueue.
+    /// </summary>
     [Fact]
     public void WhatAnEnqueueComesUponLeavesTheNewJobAsItIs()
     {
@@ -137,7 +144,10 @@ public sealed class DeadLetterTests : IDisposable
         Assert.Equal("{tags:[q] type:new }", _shard.Replica.Shot(id)!.Content);
     }
 
-    /// <summary>A dead letter queue in another shard: the leader brings the job there, and nothing else becomes of it until that is done.</summary>
+    /// <summary>
+    /// If the dead letter queue is in another shard, the leader delivers the job there. The job cannot change until the delivery
+    /// is confirmed.
+    /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -159,7 +169,8 @@ public sealed class DeadLetterTests : IDisposable
         ShardMessage move = Assert.Single(_shard.Store.Messages());
 
         using var other = new Shard();
-        other.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { MaxIdempotencyKeys = 0 })); // of users: others hold no dead job up
+        // The limit applies only to users' keys, which must not block a dead letter.
+        other.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { MaxIdempotencyKeys = 0 }));
         string taken = other.Run(CommandType.DeadLetter, move.Body);
         JobId letter = Assert.Single(other.Ids);
         Assert.Contains("Payload = 5", other.Text(letter), StringComparison.Ordinal);
@@ -174,7 +185,7 @@ public sealed class DeadLetterTests : IDisposable
         Assert.Null(_shard.Replica.Shot(id));
     }
 
-    /// <summary>A queue may be set up before the first leader has said how many shards there are.</summary>
+    /// <summary>A queue can be configured before the first leader has recorded the number of shards.</summary>
     [Fact]
     public void UntilItIsKnownWhereTheOtherQueueIsTheLeaderIsAsked()
     {
@@ -187,7 +198,7 @@ public sealed class DeadLetterTests : IDisposable
         Assert.Equal(id, letter.Origin.Id);
     }
 
-    /// <summary>The clocks of shards differ: what comes from another one may have been tried later than it is here.</summary>
+    /// <summary>Shard clocks differ, so the last attempt of a job from another shard may be later than the local time.</summary>
     [Fact]
     public void AJobFromAShardWhoseTimeIsAheadIsLeased()
     {
@@ -196,7 +207,7 @@ public sealed class DeadLetterTests : IDisposable
         Assert.Equal("boom", Letter().Error);
     }
 
-    /// <summary>In the dead letter queue it has the attempts of that queue.</summary>
+    /// <summary>While it is in the dead letter queue, the job has that queue's maximum number of attempts.</summary>
     [Fact]
     public void OneThatIsMovedBackHasAsManyAttemptsAsOthersThere()
     {
@@ -230,7 +241,7 @@ public sealed class DeadLetterTests : IDisposable
 
     private void Die() => _shard.Run(CommandType.Nack, Bodies.Nack(_shard.Lease("q"), "boom"));
 
-    /// <summary>The only job of the dead letter queue.</summary>
+    /// <summary>Returns the only job in the dead letter queue.</summary>
     private JobShot Letter()
     {
         for (long slot = 1; slot < 10; slot++)
@@ -241,6 +252,6 @@ public sealed class DeadLetterTests : IDisposable
             }
         }
 
-        throw new InvalidOperationException("no job went on in the dead letter queue");
+        throw new InvalidOperationException("no job arrived in the dead letter queue");
     }
 }

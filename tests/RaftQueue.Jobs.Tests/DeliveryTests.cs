@@ -3,7 +3,7 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>The rows of the interface's table of jobs that are about order, time and leases.</summary>
+/// <summary>Covers the rows of the API's job table that concern ordering, time and leases.</summary>
 public sealed class DeliveryTests
 {
     [Fact]
@@ -98,7 +98,7 @@ public sealed class DeliveryTests
     {
         using var shard = new Shard();
         for (int i = 0; i < 4; i++) shard.Enqueue("q", [.. Enumerable.Range(0, 900).Select(_ => new PlainJob { RunAtMs = 1_000_500, ExpireAfterMs = 100 })]);
-        // A thousand become ready by their timers and a thousand for the request, which may carry out no more.
+        // Timers make 1,000 jobs ready and the request another 1,000, which is the most it may process.
         shard.Now = 1_000_700;
         Assert.Empty(shard.Lease("q", 10, pullAheadMs: 5_000));
         Assert.Equal("q [1600,2000,0,0,0,0,0] oldest 1000500 totals 3600/0/0", shard.Replica.Queue("q"));

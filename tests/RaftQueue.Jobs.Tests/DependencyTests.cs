@@ -7,7 +7,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Jobs that start when others have ended.</summary>
+/// <summary>Tests jobs that start only after other jobs have finished.</summary>
 public sealed class DependencyTests : IDisposable
 {
     private readonly Shard _shard = new();
@@ -28,7 +28,9 @@ public sealed class DependencyTests : IDisposable
         Assert.Equal([$"{first[0]}=1", $"{first[1]}=\"two\"", $"{first[1]}=\"two\""], Dependencies(last));
     }
 
-    /// <summary>What a job waited for is forgotten before it is leased, and its result is not.</summary>
+    /// <summary>
+    /// A dependency's result stays available even if the dependency is removed before the dependent job is leased.
+    /// </summary>
     [Fact]
     public void ResultsAreKeptForThoseThatWaited()
     {
@@ -62,7 +64,7 @@ public sealed class DependencyTests : IDisposable
         Assert.Equal(runsAfterFailure ? (JobState.Blocked, JobReason.Dependency) : (JobState.Cancelled, JobReason.Dependency), StateOf(third));
     }
 
-    /// <summary>A flow that failed is mended by running again what died in it.</summary>
+    /// <summary>A failed flow is repaired by retrying its dead jobs.</summary>
     [Fact]
     public void RetriedItWaitsForWhatRunsAgain()
     {
@@ -79,7 +81,7 @@ public sealed class DependencyTests : IDisposable
         Assert.Equal([$"{first[0]}=1", $"{first[1]}=2"], Dependencies(last));
     }
 
-    /// <summary>While it waits once more, its last worker may still be told that it was done.</summary>
+    /// <summary>While the retried job waits again, its previous worker can still repeat its ack successfully.</summary>
     [Fact]
     public void ARepeatedAckIsStillOkWhileARetriedJobWaits()
     {
@@ -137,7 +139,7 @@ public sealed class DependencyTests : IDisposable
         Assert.Contains("JobNotFound", Run("q", (new New(), [Earlier(0)])), StringComparison.Ordinal);
     }
 
-    /// <summary>Replaced or given another time it still waits.</summary>
+    /// <summary>A job that is replaced or given a new due time still waits for its dependencies.</summary>
     [Fact]
     public void AChangeDoesNotEndTheWait()
     {
@@ -150,7 +152,9 @@ public sealed class DependencyTests : IDisposable
         Assert.Equal((JobState.Scheduled, JobReason.None), StateOf(last));
     }
 
-    /// <summary>The end of a job that many wait for takes as many entries as that needs, and others are served in between.</summary>
+    /// <summary>
+    /// Finishing a job with many dependents is spread over several entries, and other commands are served in between.
+    /// </summary>
     [Fact]
     public void ManyAreToldInSeveralEntries()
     {

@@ -3,7 +3,7 @@ using RaftQueue.Jobs.Structures;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Which jobs share pages.</summary>
+/// <summary>Tests which jobs share pages, based on their due times.</summary>
 public sealed class DistrictsTests
 {
     private const long Now = 1_700_000_000_000;

@@ -6,7 +6,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Jobs that are enqueued in the step in which another one ends.</summary>
+/// <summary>Tests follow-up jobs, which are enqueued in the same step that finishes another job.</summary>
 public sealed class FollowUpTests : IDisposable
 {
     private const int Shards = 2;
@@ -45,7 +45,7 @@ public sealed class FollowUpTests : IDisposable
         Assert.EndsWith("Ok then 2", End(CommandType.Ack, second, To(Next)), StringComparison.Ordinal);
     }
 
-    /// <summary>The job died with its lease, and its worker comes late.</summary>
+    /// <summary>The job died when its lease expired, and its worker acks afterwards.</summary>
     [Fact]
     public void ALateAckCountsWithThem()
     {
@@ -69,7 +69,7 @@ public sealed class FollowUpTests : IDisposable
         Assert.EndsWith("Ok then 4", End(CommandType.Ack, lease, To(Next)), StringComparison.Ordinal);
     }
 
-    /// <summary>A job that enqueues itself anew under its own key, as a chain of runs does.</summary>
+    /// <summary>A job enqueues its successor under its own unique key, as in a chain of runs.</summary>
     [Fact]
     public void AJobThatSucceedsFreesItsKeyForTheNext()
     {
@@ -100,7 +100,9 @@ public sealed class FollowUpTests : IDisposable
         Assert.EndsWith("Ok then 2,3", End(CommandType.Ack, Lease(), To(Next), To(Next)), StringComparison.Ordinal);
     }
 
-    /// <summary>A delay counts from the end of the first job, however long the way takes; no repeat of the message has an effect.</summary>
+    /// <summary>
+    /// A delay counts from when the first job finished, regardless of the delivery time. Repeating the message has no effect.
+    /// </summary>
     [Fact]
     public void ThoseOfAnotherShardArriveThereOnce()
     {

@@ -3,7 +3,7 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>"Jobs of one group run one at a time, in the order in which they became due."</summary>
+/// <summary>Jobs of one group run one at a time, in the order in which they became due.</summary>
 public sealed class GroupTests
 {
     [Fact]
@@ -139,7 +139,7 @@ public sealed class GroupTests
         Assert.False(shard.Store.CanLease("q"u8, 1000, taken: 1));
         Assert.Empty(shard.Lease("q", 10, pullAheadMs: 1000));
 
-        // Handed back it waits for its time again, and holds up nobody who is due before.
+        // After the release, the job waits for its due time again and does not block jobs that are due earlier.
         shard.Run(CommandType.Release, Bodies.Release(ahead));
         JobId now = Assert.Single(shard.Enqueue("q", Of("b")));
         Assert.Equal(now, Assert.Single(shard.Lease("q", 10)).Job);

@@ -3,7 +3,10 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>An enqueue that finds its unique key held is answered with the holder, which may have a megabyte of result. An entry has room for thousands of these.</summary>
+/// <summary>
+/// An enqueue whose unique key is already held returns the holder, whose result can be a megabyte. One entry can contain
+/// thousands of such enqueues.
+/// </summary>
 public sealed class HeldKeyTests : IDisposable
 {
     private const int ResultBytes = 500_000;
@@ -20,7 +23,7 @@ public sealed class HeldKeyTests : IDisposable
 
     public void Dispose() => _shard.Dispose();
 
-    /// <summary>What is answered under an idempotency key is kept in the state for as long as the key.</summary>
+    /// <summary>A response to a request with an idempotency key is stored in the state for as long as the key.</summary>
     [Theory]
     [InlineData(null)]
     [InlineData(7)]

@@ -6,7 +6,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>What nobody should send, and surroundings that must not matter.</summary>
+/// <summary>Tests malformed input, and environment settings that must not affect the state.</summary>
 public sealed class HostileTests
 {
     private const ulong Seed = 20240607;
@@ -79,7 +79,7 @@ public sealed class HostileTests
     [InlineData(";", "'", "~")]
     public void CultureDoesNotMatter(string point, string group, string minus)
     {
-        // The program runs without culture data, so these are made up: other signs in every number.
+        // The program runs without culture data, so this builds a synthetic culture with different number symbols.
         var culture = (CultureInfo)CultureInfo.InvariantCulture.Clone();
         culture.NumberFormat.NumberDecimalSeparator = point;
         culture.NumberFormat.NumberGroupSeparator = group;

@@ -7,7 +7,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Unique keys, idempotency keys and request numbers.</summary>
+/// <summary>Tests unique keys, idempotency keys and request numbers.</summary>
 public sealed class KeysTests
 {
     [Fact]
@@ -75,7 +75,7 @@ public sealed class KeysTests
         Assert.Equal(0, shard.Store.IdempotencyKeyCount);
     }
 
-    /// <summary>Thousands of repeats fit into one entry, and each finds megabytes.</summary>
+    /// <summary>One entry can contain thousands of repeats, each of which would return megabytes.</summary>
     [Fact]
     public void ManyRepeatsOfALargeLeaseInOneEntryAreAnsweredInPartAndTheOthersLater()
     {
@@ -106,7 +106,9 @@ public sealed class KeysTests
         Assert.Equal(other.Store.StateHash, replica.Store.StateHash);
     }
 
-    /// <summary>It is kept as long as the key, and any number of commands may name the job.</summary>
+    /// <summary>
+    /// The response is stored as long as the idempotency key, and any number of commands can refer to the same job.
+    /// </summary>
     [Theory]
     [InlineData(4096, true)]
     [InlineData(4097, false)]
@@ -129,13 +131,15 @@ public sealed class KeysTests
         shard.Run(CommandType.Ack, Bodies.Ack([first[0]]));
         Assert.StartsWith("Ok replayed at 2", shard.Run(CommandType.Lease, lease), StringComparison.Ordinal);
         Assert.Equal([first[1]], shard.Tokens);
-        shard.Advance(1000); // the other one runs out
+        shard.Advance(1000); // The other lease expires.
         Assert.Equal(0, shard.Store.IdempotencyKeyCount);
         Assert.DoesNotContain("replayed", shard.Run(CommandType.Lease, lease), StringComparison.Ordinal);
         Assert.Equal(2, shard.Tokens.Count);
     }
 
-    /// <summary>A worker that takes one job at a time, each under a key of its own, for an hour and more.</summary>
+    /// <summary>
+    /// Simulates a long-running worker that leases one job at a time, with a new idempotency key for each request.
+    /// </summary>
     [Fact]
     public void AWorkerFillsTheTableOfKeysAHundredTimesAndIsNeverRefused()
     {
@@ -165,7 +169,8 @@ public sealed class KeysTests
         shard.Advance(1000);
         Assert.StartsWith("Ok", Enqueue(3), StringComparison.Ordinal);
         Assert.StartsWith("Ok replayed", Enqueue(2), StringComparison.Ordinal);
-        Assert.StartsWith("IdempotencyFull", Enqueue(1), StringComparison.Ordinal); // forgotten, and the others are too young
+        // Key 1 was evicted, and the others are too recent to evict.
+        Assert.StartsWith("IdempotencyFull", Enqueue(1), StringComparison.Ordinal);
         Assert.StartsWith("Ok", shard.Run(CommandType.Purge, Bodies.Operation("q", idempotency: (4, 1))), StringComparison.Ordinal);
     }
 
@@ -208,7 +213,7 @@ public sealed class KeysTests
         replica.Apply(Entries.Build(1, 5, [lease]));
         Assert.Equal(new GrantOutcome(Replica.Local, 7, 0, ResultCode.Empty), Assert.Single(replica.Output.Grants));
         replica.Apply(Entries.Build(2, 5, [new Command(CommandType.Enqueue, Replica.Local, 8, Bodies.Enqueue("q", true, [new PlainJob()])), lease, lease]));
-        // The third is a repeat under the key: the same lease, not another one.
+        // The third command repeats the idempotency key, so it returns the same lease instead of a new one.
         Assert.Equal([ResultCode.Ok, ResultCode.Ok, ResultCode.Ok], replica.Output.Results.Select(result => result.Code));
         Assert.Equal([(1, ResultCode.Ok), (1, ResultCode.Ok)], replica.Output.Grants.Select(grant => (grant.Granted, grant.Code)));
     }
@@ -239,7 +244,7 @@ public sealed class KeysTests
         Assert.Equal(ResultCode.Ok, Apply(1, 2UL << 40));
         Assert.Equal(ResultCode.DuplicateRequest, Apply(65, 5));
 
-        // Whose place it was does not matter: what origin 3 had applied says nothing of origin 66.
+        // A reused slot starts empty: the requests applied for origin 3 must not count for origin 66.
         Assert.Equal(ResultCode.Ok, Apply(66, 6));
         Assert.Equal(ResultCode.Ok, Apply(66, 5));
     }

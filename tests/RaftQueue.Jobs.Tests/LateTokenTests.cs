@@ -3,7 +3,9 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>A lease that ran out is a failed attempt, and its token counts until something else happens to the job.</summary>
+/// <summary>
+/// An expired lease counts as a failed attempt, but its token stays valid until something else happens to the job.
+/// </summary>
 public sealed class LateTokenTests : IDisposable
 {
     private const long LeaseMs = 1_000;
@@ -28,7 +30,7 @@ public sealed class LateTokenTests : IDisposable
 
     [Theory]
     [InlineData(0)]
-    [InlineData(BackOffMs)] // ready again, and leased by nobody yet
+    [InlineData(BackOffMs)] // The job is ready again but has not been leased yet.
     public void ALateAckFinishesTheJob(long later)
     {
         LeaseToken token = LetOneRunOut(_job);
@@ -121,7 +123,7 @@ public sealed class LateTokenTests : IDisposable
         Assert.Equal(before, _shard.Text(token.Job));
     }
 
-    /// <summary>Enqueues the job, unless there is one, leases it and lets the lease run out.</summary>
+    /// <summary>Enqueues the job if one is given, leases the next job, and lets that lease expire.</summary>
     private LeaseToken LetOneRunOut(PlainJob? job)
     {
         if (job is not null) _shard.Enqueue("q", job);

@@ -5,7 +5,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Opening a state reads few of its pages, and each operation few more.</summary>
+/// <summary>Opening a state reads only a few pages, and each operation reads only a few more.</summary>
 public sealed class LazyOpeningTests
 {
     private const int Queues = 1500;
@@ -18,9 +18,10 @@ public sealed class LazyOpeningTests
         replica.Reload(file);
         long allocated = replica.Pages.AllocatedPages;
         Assert.True(allocated > Queues);
-        Assert.InRange(replica.Pages.Counters.ColdReads, 1, 4 + (Queues / 30)); // 30 names a page
+        Assert.InRange(replica.Pages.Counters.ColdReads, 1, 4 + (Queues / 30)); // A page holds 30 names.
 
-        // The queue's page, the first ready job's, and the one that says which that is; and again none.
+        // The first query reads the queue's page, the page of its first ready job, and the page that locates that job. A second
+        // query reads nothing.
         long before = replica.Pages.Counters.ColdReads;
         string? one = replica.Queue("q0700");
         Assert.Contains("q0700", one, StringComparison.Ordinal);

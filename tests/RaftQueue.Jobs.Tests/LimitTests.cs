@@ -4,7 +4,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>What keeps jobs of a queue from being leased though they are ready.</summary>
+/// <summary>Tests the queue limits that prevent ready jobs from being leased.</summary>
 public sealed class LimitTests : IDisposable
 {
     private readonly Shard _shard = new();
@@ -44,7 +44,7 @@ public sealed class LimitTests : IDisposable
         Assert.StartsWith("QueueNotFound", Pause(CommandType.Resume), StringComparison.Ordinal);
     }
 
-    /// <summary>Whatever ends a lease frees its slot, and wakes whoever waits for one.</summary>
+    /// <summary>However a lease ends, its slot is freed and waiting lease requests are woken.</summary>
     [Theory]
     [InlineData(CommandType.Ack)]
     [InlineData(CommandType.Nack)]
@@ -90,7 +90,7 @@ public sealed class LimitTests : IDisposable
         Assert.Equal(7, _shard.Lease("q", maxJobs: 10, pullAheadMs: 1_000).Count);
     }
 
-    /// <summary>All other late calls end the lease: they need no room.</summary>
+    /// <summary>The other late commands end the lease, so they need no slot.</summary>
     [Fact]
     public void ALateExtendNeedsAFreeSlot()
     {
@@ -106,7 +106,10 @@ public sealed class LimitTests : IDisposable
         Assert.Contains("Ok", _shard.Run(CommandType.Ack, Bodies.Ack([late])), StringComparison.Ordinal);
     }
 
-    /// <summary>Whenever somebody asks; also where a span holds one job, and where all of it may start at once.</summary>
+    /// <summary>
+    /// The limit holds whenever leases are requested, including when a window allows only one job and when the burst equals the
+    /// whole window.
+    /// </summary>
     [Theory]
     [InlineData(1, 1_000, null)]
     [InlineData(2, 1_000, null)]
@@ -138,12 +141,12 @@ public sealed class LimitTests : IDisposable
             Assert.Contains("q"u8.ToArray(), _shard.Replica.Output.QueueWakes);
         }
 
-        for (int i = permits; i < starts.Count; i++) Assert.True(starts[i] - starts[i - permits] > perMs, $"{permits + 1} started from {starts[i - permits]} to {starts[i]}");
+        for (int i = permits; i < starts.Count; i++) Assert.True(starts[i] - starts[i - permits] > perMs, $"{permits + 1} jobs started between {starts[i - permits]} and {starts[i]}");
         Assert.InRange(starts.Count, Spans * permits * 9 / 10, (Spans + 1) * permits);
         Assert.Equal(burst ?? Math.Max(1, permits / 10), atOnce);
     }
 
-    /// <summary>Also while it was off, or had a shorter span.</summary>
+    /// <summary>This includes jobs that started while the rate limit was off or had a shorter window.</summary>
     [Fact]
     public void WhatStartedBeforeARateWasSetCounts()
     {
@@ -164,7 +167,9 @@ public sealed class LimitTests : IDisposable
         Assert.Empty(_shard.Lease("q"));
     }
 
-    /// <summary>A day's limit on a queue that has run for weeks at half of it: what is older than a day is hardly counted.</summary>
+    /// <summary>
+    /// Sets a daily limit on a queue that has run at half that rate for weeks. Starts older than a day must barely count.
+    /// </summary>
     [Fact]
     public void ALongSpanDoesNotStopAQueueThatKeptToItBefore()
     {
@@ -210,7 +215,7 @@ public sealed class LimitTests : IDisposable
         Assert.True(starts.Count > 1_000);
     }
 
-    /// <summary>With the largest numbers nothing overflows.</summary>
+    /// <summary>The maximum values must not overflow.</summary>
     [Fact]
     public void ARateMayBeVerySlowAndVeryLarge()
     {
@@ -236,7 +241,7 @@ public sealed class LimitTests : IDisposable
         Assert.StartsWith("Ok", Enqueue(new PlainJob()), StringComparison.Ordinal);
     }
 
-    /// <summary>Also after a restart.</summary>
+    /// <summary>The behavior must survive a restart.</summary>
     [Fact]
     public void AQueueThatLetsWaitSaysWhenThereIsRoom()
     {
@@ -259,7 +264,9 @@ public sealed class LimitTests : IDisposable
         Assert.Equal(long.MaxValue, _shard.Store.RoomIn("q"u8));
     }
 
-    /// <summary>However often its lease is extended; and who had it cannot finish it any more.</summary>
+    /// <summary>
+    /// Extending the lease does not extend the timeout, and the worker cannot finish the job after the timeout.
+    /// </summary>
     [Fact]
     public void AnAttemptTakesNoLongerThanItsTimeout()
     {

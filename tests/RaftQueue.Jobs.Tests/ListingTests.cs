@@ -7,7 +7,9 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>What lists are asked for most is found without a look at all other jobs. That the right ones are found <c>ModelTests</c> hold.</summary>
+/// <summary>
+/// The most common listing queries must not scan all jobs. <c>ModelTests</c> verifies that they return the right jobs.
+/// </summary>
 public sealed class ListingTests
 {
     private const int Others = 20_000;
@@ -33,7 +35,7 @@ public sealed class ListingTests
         Assert.Equal([group[0]], FindAtOnce(shard, new ModelFilter { States = [JobState.Leased] }));
     }
 
-    /// <summary>The index knows a few of those who had a key, and how many others there are.</summary>
+    /// <summary>The index stores only a few past holders of a key, plus a count of the others.</summary>
     [Fact]
     public void AKeyThatIsUsedAgainAndAgainFindsAllItsJobs()
     {

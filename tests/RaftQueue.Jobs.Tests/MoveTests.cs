@@ -6,7 +6,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>"A moved job is a new job, the old one is cancelled with movedTo."</summary>
+/// <summary>A moved job is a new job. The old one is cancelled and has <c>movedTo</c> set.</summary>
 public sealed class MoveTests : IDisposable
 {
     private readonly Shard _shard = new();
@@ -33,10 +33,13 @@ public sealed class MoveTests : IDisposable
 
         Assert.Equal($"{to} [1,2,0,0,0,0,0] oldest 1000000 totals 3/0/0", _shard.Replica.Queue(to));
         _shard.Enqueue(to, new PlainJob { Key = "k" });
-        Assert.StartsWith($"{to} [1,3,", _shard.Replica.Queue(to), StringComparison.Ordinal); // the copy does not hold its key
+        // The copy does not hold the unique key.
+        Assert.StartsWith($"{to} [1,3,", _shard.Replica.Queue(to), StringComparison.Ordinal);
     }
 
-    /// <summary>Its message is in the shard's outbox at once, and it says where it went when it has arrived.</summary>
+    /// <summary>
+    /// The message enters the shard's outbox immediately, and the old job records its destination once delivery is confirmed.
+    /// </summary>
     [Fact]
     public void AJobGoesToAnotherShardOnce()
     {

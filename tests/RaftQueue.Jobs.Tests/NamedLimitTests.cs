@@ -7,7 +7,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>"For all jobs that name it, whatever their queue"; "none that has room waits behind them".</summary>
+/// <summary>
+/// A named limit applies to all jobs that name it, in any queue. Jobs that it holds back do not block jobs that can run.
+/// </summary>
 public sealed class NamedLimitTests : IDisposable
 {
     private readonly Shard _shard = new();
@@ -42,7 +44,7 @@ public sealed class NamedLimitTests : IDisposable
         Assert.Equal((JobReason.None, ""), HeldBack(other[0]));
     }
 
-    /// <summary>Each of several limits must have room, and one that is freed goes to the first that can use it.</summary>
+    /// <summary>Each of a job's limits must have capacity, and a freed permit goes to the first job that can use it.</summary>
     [Fact]
     public void AJobNeedsRoomInAllItsLimits()
     {
@@ -60,7 +62,7 @@ public sealed class NamedLimitTests : IDisposable
         Assert.Equal([same], _shard.Lease("q", maxJobs: 9).Select(token => token.Job));
     }
 
-    /// <summary>However a lease ends, its place is free again.</summary>
+    /// <summary>However a lease ends, its permit is released.</summary>
     [Theory]
     [InlineData(CommandType.Ack)]
     [InlineData(CommandType.Nack)]
@@ -137,7 +139,7 @@ public sealed class NamedLimitTests : IDisposable
         Assert.All(ids, id => Assert.Equal("none", _shard.Text(id)));
     }
 
-    /// <summary>Nothing is left of limits that nobody uses.</summary>
+    /// <summary>Unused limits leave no state behind.</summary>
     [Fact]
     public void LimitsThatNobodyNeedsTakeNoRoom()
     {
@@ -158,7 +160,7 @@ public sealed class NamedLimitTests : IDisposable
         Assert.InRange(_shard.Replica.Pages.AllocatedPages, pages - 5, pages + 5);
     }
 
-    /// <summary>Two shards, with the messages between them. The limit lives in the second one.</summary>
+    /// <summary>Runs two shards and delivers the messages between them. The second shard owns the limit.</summary>
     [Fact]
     public void ALimitOfTheClusterHoldsOverAllShards()
     {
@@ -200,11 +202,11 @@ public sealed class NamedLimitTests : IDisposable
         }
 
         Enqueue(shards[1], "q", 3, priority: 0, [name]);
-        Assert.Equal(3, shards[1].Lease("q", maxJobs: 9).Count); // every place came back
+        Assert.Equal(3, shards[1].Lease("q", maxJobs: 9).Count); // Every permit was returned.
         foreach (Shard shard in shards) shard.Dispose();
     }
 
-    /// <summary>Places that nobody took went back, a worker comes late, and the limit changed while jobs ran.</summary>
+    /// <summary>Unused permits are returned, a worker arrives late, and the limit changes while a job is running.</summary>
     [Fact]
     public void ALimitOfTheClusterForgetsNobody()
     {
@@ -246,7 +248,7 @@ public sealed class NamedLimitTests : IDisposable
         }
     }
 
-    /// <summary>Whatever happens, a request that could take more leaves no job that has room.</summary>
+    /// <summary>A lease request that is not filled must never leave behind a job whose limits have capacity.</summary>
     [Fact]
     public void ARequestGetsAJobWheneverOneHasRoom()
     {
@@ -287,11 +289,11 @@ public sealed class NamedLimitTests : IDisposable
                     shard.Advance(random.Next(40));
                     break;
                 default:
-                    // Looked at afterwards, because the request itself may reserve or release permits.
+                    // Check after the request, because the request itself may reserve or release permits.
                     int maxJobs = random.Next(1, 4);
                     List<LeaseToken> tokens = shard.Lease(queue, maxJobs, leaseMs: 100_000);
                     bool hasRoom = jobs.Any(job => job.Queue == queue && IsFree(shard, job.Id));
-                    Assert.True(tokens.Count == maxJobs || !hasRoom, $"seed {seed}, step {step}: a job that has room was left");
+                    Assert.True(tokens.Count == maxJobs || !hasRoom, $"seed {seed}, step {step}: a job whose limits have capacity was not leased");
                     leased.AddRange(tokens);
                     break;
             }

@@ -3,7 +3,7 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Purges, redrives and bulk changes of more jobs than one entry may change.</summary>
+/// <summary>Tests purges, redrives and bulk changes that affect more jobs than one entry may change.</summary>
 public sealed class OperationTests : IDisposable
 {
     private readonly Shard _shard = new();
@@ -27,7 +27,7 @@ public sealed class OperationTests : IDisposable
         Assert.Contains("State = Scheduled", _shard.Text(later), StringComparison.Ordinal);
         Assert.Equal("Ok at " + _shard.Store.AppliedIndex.Next.Value + "\n  Ok\n  Ok", _shard.Run(CommandType.Ack, Bodies.Ack(leased)));
         Assert.Equal(3, _shard.Store.JobCount);
-        Assert.True(_shard.Replica.Pages.AllocatedPages < pages / 4, $"{_shard.Replica.Pages.AllocatedPages} of {pages} pages are still there");
+        Assert.True(_shard.Replica.Pages.AllocatedPages < pages / 4, $"{_shard.Replica.Pages.AllocatedPages} of {pages} pages are still allocated");
     }
 
     [Fact]
@@ -94,7 +94,7 @@ public sealed class OperationTests : IDisposable
     public void AsManyOperationsAreRememberedAsMayBeAndForAnHour()
     {
         _shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { MaxOperations = 2 }));
-        // With settings of its own it stays when it is empty.
+        // A queue that has its own settings is kept when it is empty.
         _shard.Run(CommandType.PutQueue, Bodies.PutQueue("q", replaceAll: true, new SettingsPatch { KeepFinished = (true, 5) }.Write));
         _shard.Enqueue("q", new PlainJob { Payload = "1" });
         OperationId first = Begin(CommandType.Purge);
@@ -167,7 +167,7 @@ public sealed class OperationTests : IDisposable
     {
         for (int i = 0; i < 4; i++) Filled(10_000);
         OperationId looked = Begin(BulkAction.Cancel, new ModelFilter { CreatedBefore = 1 });
-        Assert.InRange(RunToTheEnd(), 9, 11); // of 4,000 jobs each
+        Assert.InRange(RunToTheEnd(), 9, 11); // Each entry scans 4,000 jobs.
         Assert.Equal("done 0/0/0", _shard.Replica.Operation(looked));
         Begin(BulkAction.Cancel, new ModelFilter { Type = "mail" });
         Assert.InRange(RunToTheEnd(), 39, 41);
@@ -185,7 +185,7 @@ public sealed class OperationTests : IDisposable
         Assert.Equal(leased[0].Job, Assert.Single(_shard.Lease("q", 10)).Job);
     }
 
-    /// <summary>Ready jobs with payloads; returns how many pages there are then.</summary>
+    /// <summary>Enqueues ready jobs with payloads and returns the number of allocated pages.</summary>
     private long Filled(int jobs)
     {
         _shard.Enqueue("q", [.. Enumerable.Range(0, jobs).Select(i => new PlainJob { Payload = $"\"{new string('x', 200)}{i}\"" })]);
@@ -204,7 +204,7 @@ public sealed class OperationTests : IDisposable
         return ResultText.OperationOf(CommandType.Bulk, Assert.Single(_shard.Replica.Results()))!.Value;
     }
 
-    /// <summary>As a leader does: tick after tick while there is work. Returns how many.</summary>
+    /// <summary>Applies ticks while work is due, as a leader does, and returns the number of ticks.</summary>
     private int RunToTheEnd()
     {
         int entries = 0;

@@ -8,7 +8,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Jobs that are not in memory are asked of the disk together, before the first of them is waited for.</summary>
+/// <summary>Jobs that are not in memory are prefetched together before the first of them is read.</summary>
 public sealed class PrefetchTests : IDisposable
 {
     private const int Jobs = 6_000;
@@ -27,7 +27,8 @@ public sealed class PrefetchTests : IDisposable
         _disk = new CountingDisk(disk);
         _file = CheckpointFile.OpenOrCreate(_disk, "/data/checkpoint", new CheckpointOptions());
         _shard = new Shard(new Replica(checkReads: false, residentPages: 4_000, file: _file));
-        _shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { HorizonMs = 0 })); // each somewhere else
+        // Scatters the jobs across pages.
+        _shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { HorizonMs = 0 }));
         for (int i = 0; i < Jobs; i += 1_000)
         {
             var jobs = new PlainJob[1_000];
@@ -52,7 +53,8 @@ public sealed class PrefetchTests : IDisposable
         byte[] body = Bodies.Lease(["q"], Many, 60_000, "w", 60L * 24 * Hour);
         _shard.Replica.Apply(Entries.Build(_shard.Store.AppliedIndex.Value + 1, _shard.Now, [new Command(CommandType.Lease, new Incarnation(7), 1, body)]));
         RequireTogether(least: Many / 2);
-        Assert.InRange(_shard.Replica.Pages.Counters.Prefetches, Many / 2, Many + (Jobs / 500)); // and where the records stand
+        // Plus the pages that locate the records.
+        Assert.InRange(_shard.Replica.Pages.Counters.Prefetches, Many / 2, Many + (Jobs / 500));
     }
 
     [Fact]
@@ -67,7 +69,7 @@ public sealed class PrefetchTests : IDisposable
         RequireTogether(least: 50);
     }
 
-    /// <summary>A queue of few jobs, wherever they are, does not cost what the shard holds.</summary>
+    /// <summary>The cost of purging a small, scattered queue must not depend on the size of the shard.</summary>
     [Fact]
     public void JobsToBePurgedThatAreFewAmongOthers()
     {
@@ -98,7 +100,7 @@ public sealed class PrefetchTests : IDisposable
         List<LeaseToken> tokens = _shard.Lease("q", Many, leaseMs: 60_000, pullAheadMs: 60L * 24 * Hour);
         Cold();
         _shard.Run(CommandType.Ack, Bodies.Ack(tokens));
-        Assert.True(Advised() >= Many / 2, $"{Advised()} pages were asked for ahead");
+        Assert.True(Advised() >= Many / 2, $"only {Advised()} pages were prefetched");
         Assert.Equal(Many, Count(JobState.Succeeded));
     }
 
@@ -108,7 +110,8 @@ public sealed class PrefetchTests : IDisposable
         List<LeaseToken> tokens = _shard.Lease("q", Many, leaseMs: 60_000, pullAheadMs: 60L * 24 * Hour);
         Cold();
         _shard.Run(CommandType.Reschedule, Bodies.Reschedule(tokens[..1], delayMs: 29L * 24 * Hour));
-        // Where the job stands; the job; its run; where its time lies, in the last leaves of the tree; nothing more than once.
+        // Four pages, each requested once: the job's location, the job, its run, and the tree leaf near the end that covers its
+        // new due time.
         Assert.Equal(4, Advised());
         Assert.Equal(Jobs - Many + 1, Count(JobState.Scheduled));
     }
@@ -164,7 +167,10 @@ public sealed class PrefetchTests : IDisposable
 
     private int Advised() => _disk.Calls.Count(call => call.Advice == DiskAdvice.ReadSoon);
 
-    /// <summary>So many pages were read after they had been asked for, many others of them being on their way, and few without.</summary>
+    /// <summary>
+    /// Asserts that at least the given number of pages were prefetched before being read, that many prefetches were in flight
+    /// concurrently, and that few pages were read without a prefetch.
+    /// </summary>
     private void RequireTogether(int least)
     {
         var asked = new HashSet<long>();
@@ -185,9 +191,9 @@ public sealed class PrefetchTests : IDisposable
             if (wasAsked) onTheWay += asked.Count;
         }
 
-        Assert.True(announced >= least, $"{announced} of {announced + alone} pages were asked for before they were read");
-        Assert.True(onTheWay >= 10 * announced, $"{onTheWay / announced} others were on their way");
-        Assert.True(alone <= 22 + (announced / 5), $"{alone} pages were waited for one by one beside {announced}");
+        Assert.True(announced >= least, $"only {announced} of {announced + alone} pages were prefetched before they were read");
+        Assert.True(onTheWay >= 10 * announced, $"only {onTheWay / announced} other prefetches were in flight on average");
+        Assert.True(alone <= 22 + (announced / 5), $"{alone} pages were read without a prefetch, compared with {announced} prefetched");
     }
 
     private long Count(JobState state)

@@ -3,7 +3,7 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>A queue is gone when nothing is left to be remembered of it, and makes room for others.</summary>
+/// <summary>A queue is removed once it has no state left, which frees capacity for other queues.</summary>
 public sealed class QueueEndTests : IDisposable
 {
     private readonly Shard _shard = new();
@@ -93,7 +93,7 @@ public sealed class QueueEndTests : IDisposable
         Assert.Null(_shard.Replica.Queue("q"));
         Assert.All(before, id => Assert.Equal("none", _shard.Text(id)));
 
-        // Of another queue of this name, which was not there then.
+        // This job belongs to a new queue with the same name, which did not exist at the time of the deletion.
         JobId job = Assert.Single(_shard.Enqueue("q", held));
         Assert.DoesNotContain(job, before);
         _shard.Replica.Reopen();
@@ -101,7 +101,7 @@ public sealed class QueueEndTests : IDisposable
         Assert.Contains("LeaseLost", _shard.Run(CommandType.Extend, Bodies.Extend([lease], 1_000, null)), StringComparison.Ordinal);
         Assert.StartsWith("Ok", _shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("q", force: true)), StringComparison.Ordinal);
         while (_shard.Store.HasDueWork) _shard.Advance(0);
-        Assert.Equal(1, _shard.Store.JobCount); // whose lease has not ended
+        Assert.Equal(1, _shard.Store.JobCount); // The job whose lease has not expired yet.
         _shard.Advance(10_000_000);
         Assert.Equal(0, _shard.Store.JobCount);
         Assert.InRange(_shard.Replica.Pages.AllocatedPages, 1, pages + 2);

@@ -11,7 +11,7 @@ using Xunit.Abstractions;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Queues cost what the budget pays for them, whatever was done with them.</summary>
+/// <summary>Queues use no more memory than the budget charges for them, regardless of how they were used.</summary>
 public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
 {
     private const int Queues = 3_000;
@@ -26,25 +26,25 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
         using var shard = new Shard(new Replica(checkReads: false, residentPages: 5_000, file: _file));
         for (int i = 0; i < Queues; i++) shard.Enqueue(NameOf(i), _job);
         shard.Enqueue("others", [.. Enumerable.Repeat(_job, 1_000)]);
-        shard.Replica.Reload(_file); // from now on it is worth asking for what is due soon
+        shard.Replica.Reload(_file); // From here on, jobs that are due soon are prefetched.
         FallDue(shard);
         for (int i = 0; i < Queues; i++) shard.Run(CommandType.Nack, Bodies.Nack(shard.Lease(NameOf(i)), delayMs: Hour));
         FallDue(shard);
-        Assert.True(shard.Replica.Pages.PrefetchDepth > 100, "it is still worth it");
+        Assert.True(shard.Replica.Pages.PrefetchDepth > 100, "prefetching must still be active");
 
         using var empty = new Replica(checkReads: false);
         long used = BytesOf(shard.Replica);
         shard.Replica.Reopen();
         long reopened = BytesOf(shard.Replica);
         double bytes = (reopened - BytesOf(empty)) / (Queues + 1.0);
-        output.WriteLine($"{bytes:F2} bytes a queue; {used - reopened} bytes more before reopening");
+        output.WriteLine($"{bytes:F2} bytes per queue; {used - reopened} bytes more before reopening");
         Assert.InRange(bytes, QueueTable.BytesPerQueue * 0.8, QueueTable.BytesPerQueue + NameOf(0).Length);
-        int recentEvents = RecentEvents.Kept * Unsafe.SizeOf<JobEvent>(); // a reopened store starts without them
+        int recentEvents = RecentEvents.Kept * Unsafe.SizeOf<JobEvent>(); // A reopened store starts without recent events.
         Assert.InRange(used - reopened, 0, 100_000 + recentEvents);
         Assert.InRange(shard.Replica.Pages.BesideBytes, (Queues + 1) * QueueTable.BytesPerQueue, (Queues + 1) * (QueueTable.BytesPerQueue + 8));
     }
 
-    /// <summary>Many short pointers are more than their text.</summary>
+    /// <summary>Many short JSON pointers use more memory than the length of their text.</summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
@@ -55,7 +55,7 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
         var settings = new QueueSettings[1_000];
         for (int i = 0; i < settings.Length; i++) Assert.True(QueueSettings.TryParse(map, out settings[i]));
         double bytes = new ObjectGraph().Add([.. settings]) / (double)settings.Length;
-        output.WriteLine($"{bytes:F0} bytes, {settings[0].MemoryBytes} said");
+        output.WriteLine($"{bytes:F0} bytes measured, {settings[0].MemoryBytes} estimated");
         Assert.InRange(bytes, settings[0].MemoryBytes * 0.4, settings[0].MemoryBytes);
     }
 
@@ -76,7 +76,7 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>What the store retains in addition to its pages and to the output of the last entry.</summary>
+    /// <summary>Returns the bytes that the store retains, excluding its pages and the output of the last entry.</summary>
     private static long BytesOf(Replica replica)
     {
         var graph = new ObjectGraph();

@@ -5,7 +5,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>What those who watch jobs are told.</summary>
+/// <summary>Tests the events that are reported to job watchers.</summary>
 public sealed class RecentEventsTests : IDisposable
 {
     private static readonly EventPosition Start = EventPosition.EndOf(LogIndex.Zero);
@@ -22,7 +22,7 @@ public sealed class RecentEventsTests : IDisposable
         _shard.Run(CommandType.Nack, Bodies.Nack(first, delayMs: 5));
         _shard.Advance(5);
         _shard.Run(CommandType.Ack, Bodies.Ack(_shard.Lease("a", maxJobs: 2)));
-        _shard.Advance(20); // the first is forgotten, which nobody is told
+        _shard.Advance(20); // The first job is removed, which produces no event.
         Assert.Equal(
             [
                 "0 -ready", "1 -ready", "0 ready-leased", "0 leased-scheduled", "0 scheduled-ready", "1 ready-leased", "0 ready-leased",

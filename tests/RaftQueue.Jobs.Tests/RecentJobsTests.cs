@@ -6,7 +6,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>How many jobs came and ended in the last hour.</summary>
+/// <summary>Tests the counts of jobs that were enqueued and finished in the last hour.</summary>
 public sealed class RecentJobsTests : IDisposable
 {
     private const long Step = JobCounts.StepMs;
@@ -25,7 +25,7 @@ public sealed class RecentJobsTests : IDisposable
         _shard.Run(CommandType.Nack, Bodies.Nack(_shard.Lease("b")));
         _shard.Lease("a", leaseMs: 1_000);
         _shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("b", force: true));
-        _shard.Advance(Step); // the lease runs out
+        _shard.Advance(Step); // The lease expires.
         Assert.Equal(["3/0/0", "0/0/0", "0/1/1"], Recent(_shard.Now));
         Assert.Equal(["3/0/0", "0/0/0", "0/1/1", "0/0/1"], Recent(_shard.Now + Step));
     }

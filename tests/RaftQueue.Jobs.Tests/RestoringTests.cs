@@ -4,7 +4,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>A cluster begins with the state of a backup: what others have given out since it was taken is not given out again.</summary>
+/// <summary>
+/// A cluster that is restored from a backup must not reissue ids or fences that were issued after the backup was taken.
+/// </summary>
 public sealed class RestoringTests
 {
     private const long HourMs = 3_600_000;
@@ -20,7 +22,7 @@ public sealed class RestoringTests
         Assert.InRange(created.Sequence - leased.Sequence, (ulong)HourMs * 1_000, (ulong)HourMs * 1_100);
         Assert.InRange(next.Fence - token.Fence, (ulong)HourMs * 1_000, (ulong)HourMs * 1_100);
 
-        // Another cluster that begins later with the same backup gives out others.
+        // A cluster that is restored later from the same backup issues different ids and fences.
         using Shard later = Backup(out _, out _);
         Begin(later, afterMs: 2 * HourMs);
         (JobId other, LeaseToken fence) = EnqueueAndLease(later, 5, 2 * HourMs);
@@ -39,7 +41,7 @@ public sealed class RestoringTests
         Assert.Contains("Error = lease expired", text, StringComparison.Ordinal);
         Assert.True(shard.Replica.Output.CheckpointStarted);
 
-        // The worker may have done it all the same.
+        // The worker may still have completed the job.
         shard.Replica.Apply(Entries.Build(4, shard.Now + 2, [new Command(CommandType.Ack, Replica.Local, 4, Bodies.Ack([token]))]));
         Assert.Contains("State = Succeeded", shard.Text(leased), StringComparison.Ordinal);
     }
@@ -63,7 +65,7 @@ public sealed class RestoringTests
         Assert.Equal(shard.Now + HourMs, shard.Store.NextDueMs);
     }
 
-    /// <summary>Entries 1 and 2: a job that is leased for a day.</summary>
+    /// <summary>Applies entries 1 and 2, which enqueue a job and lease it for a day.</summary>
     private Shard Backup(out JobId leased, out LeaseToken token)
     {
         var shard = new Shard();
@@ -72,7 +74,7 @@ public sealed class RestoringTests
         return shard;
     }
 
-    /// <summary>Entry 3.</summary>
+    /// <summary>Applies entry 3, which marks the restore.</summary>
     private static void Begin(Shard shard, long afterMs) => shard.Replica.Apply(
         Entries.Build(3, shard.Now + afterMs, [new Command((CommandType)CommandFrame.RestoredMembershipType, Incarnation.None, 0, [])]));
 

@@ -3,7 +3,7 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>A queue tells how many of its scheduled jobs wait because an attempt failed.</summary>
+/// <summary>A queue reports how many of its scheduled jobs are waiting because an attempt failed.</summary>
 public sealed class RetryingTests : IDisposable
 {
     private const long BackOffMs = 5_000;

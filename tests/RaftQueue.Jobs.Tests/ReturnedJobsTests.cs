@@ -3,7 +3,7 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Jobs that are handed back stand in front, in the order in which they first stood.</summary>
+/// <summary>Released jobs return to the front of the queue in their original order.</summary>
 public sealed class ReturnedJobsTests
 {
     [Theory]

@@ -6,7 +6,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Recurring schedules; the leader's part is played by <see cref="Tell"/>.</summary>
+/// <summary>Tests recurring schedules. <see cref="Tell"/> plays the role of the leader, which proposes the fire times.</summary>
 public sealed class ScheduleTests : IDisposable
 {
     private const long Minute = 60_000;
@@ -22,7 +22,8 @@ public sealed class ScheduleTests : IDisposable
     {
         Put(new PlainSchedule { EveryMs = Minute });
         Tell(Start, Start + Minute, Start + (2 * Minute), Start + (3 * Minute));
-        Tell(Start, Start + Minute, Start + (2 * Minute), Start + (3 * Minute)); // sent by two leaders
+        // A duplicate, as if two leaders had sent it.
+        Tell(Start, Start + Minute, Start + (2 * Minute), Start + (3 * Minute));
         for (int i = 0; i < 5; i++) Advance(30_000);
         Assert.Equal([(Start + Minute, Start + Minute), (Start + (2 * Minute), Start + (2 * Minute))], _fired);
     }
@@ -54,7 +55,10 @@ public sealed class ScheduleTests : IDisposable
         Assert.Equal(2, _fired.Count);
     }
 
-    /// <summary>Not only the newest: also one that was started by hand, or before the setting, or that came back.</summary>
+    /// <summary>
+    /// Not only the newest job counts, but also a job that was triggered manually, was fired before the setting was made, or was
+    /// retried.
+    /// </summary>
     [Fact]
     public void WithOverlapSkipAnyUnfinishedJobOfTheScheduleCounts()
     {
@@ -81,7 +85,7 @@ public sealed class ScheduleTests : IDisposable
         Advance(Minute);
         Assert.Equal(3, _fired.Count);
 
-        // One of the same name that is made later has no jobs yet.
+        // A schedule that is recreated under the same name starts without jobs.
         _shard.Run(CommandType.DeleteSchedule, Bodies.Schedule("s"));
         Put(new PlainSchedule { EveryMs = Minute, SkipsOverlap = true });
         long now = _shard.Now;
@@ -143,7 +147,7 @@ public sealed class ScheduleTests : IDisposable
         {
             string name = $"customer-{i * 7_919L % Customers}";
             string answer = shard.Run(CommandType.PutSchedule, Bodies.PutSchedule(name, new PlainSchedule { EveryMs = Minute }));
-            Assert.Contains("True", answer, StringComparison.Ordinal); // created
+            Assert.Contains("True", answer, StringComparison.Ordinal); // "True" means that the schedule was created.
         }
 
         shard.Replica.Reopen();

@@ -3,7 +3,7 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Jobs that died elsewhere and are enqueued as dead.</summary>
+/// <summary>Tests jobs that died in another system and are enqueued in the dead state.</summary>
 public sealed class TakenOverDeadTests : IDisposable
 {
     private readonly Shard _shard = new();

@@ -6,7 +6,9 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Jobs that are due at about the same time stand in the same pages, also when each was scheduled again.</summary>
+/// <summary>
+/// Jobs that are due at about the same time are stored in the same pages, even after they have been rescheduled.
+/// </summary>
 public sealed class TogetherTests : IDisposable
 {
     private const int Jobs = 6_000;
@@ -25,7 +27,7 @@ public sealed class TogetherTests : IDisposable
         _shard = new Shard(new Replica(checkReads: false, residentPages: 4_000, file: _file));
     }
 
-    /// <summary>Each of the 64 parts of the horizon has some 100 jobs; without parts each job may be anywhere.</summary>
+    /// <summary>Each of the horizon's 64 intervals holds about 100 jobs. Without a horizon, a job can be in any page.</summary>
     [Theory]
     [InlineData(1L << 32, 10, 100)]
     [InlineData(0, 150, 250)]
@@ -41,7 +43,7 @@ public sealed class TogetherTests : IDisposable
 
         for (int i = 0; i < 2 * Jobs / Many; i++)
         {
-            _shard.Now += 6 * Hour; // in which about so many fall due
+            _shard.Now += 6 * Hour; // About one batch of jobs becomes due in this time.
             List<LeaseToken> tokens = _shard.Lease("q", Many, leaseMs: 60_000, pullAheadMs: 6 * Hour);
             foreach (LeaseToken token in tokens) _shard.Run(CommandType.Reschedule, Bodies.Reschedule([token], delayMs: Delay()));
         }
@@ -49,7 +51,9 @@ public sealed class TogetherTests : IDisposable
         Assert.InRange(PagesReadByALease(), least, most);
     }
 
-    /// <summary>One in 50 is kept for weeks when the others are gone: it does not keep their page.</summary>
+    /// <summary>
+    /// One job in 50 dies and is retained for weeks. It must not keep its page allocated after the other jobs are removed.
+    /// </summary>
     [Fact]
     public void DeadJobsStandTogether()
     {
@@ -64,7 +68,7 @@ public sealed class TogetherTests : IDisposable
             _shard.Run(CommandType.Ack, Bodies.Ack(tokens[2..]));
         }
 
-        for (int i = 0; i < Jobs / 1_000; i++) _shard.Advance(2 * Hour); // each time a thousand are forgotten
+        for (int i = 0; i < Jobs / 1_000; i++) _shard.Advance(2 * Hour); // Each tick removes 1,000 jobs.
         Assert.InRange(_shard.Replica.Pages.AllocatedPages, 20, full / 10);
     }
 

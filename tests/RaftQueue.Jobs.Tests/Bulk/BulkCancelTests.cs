@@ -3,7 +3,7 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests.Bulk;
 
-/// <summary>"After a bulk cancel is accepted, no matching job that was enqueued before gets a new lease."</summary>
+/// <summary>After a bulk cancel is accepted, no matching job that was enqueued earlier gets a new lease.</summary>
 public sealed class BulkCancelTests : IDisposable
 {
     private static readonly string Queue = BulkShard.QueueOf(0, "q");
@@ -12,7 +12,7 @@ public sealed class BulkCancelTests : IDisposable
 
     private readonly Shard _shard = BulkShard.Create(jobsPerEntry: 1);
 
-    /// <summary>The backlog keeps the cancel away from the job under test until the test ends.</summary>
+    /// <summary>Enqueues a backlog that prevents the cancel from reaching the job under test until the test ends.</summary>
     public BulkCancelTests() => _shard.EnqueueMany(Queue, 200, Old with { DelayMs = 1_000_000 });
 
     public void Dispose() => _shard.Dispose();

@@ -4,7 +4,7 @@ using RaftQueue.Jobs.Views;
 
 namespace RaftQueue.Jobs.Tests.Bulk;
 
-/// <summary>"Bulk operations process each queue's jobs in enqueue order", also after storage slots were reused.</summary>
+/// <summary>Bulk operations process each queue's jobs in enqueue order, even after storage slots have been reused.</summary>
 public sealed class BulkOrderTests : IDisposable
 {
     private const int Jobs = 20;

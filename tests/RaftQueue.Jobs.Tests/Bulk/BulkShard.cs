@@ -8,7 +8,7 @@ namespace RaftQueue.Jobs.Tests.Bulk;
 internal static class BulkShard
 {
     /// <summary>
-    /// Shard 0 of two. An entry changes <paramref name="jobsPerEntry"/> jobs, so that operations span many entries.
+    /// Creates shard 0 of two. An entry changes <paramref name="jobsPerEntry"/> jobs, so that operations span many entries.
     /// </summary>
     public static Shard Create(int jobsPerEntry)
     {
@@ -18,7 +18,7 @@ internal static class BulkShard
         return shard;
     }
 
-    /// <summary>A queue name that belongs to the given one of two shards.</summary>
+    /// <summary>Returns a queue name that belongs to the given shard in a cluster of two shards.</summary>
     public static string QueueOf(int shard, string prefix) => Enumerable.Range(0, 100).Select(i => $"{prefix}{i}")
         .First(name => QueueName.ShardOf(Encoding.UTF8.GetBytes(name), 2).Value == shard);
 
@@ -57,12 +57,12 @@ internal static class BulkShard
     {
         for (int entries = 0; shard.Store.HasDueWork; entries++)
         {
-            Assert.True(entries < 100_000, "the operations do not end");
+            Assert.True(entries < 100_000, "the operations never finished");
             shard.Advance(0);
         }
     }
 
-    /// <summary>The state's name, or "none" if the job does not exist.</summary>
+    /// <summary>Returns the name of the job's state, or "none" if the job does not exist.</summary>
     public static string StateOf(this Shard shard, JobId job) =>
         shard.Replica.Job(job)?.Split("State = ")[1].Split(',')[0] ?? "none";
 

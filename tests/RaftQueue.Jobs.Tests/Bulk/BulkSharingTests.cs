@@ -4,7 +4,7 @@ using RaftQueue.Jobs.Tests.Support;
 namespace RaftQueue.Jobs.Tests.Bulk;
 
 /// <summary>
-/// "Concurrent operations share progress, so a small one never waits for a large one. Running operations are bounded."
+/// Concurrent operations share progress, so a small one never waits for a large one. The number of running operations is bounded.
 /// </summary>
 public sealed class BulkSharingTests : IDisposable
 {

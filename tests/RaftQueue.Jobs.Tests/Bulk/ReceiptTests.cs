@@ -4,7 +4,7 @@ using RaftQueue.Jobs.Views;
 
 namespace RaftQueue.Jobs.Tests.Bulk;
 
-/// <summary>A message of another shard takes effect exactly once, also if an outage outlasts the idempotency window.</summary>
+/// <summary>A message from another shard takes effect exactly once, even if an outage outlasts the idempotency window.</summary>
 public sealed class ReceiptTests : IDisposable
 {
     private const long OutageMs = 86_400_000;

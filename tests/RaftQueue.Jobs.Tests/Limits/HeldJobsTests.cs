@@ -2,7 +2,9 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests.Limits;
 
-/// <summary>A queue shows the jobs that limits hold back: in the age of its oldest ready job, and in <c>heldBy</c>.</summary>
+/// <summary>
+/// A queue reports the jobs that limits hold back, both in the age of its oldest ready job and in <c>heldBy</c>.
+/// </summary>
 public sealed class HeldJobsTests : IDisposable
 {
     private readonly Shard _shard = new();

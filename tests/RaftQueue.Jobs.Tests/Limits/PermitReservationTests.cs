@@ -96,7 +96,7 @@ public sealed class PermitReservationTests : IDisposable
         Assert.Equal(held, Assert.Single(_shard.LeaseAll("q")).Job);
     }
 
-    /// <summary>An unused permit of a rate is lost, so it is reserved only once the job has its concurrency permits.</summary>
+    /// <summary>An unused rate permit is lost, so it is reserved only once the job has its concurrency permits.</summary>
     [Fact]
     public void ARateIsNotStoppedForAJobThatWaitsForALongRunningJob()
     {
@@ -139,7 +139,9 @@ public sealed class PermitReservationTests : IDisposable
         return _shard.LeaseAll("first");
     }
 
-    /// <summary>Afterwards a job in "q" waits for b, and the free permit of a is withheld from the jobs in "other".</summary>
+    /// <summary>
+    /// Sets up a job in "q" that waits for limit b, so that the free permit of limit a is withheld from the jobs in "other".
+    /// </summary>
     private (JobId Both, LeaseToken HoldsB) ReserveA(string[] ownLimits)
     {
         List<LeaseToken> first = OccupyBoth();

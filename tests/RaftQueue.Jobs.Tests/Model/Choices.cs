@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests.Model;
 
-/// <summary>Draws a step's choices from its seed.</summary>
+/// <summary>Generates the random choices of one step from its seed.</summary>
 public sealed class Choices(int seed)
 {
     private readonly SplitMix64 _random = new((ulong)seed);

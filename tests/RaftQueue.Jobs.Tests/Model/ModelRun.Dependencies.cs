@@ -7,18 +7,20 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Tests.Model;
 
 /// <summary>
-/// Jobs that depend on others: on earlier ones of the same enqueue, on unfinished, finished, forgotten and unknown ones, and on some of another shard, whose
-/// part is played here.
+/// Generates dependencies on earlier jobs of the same enqueue, on unfinished, finished, removed and unknown jobs, and on jobs of
+/// another shard, which this class simulates.
 /// </summary>
 public sealed partial class ModelRun
 {
     private static readonly ShardId OtherShard = new(1);
 
-    private readonly List<ulong> _awaitedThere = []; // the numbers under which jobs here wait for some of the other shard
+    // The registration numbers under which local jobs wait for jobs of the other shard.
+    private readonly List<ulong> _awaitedThere = [];
 
-    /// <param name="job">Any.</param>
-    /// <param name="choices">Of the step.</param>
-    /// <param name="earlierJobs">So many stand before it in the same enqueue; null when it is in none.</param>
+    /// <summary>Adds random dependencies to one job in three.</summary>
+    /// <param name="earlierJobs">
+    /// The number of jobs that precede this one in the same enqueue, or null if it is not part of an enqueue.
+    /// </param>
     private PlainJob Depending(PlainJob job, Choices choices, int? earlierJobs)
     {
         if (!choices.OneIn(3)) return job;
@@ -32,12 +34,15 @@ public sealed partial class ModelRun
         if (earlierJobs is { } earlier && choices.OneIn(earlier > 0 ? 2 : 50)) return new Dependency { EarlierJob = choices.Below(earlier + (choices.OneIn(20) ? 2 : earlier > 0 ? 0 : 1)) };
         if (choices.OneIn(6)) return new Dependency { Sequence = 1 + (ulong)choices.Below(5), Slot = 1 + choices.Below(5), Shard = OtherShard.Value };
         JobId id = AnyJob(choices);
-        // One that is there, mostly: any other refuses the whole enqueue.
+        // Usually pick an existing job, because an unknown dependency rejects the whole enqueue.
         for (int i = choices.OneIn(12) ? 0 : 20; i > 0 && _model.Find(id.Sequence) is null; i--) id = AnyJob(choices);
         return new Dependency { Sequence = id.Sequence, Slot = id.Slot, Shard = id.Shard.Value };
     }
 
-    /// <summary>Jobs of the other shard wait for some of this one, or one of them has ended that is waited for here.</summary>
+    /// <summary>
+    /// Simulates a message from the other shard: either its jobs depend on local jobs, or one of its jobs that a local job waits
+    /// for has changed.
+    /// </summary>
     private void HearFromOthers(Choices choices)
     {
         (int, int)? key = choices.OneIn(3) ? (39 + choices.Below(2), 0) : null;
@@ -71,7 +76,7 @@ public sealed partial class ModelRun
         Bodies.DependencyChanged(number, version, status, wasCancelled, result, key),
         () => _model.DependencyChanged(number, version, status, wasCancelled, result, key));
 
-    /// <summary>The other shard has got a message.</summary>
+    /// <summary>Simulates the other shard receiving a message.</summary>
     private void TakeThere(ShardMessage message)
     {
         if (message.Type != CommandType.Await) return;
@@ -79,7 +84,9 @@ public sealed partial class ModelRun
         while (command.TryNext(out Dependency one)) _awaitedThere.Add(one.Number);
     }
 
-    /// <summary>Until neither shard has anything for the other one, and no job waits for one there.</summary>
+    /// <summary>
+    /// Exchanges messages until neither shard has any left and no local job waits for a job of the other shard.
+    /// </summary>
     private void HearAllFromOthers()
     {
         do

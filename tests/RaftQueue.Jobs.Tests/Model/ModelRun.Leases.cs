@@ -3,7 +3,7 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests.Model;
 
-/// <summary>Calls on leases, of which some have follow-up jobs.</summary>
+/// <summary>Generates commands on leases, some of which have follow-up jobs.</summary>
 public sealed partial class ModelRun
 {
     private List<LeaseToken> Pick(Choices choices)
@@ -20,7 +20,7 @@ public sealed partial class ModelRun
         return picked;
     }
 
-    /// <summary>A key among two of this verb, and now and then another body under it.</summary>
+    /// <summary>Occasionally returns one of this command's two idempotency keys, sometimes with a different body hash.</summary>
     private static (int, int)? Key(Choices choices, int first) => choices.OneIn(6) ? (first + choices.Below(2), choices.Below(5) / 4) : null;
 
     private static List<ModelItem> Items(List<LeaseToken> tokens, Func<LeaseToken, ModelItem> make) => tokens.ConvertAll(token => make(token));

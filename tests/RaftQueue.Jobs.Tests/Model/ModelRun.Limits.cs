@@ -2,10 +2,10 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests.Model;
 
-/// <summary>Named limits, in every second run.</summary>
+/// <summary>Generates named limits, which every second run uses.</summary>
 public sealed partial class ModelRun
 {
-    /// <summary>This one has a rate as soon as it is set, the others have none.</summary>
+    /// <summary>This limit always has a rate once it is set. The others never have one.</summary>
     private const string RatedLimit = "r";
 
     private static readonly string[] NamesOfLimits = ["x", RatedLimit, "y:1", "y:2", "unset"];
@@ -27,7 +27,10 @@ public sealed partial class ModelRun
         Add(CommandType.PutLimit, Bodies.PutLimit(name, limit, key), () => _model.PutLimit(name, limit, key));
     }
 
-    /// <summary>So alike that what one of them is owed is paid within the span of any other: how long the store remembers an earlier one does not show.</summary>
+    /// <summary>
+    /// The rates are so similar that the debt of one is repaid within the window of any other. The result therefore does not
+    /// depend on how long the store remembers an earlier rate.
+    /// </summary>
     private static RateLimit Rate(Choices choices) => new(4 + choices.Below(2), 700, 1 + choices.Below(3));
 
     private void DeleteLimits()
@@ -35,7 +38,9 @@ public sealed partial class ModelRun
         foreach (string name in new[] { "x", RatedLimit, "y:*", "y:2", "*" }) Add(CommandType.PutLimit, Bodies.PutLimit(name, null), () => _model.PutLimit(name, null));
     }
 
-    /// <summary>The store has timers of its own for limits, which only runs with limits have.</summary>
+    /// <summary>
+    /// In runs with limits, the store has additional timers, so its next due time may be earlier than the model's.
+    /// </summary>
     private void CompareNextDue()
     {
         long expected = _model.NextDue;

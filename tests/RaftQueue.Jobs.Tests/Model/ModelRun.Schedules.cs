@@ -3,7 +3,10 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests.Model;
 
-/// <summary>Recurring schedules among all else: whoever plays the leader tells their times late, early, twice and after they were changed.</summary>
+/// <summary>
+/// Generates commands on recurring schedules. The simulated leader proposes fire times late, early, twice, and after the schedule
+/// has changed.
+/// </summary>
 public sealed partial class ModelRun
 {
     private const long LongOutageMs = 65_000;

@@ -11,7 +11,10 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests.Model;
 
-/// <summary>Runs steps against the model and two replicas, one of which only follows and is reopened from its pages on the way.</summary>
+/// <summary>
+/// Runs steps against the reference model and two replicas. One replica only follows, and is periodically reopened from its
+/// pages.
+/// </summary>
 public sealed partial class ModelRun : IDisposable
 {
     private static readonly string[] QueueNames = ["a", "b", "c", "d"];
@@ -48,8 +51,9 @@ public sealed partial class ModelRun : IDisposable
     private long _now = 1_000_000;
     private long _index;
 
-    /// <param name="localPages">Pages that the local replica has memory for, 0 for all.</param>
-    /// <param name="followerPages">The same of the follower.</param>
+    /// <summary>Creates the model and both replicas.</summary>
+    /// <param name="localPages">The maximum number of resident pages of the local replica, or 0 for no limit.</param>
+    /// <param name="followerPages">The maximum number of resident pages of the follower, or 0 for no limit.</param>
     public ModelRun(int localPages, int followerPages)
     {
         _local = new Replica(residentPages: localPages, file: _localFile);
@@ -126,7 +130,7 @@ public sealed partial class ModelRun : IDisposable
         }
     }
 
-    /// <summary>So many jobs wait for long in one queue that operations on it span many entries.</summary>
+    /// <summary>Enqueues enough long-delayed jobs into one queue that operations on it span many entries.</summary>
     private void Crowd()
     {
         PlainJob[] jobs = [.. Enumerable.Repeat(new PlainJob { Payload = "1", DelayMs = 100_000_000 }, 130)];
@@ -138,13 +142,14 @@ public sealed partial class ModelRun : IDisposable
     {
         string queue = choices.OneIn(12) ? choices.Of(QueueNames) : choices.Of("a", "b");
         (int, int)? key = choices.OneIn(8) ? (2 + choices.Below(3), choices.Below(5) / 4) : null;
-        bool single = key is null && choices.OneIn(2); // the same key and body here stand for different requests
+        // Otherwise the same key and body hash would identify different kinds of request.
+        bool single = key is null && choices.OneIn(2);
         var jobs = new List<PlainJob>();
         for (int i = single ? 1 : 1 + choices.Below(4); i > 0; i--) jobs.Add(choices.OneIn(20) ? Dead(Job(choices), choices) : Depending(Job(choices), choices, earlierJobs: jobs.Count));
         Add(CommandType.Enqueue, Bodies.Enqueue(queue, single, jobs, key), () => _model.Enqueue(queue, single, jobs, key), single);
     }
 
-    /// <summary>The job has died elsewhere.</summary>
+    /// <summary>Marks the job as having died in another system.</summary>
     private static PlainJob Dead(PlainJob job, Choices choices) => job with { IsDead = true, Error = choices.Of(null, "no such host") };
 
     private PlainJob Job(Choices choices)
@@ -180,7 +185,9 @@ public sealed partial class ModelRun : IDisposable
         return OfKey(job);
     }
 
-    /// <summary>How a key is held and what happens on conflict is said with the key.</summary>
+    /// <summary>
+    /// Resets the uniqueness options of a job without a key, because they are only encoded together with a key.
+    /// </summary>
     private static PlainJob OfKey(PlainJob job) => job.Key is null ? job with { Until = UniqueUntil.Finished, OnConflict = ConflictChoice.Return } : job;
 
     private void Lease(Choices choices)
@@ -232,7 +239,10 @@ public sealed partial class ModelRun : IDisposable
         Add(isPurge ? CommandType.Purge : CommandType.Redrive, Bodies.Operation(queue, key), () => _model.Operate(queue, isPurge, key));
     }
 
-    /// <summary>The leader takes up a dead job that is to go on in another shard, which here is the same one, or says what came of it.</summary>
+    /// <summary>
+    /// Simulates the leader handling an outbox message: either delivers it to its target shard, which here is the same shard, or
+    /// confirms its outcome.
+    /// </summary>
     private void Move(Choices choices)
     {
         Flush();
@@ -248,7 +258,7 @@ public sealed partial class ModelRun : IDisposable
         if (move.Type == CommandType.MovedJob && choices.OneIn(2))
         {
             ModelMove moved = _model.Sent.Single(message => message.Number == move.From.Sequence).Moved!.Value.Move;
-            Int128 key = (Int128)move.From.Sequence - 1; // some other call may have the same one
+            Int128 key = (Int128)move.From.Sequence - 1; // Another command may use the same key.
             ShardMessage[] earlier = [.. moves.TakeWhile(other => other.From != move.From).Where(other => other.Type == move.Type)];
             Int128? predecessor = earlier.Length == 0 ? null : (Int128)earlier[^1].From.Sequence - 1;
             AddMessage(move, key, () => _model.TakeMoved(moved, (key, key), predecessor));
@@ -310,7 +320,10 @@ public sealed partial class ModelRun : IDisposable
         Group = choices.OneIn(8) ? choices.Of("g", "h") : null,
     };
 
-    /// <summary>Jobs that fit are found, in any parts, once each: where they stand together, and among the records of all jobs.</summary>
+    /// <summary>
+    /// Verifies that each matching job is found exactly once, in any number of passes, both through the indexes and by scanning
+    /// all job records.
+    /// </summary>
     private void List(ModelFilter filter)
     {
         List(filter, from: 0);
@@ -333,7 +346,7 @@ public sealed partial class ModelRun : IDisposable
 
         ulong[] expected = [.. _model.Jobs.Where(job => _model.Find(job.Sequence) is not null && filter.FitsOutside(job) && filter.FitsInside(job)).Select(job => job.Sequence).Order()];
         ulong[] actual = [.. MemoryMarshal.Cast<byte, ListedJob>(found.WrittenSpan).ToArray().Select(job => job.Sequence).Order()];
-        Assert.True(expected.SequenceEqual(actual), $"of {filter} there are {string.Join(' ', expected)}, found were {string.Join(' ', actual)}");
+        Assert.True(expected.SequenceEqual(actual), $"{filter} should match {string.Join(' ', expected)}, but found {string.Join(' ', actual)}");
     }
 
     private void PutQueue(Choices choices)
@@ -396,7 +409,7 @@ public sealed partial class ModelRun : IDisposable
         Bodies.PutQueue(queue, patch.ReplaceAll, patch.Write),
         () => _model.PutQueue(queue, patch.ReplaceAll, patch.ToMap()));
 
-    /// <summary>The node sends its last request once more, not knowing that it was applied.</summary>
+    /// <summary>Resends the last request, as a node does if it does not know that the request was applied.</summary>
     private void Again()
     {
         if (_pending.Count == 0 || _pending[^1].Command.Type is CommandType.Lease or CommandType.Tick or CommandType.ScheduleTimes or CommandType.Delivered) return;
@@ -428,7 +441,9 @@ public sealed partial class ModelRun : IDisposable
         CompareState();
     }
 
-    /// <summary>The local replica goes on while its checkpoint is being written, a slice an entry.</summary>
+    /// <summary>
+    /// Writes one slice of the local replica's checkpoint per entry, while the replica continues to apply entries.
+    /// </summary>
     private void WriteCheckpoint()
     {
         if (_index % 10 == 3 && _writer is null) _writer = _localFile.BeginWrite(_local.Pages.Freeze(_local.Checkpoint()));
@@ -483,7 +498,9 @@ public sealed partial class ModelRun : IDisposable
         Flush();
     }
 
-    /// <summary>Cancels everything, once no operation is left that might retry it, lets all time pass, and looks for what stayed behind.</summary>
+    /// <summary>
+    /// Waits until no operation could retry a job, cancels all jobs, lets all timers expire, and checks that nothing has leaked.
+    /// </summary>
     private void End()
     {
         DeleteSchedules();
@@ -501,7 +518,7 @@ public sealed partial class ModelRun : IDisposable
         HearAllFromOthers();
         for (int i = 0; i < 4 || _local.Store.HasDueWork; i++)
         {
-            _now += 100_000; // leases run out, what that finished is forgotten, and so are operations
+            _now += 100_000; // Leases expire, and finished jobs and operations are removed.
             HearAllFromOthers();
         }
 
@@ -514,8 +531,8 @@ public sealed partial class ModelRun : IDisposable
         if (commands.Count == 0) commands.Add(new Command(CommandType.PutQueue, Replica.Local, 1, [0xc0]));
         fresh.Apply(Entries.Build(1, 1, commands));
         long marked = _number > 1 && _model.Queues.Any() ? 0 : 2;
-        long receipts = _model.HasReceipts ? 6 : 0; // two pages each for their trees, their records and their results
-        Assert.True(_local.Pages.AllocatedPages <= fresh.Pages.AllocatedPages + marked + receipts, "pages were not given back");
+        long receipts = _model.HasReceipts ? 6 : 0; // Two pages each for the receipts' trees, records and results.
+        Assert.True(_local.Pages.AllocatedPages <= fresh.Pages.AllocatedPages + marked + receipts, "pages were leaked");
     }
 
     public static void SamePages(Replica one, Replica other)

@@ -6,8 +6,11 @@ namespace RaftQueue.Jobs.Tests.Model;
 
 public sealed class ModelTests
 {
-    /// <summary>A failing run prints the steps as the model tells them, and FsCheck the seed: put it in <c>WithReplay</c>.</summary>
-    /// <remarks>With memory for 16 pages most of them are evicted again and again: nothing but time may differ.</remarks>
+    /// <summary>
+    /// A failing run prints the steps with the model's results, and FsCheck prints the seed. Pass the seed to <c>WithReplay</c>
+    /// to reproduce the failure.
+    /// </summary>
+    /// <remarks>With only 16 resident pages, most pages are evicted repeatedly, which must affect nothing but speed.</remarks>
     [Theory]
     [InlineData(0, 16)]
     [InlineData(16, 0)]
@@ -24,7 +27,9 @@ public sealed class ModelTests
             .Check(Config.QuickThrowOnFailure.WithMaxTest(TestRuns.Times(200)));
     }
 
-    /// <summary>Without a part of the steps, then without one, then with less time between.</summary>
+    /// <summary>
+    /// Shrinks by removing ranges of steps, then single steps, and then by shortening the delays between steps.
+    /// </summary>
     private static IEnumerable<RawStep[]> Shrink(RawStep[] steps)
     {
         for (int size = steps.Length / 2; size >= 1; size /= 2)

@@ -1,7 +1,7 @@
 namespace RaftQueue.Jobs.Tests.Model;
 
 /// <summary>
-/// Numbers from which a step is made: what it does, how much later than the one before, whether it shares its entry, and the
-/// numbers that its choices are drawn from. Any numbers make a step, so that shrinking never leaves the space.
+/// The numbers that define one step: its action, its delay after the previous step, whether it shares that step's entry, and the
+/// seed of its random choices. Any values form a valid step, so shrinking never produces an invalid one.
 /// </summary>
 public sealed record RawStep(int Verb, int LaterMs, bool SameEntry, int Seed);

@@ -5,7 +5,9 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests.Paths;
 
-/// <summary>One cell of the table: sends a job with one property along one path, then observes whether the property is in force.</summary>
+/// <summary>
+/// Tests one cell of the table: sends a job with one property along one path, then observes whether the property is in force.
+/// </summary>
 /// <param name="property">A column of the table.</param>
 /// <param name="otherShard">The shard of the dependency, and of the queue that a follow-up or a copy comes from.</param>
 internal sealed class PathScenario(string property, int otherShard) : IDisposable
@@ -19,7 +21,7 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
     private readonly string _dependencies = BulkShard.QueueOf(otherShard, "dependencies");
     private JobId _dependency;
 
-    /// <summary>Returns the word with which the cell begins.</summary>
+    /// <summary>Runs the scenario and returns the word that the table cell should begin with.</summary>
     public string Observe(string path)
     {
         if (Take(path, JobWithProperty()) is not { } job) return "rejected";
@@ -122,7 +124,9 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
         return _cluster.LastCreated;
     }
 
-    /// <summary>The job's lease runs out and is then released. A dependent cannot be leased, so its dependency is acked late.</summary>
+    /// <summary>
+    /// Lets the job's lease expire and then releases it. A dependent cannot be leased, so its dependency is acked late instead.
+    /// </summary>
     private JobId LateToken(PlainJob job)
     {
         JobId id = _cluster.Enqueue(_queue, job);
@@ -175,7 +179,10 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
         }
     }
 
-    /// <summary>Whether the job is held back until <paramref name="release"/>. In either case the job must run exactly once.</summary>
+    /// <summary>
+    /// Returns whether the job is held back until <paramref name="release"/> is called. In either case the job must run exactly
+    /// once.
+    /// </summary>
     private bool RunsOnlyAfter(JobId job, string queue, Action release)
     {
         List<LeaseToken> early = _cluster.Lease(queue);

@@ -3,7 +3,7 @@ namespace RaftQueue.Jobs.Tests.Paths;
 /// <summary>Checks every cell of the table "Job properties on each path" in docs/consistency.md, which is read from that file.</summary>
 public sealed class PathTableTests
 {
-    /// <summary>Path, property, and the first word of the cell.</summary>
+    /// <summary>Returns the path, the property and the first word of each cell.</summary>
     public static TheoryData<string, string, string> Cells()
     {
         string[][] rows =

@@ -50,7 +50,7 @@ internal sealed class TwoShards : IDisposable
         Settle();
     }
 
-    /// <summary>Continues from the pages alone, as a cluster does that was restored from a backup.</summary>
+    /// <summary>Reopens both shards from their pages alone, as a cluster does after it is restored from a backup.</summary>
     public void Restore()
     {
         foreach (Shard shard in _shards)

@@ -115,7 +115,9 @@ public sealed class BlobStoreTests
         Assert.InRange(districts.Count, 4_000 / 42, 4_000 / 42 + 50);
     }
 
-    /// <summary>Twenty thousand wait for another thousandth of the time each; of a hundred 95 are gone before it comes.</summary>
+    /// <summary>
+    /// Writes 200 blobs into each of 1,000 successive due-time clusters, and frees 95% of them before they become due.
+    /// </summary>
     [Fact]
     public void BlobsThatGoBeforeTheirDistrictIsDueLeaveTheirRoomToOthers()
     {
@@ -161,7 +163,7 @@ public sealed class BlobStoreTests
         BlobStore store = Open(pages);
         var data = new byte[100];
         for (int i = 0; i < 39_000; i++) store.Write(data);
-        Assert.Equal(1_000 + 2, pages.AllocatedPages); // 39 cells of 104 bytes a page
+        Assert.Equal(1_000 + 2, pages.AllocatedPages); // A page holds 39 cells of 104 bytes.
     }
 
     [Fact]

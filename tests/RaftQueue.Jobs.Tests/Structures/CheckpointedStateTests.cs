@@ -4,7 +4,10 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests.Structures;
 
-/// <summary>The structures through checkpoints: what is frozen stays, and who goes on from it comes to the same bytes.</summary>
+/// <summary>
+/// Tests the data structures across checkpoints: frozen pages do not change, and a replica that resumes from them reaches the
+/// same bytes.
+/// </summary>
 public sealed class CheckpointedStateTests
 {
     private const string Directory = "/data/shard-0";

@@ -18,9 +18,9 @@ public sealed class HashIndexTests
     }
 
     [Theory]
-    [InlineData(1, 1_000_000, 0)]  // hashes are small numbers
-    [InlineData(2, 2_000, 0)]      // many values a hash
-    [InlineData(3, 500_000, 32)]   // hashes differ only in their upper half
+    [InlineData(1, 1_000_000, 0)]  // The hashes are small numbers.
+    [InlineData(2, 2_000, 0)]      // Each hash has many values.
+    [InlineData(3, 500_000, 32)]   // The hashes differ only in their upper half.
     public void BehavesLikeAMultiMap(ulong seed, int range, int shift) => Replay.Run(seed, random =>
     {
         using PageStore pages = TestPages.Create();
@@ -37,7 +37,7 @@ public sealed class HashIndexTests
                 List<long> expected = model.GetValueOrDefault(hash, []);
                 List<long> found = Find(index, hash);
                 foreach (long value in expected) Assert.True(found.Remove(value));
-                Assert.True(found.Count <= 50, "few values of other hashes are found");
+                Assert.True(found.Count <= 50, "a lookup must return only a few values of other hashes");
             }
             else if (all.Count == 0 || choice < (growing ? 8 : 4))
             {

@@ -4,12 +4,17 @@ using RaftQueue.Pages;
 
 namespace RaftQueue.Jobs.Tests.Structures;
 
-/// <summary>Reads a hash index's pages by the documented layout, apart from the code that writes them.</summary>
+/// <summary>
+/// Parses the pages of a hash index according to the documented layout, independently of the code that writes them.
+/// </summary>
 internal static class IndexValidator
 {
     private const int Capacity = 408;
 
-    /// <summary>Every (kept hash, value); fails when an entry is in a wrong bucket or a page of the store is not the index's.</summary>
+    /// <summary>
+    /// Returns every stored hash with its value. Fails if an entry is in the wrong bucket or the store holds a page that does not
+    /// belong to the index.
+    /// </summary>
     public static List<(uint Hash, long Value)> Validate(PageStore pages)
     {
         byte[] header = TestPages.Copy(pages, 1).AsSpan(TestPages.HeaderOffset, HashIndex.HeaderSize).ToArray();

@@ -60,7 +60,7 @@ public sealed class TieredTreeTests
         Assert.Equal(expected.Length, tree.CountThrough(time, max));
     }
 
-    /// <summary>In a plain tree each of them would change a leaf, of some 550.</summary>
+    /// <summary>In a single B-tree, each of these inserts would dirty one of about 550 leaves.</summary>
     [Fact]
     public void WhatComesAtRandomChangesFewPages()
     {
@@ -70,7 +70,7 @@ public sealed class TieredTreeTests
         for (int i = 0; i < 80_000; i++) tree.Insert(new TreeEntry(random.Below(1 << 30), i, 0), settles: true);
         for (int round = 0; round < 20; round++)
         {
-            FrozenPages frozen = pages.Freeze(TestPages.Checkpoint(round + 1)); // from here on changes are counted anew
+            FrozenPages frozen = pages.Freeze(TestPages.Checkpoint(round + 1)); // Freezing resets the count of dirty pages.
             for (int i = 0; i < 500; i++) tree.Insert(new TreeEntry(random.Below(1 << 30), 80_000 + (round * 500) + i, 0), settles: true);
             Assert.InRange(pages.DirtyPages, 10, 130);
             frozen.Abort();

@@ -4,7 +4,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests.Structures;
 
-/// <summary>All structures side by side under one history, as the job state has them: each item is in every one of them.</summary>
+/// <summary>Drives all data structures with one history, as the job state does. Each item is stored in every structure.</summary>
 internal sealed class MixedState
 {
     private const int RecordSize = 40;
@@ -29,7 +29,7 @@ internal sealed class MixedState
 
     public static MixedState Create(PageStore pages) => new(pages, []);
 
-    /// <summary>The same state in another store that holds the same pages.</summary>
+    /// <summary>Returns a view of this state over another store that holds the same pages.</summary>
     public MixedState In(PageStore pages) => new(pages, [.. _items]);
 
     public void Step(SplitMix64 random, bool growing)

@@ -10,7 +10,9 @@ public sealed class OrderedTreeTests
 {
     private static OrderedTree Open(PageStore pages) => new(pages, PageNumber.Root, TestPages.HeaderOffset);
 
-    /// <summary>A number as an entry of the same order, in which each part decides somewhere and has high and low bits.</summary>
+    /// <summary>
+    /// Maps a number to an entry and preserves the order. Each field decides some comparisons and uses both high and low bits.
+    /// </summary>
     private static TreeEntry Entry(int number) => new(
         (long)(number >> 8) << 31 | (uint)(number >> 8),
         (long)((number >> 4) & 15) << 52 | 5,
@@ -72,7 +74,7 @@ public sealed class OrderedTreeTests
         TestPages.OnlyHeaderLeft(pages, OrderedTree.HeaderSize);
     });
 
-    /// <summary>Runs of many entries reach a height of three in short histories, which shrink well.</summary>
+    /// <summary>Long runs of entries let short histories, which shrink well, reach a tree height of three.</summary>
     [Fact]
     public void RunsOfInsertsAndRemovalsKeepTheForm()
     {
@@ -98,7 +100,7 @@ public sealed class OrderedTreeTests
         }).Check(Config.QuickThrowOnFailure.WithMaxTest(40).WithEndSize(12));
     }
 
-    /// <summary>Takes out the smallest entries, a run from a leaf at a time, and returns how many.</summary>
+    /// <summary>Removes the smallest entries, one leaf's run at a time, and returns the number removed.</summary>
     private static int RemoveSome(OrderedTree tree, int max)
     {
         var taken = new TreeEntry[max];

@@ -46,7 +46,7 @@ public sealed class RecordSlabTests
                 long slot = slab.Allocate();
                 Assert.True(slot >= 1 && slot <= slab.HighWater);
                 using (RecordHandle record = slab.Pin(slot, PageIntent.Read))
-                    Assert.True(record.Bytes.IndexOfAnyExcept((byte)0) < 0, "a new record is zero");
+                    Assert.True(record.Bytes.IndexOfAnyExcept((byte)0) < 0, "a new record must be zeroed");
                 ulong mark = random.NextUInt64();
                 Mark(slab, slot, mark);
                 model.Add(slot, mark);
@@ -64,7 +64,7 @@ public sealed class RecordSlabTests
                 Assert.False(TestPages.Holds(slab, slot));
             }
 
-            // A second view of the same bytes must see the same; from here on it is the only one.
+            // A second instance over the same bytes must see the same state. It replaces the first from here on.
             if (step % 9_999 == 0) slab = Open(pages, recordSize);
         }
 
@@ -118,7 +118,7 @@ public sealed class RecordSlabTests
         long full = pages.AllocatedPages;
         long highWater = slab.HighWater;
         foreach (long slot in slots.GetRange(500, 2_000)) slab.Free(slot);
-        Assert.True(pages.AllocatedPages < full / 2, "emptied pages are given back");
+        Assert.True(pages.AllocatedPages < full / 2, "empty pages must be freed");
         Assert.False(TestPages.Holds(slab, slots[1_000]));
         for (int i = 0; i < 2_000; i++) slab.Allocate();
         Assert.Equal(full, pages.AllocatedPages);

@@ -4,7 +4,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests.Structures;
 
-/// <summary>Runs a random test with a seed; a failure says how to run it again.</summary>
+/// <summary>Runs a randomized test with a seed. A failure includes the command that reproduces it.</summary>
 internal static class Replay
 {
     private const string Variable = "RAFTQUEUE_STRUCTURES_SEED";
@@ -20,7 +20,7 @@ internal static class Replay
         catch (Exception failure)
         {
             throw new InvalidOperationException(
-                $"Failed with seed {seed}. Again: {Variable}={seed} dotnet test -c Release tests/RaftQueue.Jobs.Tests --filter \"DisplayName~{name}\"",
+                $"Failed with seed {seed}. To reproduce: {Variable}={seed} dotnet test -c Release tests/RaftQueue.Jobs.Tests --filter \"DisplayName~{name}\"",
                 failure);
         }
     }

@@ -33,7 +33,7 @@ public sealed class RunDataTests
             run.Begin(number, Encoding.UTF8.GetBytes(worker), now, leaseKey: (long)random.Below(3) << random.Below(40));
             expected.Add(new Past(number, worker, now, AttemptOutcome.Running, 0, ""));
             Save();
-            if (random.Below(10) == 0) continue; // a lease that was taken back leaves its attempt as it is
+            if (random.Below(10) == 0) continue; // A revoked lease leaves its attempt unchanged.
             run.Load(blob);
             now += random.Below(1 << 20);
             string error = random.Below(2) == 0 ? "" : new string('e', random.Below(300));

@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs.Tests.Structures;
 
 public sealed class StableHashTests
 {
-    // Made with CPython 3.11 (siphash13, PYTHONHASHSEED=0, which is the zero key) over the bytes 0, 1, 2, …
+    // Generated with CPython 3.11 (siphash13, PYTHONHASHSEED=0, which is the zero key) over the bytes 0, 1, 2, …
     [Theory]
     [InlineData(1, 0x68a914128e01e473)]
     [InlineData(2, 0x10bac45c41e3669)]

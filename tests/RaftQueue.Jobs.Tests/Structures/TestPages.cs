@@ -6,13 +6,15 @@ namespace RaftQueue.Jobs.Tests.Structures;
 
 internal static class TestPages
 {
-    /// <summary>Somewhere in the middle of the root page, so that a structure that writes around its header is found.</summary>
+    /// <summary>
+    /// An offset in the middle of the root page, so that a structure that writes outside its header is detected.
+    /// </summary>
     public const int HeaderOffset = 136;
 
     public static PageStore Create(bool checkReads = false) =>
         PageStore.Create(new PageStoreOptions { CheckReads = checkReads });
 
-    /// <summary>Every allocated page with its bytes, in order.</summary>
+    /// <summary>Returns every allocated page with its bytes, in order.</summary>
     public static IEnumerable<(uint Page, byte[] Bytes)> Dump(PageStore pages)
     {
         long left = pages.AllocatedPages;
@@ -42,7 +44,7 @@ internal static class TestPages
         }
     }
 
-    /// <summary>Nothing but the root page is left, and it holds only zeros outside the place given to the structure.</summary>
+    /// <summary>Asserts that only the root page is allocated and that it is all zeros outside the structure's header.</summary>
     public static void OnlyHeaderLeft(PageStore pages, int headerSize)
     {
         Assert.Equal(1, pages.AllocatedPages);
@@ -61,7 +63,7 @@ internal static class TestPages
         Membership = [],
     };
 
-    /// <summary>Whether the slot, any number, holds a record.</summary>
+    /// <summary>Returns whether the slot holds a record. Any number may be passed.</summary>
     public static bool Holds(RecordSlab slab, long slot)
     {
         if (!slab.TryPin(slot, PageIntent.Read, out RecordHandle record)) return false;

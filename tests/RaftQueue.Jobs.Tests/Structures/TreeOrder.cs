@@ -2,7 +2,7 @@ using RaftQueue.Jobs.Structures;
 
 namespace RaftQueue.Jobs.Tests.Structures;
 
-/// <summary>The order of entries, written down plainly for the models.</summary>
+/// <summary>A straightforward implementation of the entry order, for the reference models.</summary>
 internal sealed class TreeOrder : IComparer<TreeEntry>
 {
     public static readonly TreeOrder Instance = new();

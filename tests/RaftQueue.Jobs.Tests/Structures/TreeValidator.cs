@@ -4,7 +4,10 @@ using RaftQueue.Pages;
 
 namespace RaftQueue.Jobs.Tests.Structures;
 
-/// <summary>Reads a tree's pages by the documented layout, apart from the code that writes them, and checks every node.</summary>
+/// <summary>
+/// Parses the pages of a tree according to the documented layout, independently of the code that writes them, and checks every
+/// node.
+/// </summary>
 internal sealed class TreeValidator
 {
     private const int LeafCapacity = 215;
@@ -17,7 +20,9 @@ internal sealed class TreeValidator
 
     private TreeValidator(PageStore pages) => _pages = pages;
 
-    /// <summary>Every entry in order; fails when the tree's form is wrong or the store holds pages that are not the tree's.</summary>
+    /// <summary>
+    /// Returns every entry in order. Fails if the tree is malformed or the store holds pages that do not belong to the tree.
+    /// </summary>
     public static List<TreeEntry> Validate(PageStore pages)
     {
         var validator = new TreeValidator(pages);
@@ -67,15 +72,15 @@ internal sealed class TreeValidator
         nodes.Add((page, next));
 
         int stride = level == 0 ? 19 : 23;
-        Assert.True(bytes.AsSpan(8 + count * stride).IndexOfAnyExcept((byte)0) < 0, "a node's tail is zero");
+        Assert.True(bytes.AsSpan(8 + count * stride).IndexOfAnyExcept((byte)0) < 0, "the unused tail of a node must be zeroed");
         TreeEntry? before = null;
         for (int i = 0; i < count; i++)
         {
             ReadOnlySpan<byte> entry = bytes.AsSpan(8 + i * stride, stride);
             TreeEntry key = Decode(entry);
-            Assert.True(before is null || Less(before.Value, key), "a node's keys ascend");
-            Assert.True(lower is null || !Less(key, lower.Value), "no key is below its subtree's bound");
-            Assert.True(upper is null || Less(key, upper.Value), "every key is below the next subtree's bound");
+            Assert.True(before is null || Less(before.Value, key), "the keys of a node must ascend");
+            Assert.True(lower is null || !Less(key, lower.Value), "no key may be below its subtree's lower bound");
+            Assert.True(upper is null || Less(key, upper.Value), "every key must be below the next subtree's lower bound");
             before = key;
             if (level == 0)
             {

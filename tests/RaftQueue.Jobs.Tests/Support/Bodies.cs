@@ -6,7 +6,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Tests.Support;
 
-/// <summary>Bodies of commands from plain types.</summary>
+/// <summary>Encodes command bodies from simple test types.</summary>
 public static class Bodies
 {
     public static byte[] Enqueue(string queue, bool single, IReadOnlyList<PlainJob> jobs, (int Key, int Body)? idempotency = null) =>
@@ -79,7 +79,7 @@ public static class Bodies
                 FollowUps = ModelFollowUp.Encode(followUps ?? []),
             }.Write(writer));
 
-    /// <summary>Of a cancel and of a retry.</summary>
+    /// <summary>Encodes the body of a cancel or retry command.</summary>
     public static byte[] Steer(JobId id, long? ifVersion = null, (int Key, int Body)? idempotency = null) =>
         Command.Encode((in MessagePackWriter writer) => CancelOrRetryCommand.Write(writer, Envelope(idempotency), id, ifVersion));
 
@@ -90,17 +90,15 @@ public static class Bodies
             job.Write(writer);
         });
 
-    /// <summary>Of a purge, redrive, pause or resume.</summary>
+    /// <summary>Encodes the body of a purge, redrive, pause or resume command.</summary>
     public static byte[] Operation(string queue, (int Key, int Body)? idempotency = null) =>
         Command.Encode((in MessagePackWriter writer) => QueueCommand.Write(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(queue)));
 
     public static byte[] DeleteQueue(string queue, bool force, (int Key, int Body)? idempotency = null) =>
         Command.Encode((in MessagePackWriter writer) => DeleteQueueCommand.Write(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(queue), force));
 
-    /// <param name="action">What is done.</param>
-    /// <param name="filter">With which jobs.</param>
-    /// <param name="idempotency">The key, if any.</param>
-    /// <param name="to">The queue that they are moved to; null for another action.</param>
+    /// <summary>Encodes the body of a bulk command.</summary>
+    /// <param name="to">The target queue of a move, or null for any other action.</param>
     public static byte[] Bulk(BulkAction action, ModelFilter filter, (int Key, int Body)? idempotency = null, string? to = null) =>
         Command.Encode((in MessagePackWriter writer) => BulkCommand.Write(writer, Envelope(idempotency), action, filter.Encoded(), Utf8(to)));
 
@@ -114,7 +112,7 @@ public static class Bodies
     public static byte[] PutSchedule(string name, PlainSchedule schedule) =>
         Command.Encode((in MessagePackWriter writer) => schedule.Write(writer, Encoding.UTF8.GetBytes(name)));
 
-    /// <summary>Of a deletion, pause, resumption or run.</summary>
+    /// <summary>Encodes the body of a command that deletes, pauses, resumes or runs a schedule.</summary>
     public static byte[] Schedule(string name, (int Key, int Body)? idempotency = null) =>
         Command.Encode((in MessagePackWriter writer) => ScheduleCommand.Write(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(name)));
 
@@ -124,7 +122,7 @@ public static class Bodies
         ScheduleTimesItem.Write(writer, Encoding.UTF8.GetBytes(name), number, after, times);
     });
 
-    /// <summary>Of a job that was tried once, and died in the queue q of another shard.</summary>
+    /// <summary>Encodes the dead letter of a job that had one attempt and died in queue "q" of another shard.</summary>
     public static byte[] DeadLetter(string queue, PlainJob job, (int Key, int Body)? idempotency = null) => Command.Encode((in MessagePackWriter writer) =>
     {
         var origin = new JobReference { Id = new JobId(5, new Primitives.ShardId(1), 5), Queue = "q"u8 };
@@ -133,14 +131,14 @@ public static class Bodies
         writer.WriteArrayHeader(6);
         writer.WriteInt64(1);
         writer.WriteString("w");
-        writer.WriteInt64(long.MaxValue - 1); // that shard's time is ahead
+        writer.WriteInt64(long.MaxValue - 1); // That shard's clock is ahead.
         writer.WriteInt64(long.MaxValue);
         writer.WriteInt64((byte)AttemptOutcome.Failed);
         writer.WriteString("boom");
         job.Write(writer);
     });
 
-    /// <summary>Each job with its number.</summary>
+    /// <summary>Encodes another shard's request to await jobs. Each dependency carries its registration number.</summary>
     public static byte[] Await(Primitives.ShardId from, Dependency[] jobs, (int Key, int Body)? idempotency = null) => Command.Encode((in MessagePackWriter writer) =>
     {
         Envelope(idempotency).WriteStart(writer, 2);
@@ -159,8 +157,9 @@ public static class Bodies
     public static byte[] HoldDependencies(params JobId[] jobs) =>
         Command.Encode((in MessagePackWriter writer) => HoldDependenciesCommand.Write(writer, jobs));
 
-    /// <param name="id">A dead job.</param>
-    /// <param name="movedTo">What it is in another shard; null when it was refused there.</param>
+    /// <summary>Encodes the confirmation that an outbox message was delivered.</summary>
+    /// <param name="id">The dead job that was sent.</param>
+    /// <param name="movedTo">The job's id in the target shard, or null if that shard rejected it.</param>
     public static byte[] Delivered(JobId id, JobId? movedTo) => Command.Encode((in MessagePackWriter writer) => new DeliveredCommand
     {
         Slot = id.Slot,

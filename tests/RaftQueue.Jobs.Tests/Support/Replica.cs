@@ -6,17 +6,17 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests.Support;
 
-/// <summary>One store with its pages, fed by entries, and what came out of the last one.</summary>
+/// <summary>A job store with its pages. It applies entries and exposes the output of the last one.</summary>
 public sealed class Replica : IDisposable
 {
     public static readonly Incarnation Local = new(0xA11CE);
 
     private readonly PageStoreOptions _options;
 
-    /// <param name="checkReads">Whether pages that are only read are checked for that.</param>
-    /// <param name="residentPages">Pages that fit into memory, 0 for all of them.</param>
-    /// <param name="file">Where the others go.</param>
-    /// <param name="shard">Which shard it is.</param>
+    /// <summary>Creates an empty replica.</summary>
+    /// <param name="checkReads">Whether to verify that pages pinned for reading are not modified.</param>
+    /// <param name="residentPages">The maximum number of pages in memory, or 0 for no limit.</param>
+    /// <param name="file">The file that backs evicted pages.</param>
     public Replica(bool checkReads = true, int residentPages = 0, CheckpointFile? file = null, ushort shard = 0)
     {
         _options = new PageStoreOptions { CheckReads = checkReads, MaxResidentPages = residentPages };
@@ -38,14 +38,14 @@ public sealed class Replica : IDisposable
         Assert.Equal(0, Pages.LivePins);
     }
 
-    /// <summary>Goes on with what stands in the pages alone.</summary>
+    /// <summary>Reopens the store from its pages alone, discarding all other in-memory state.</summary>
     public void Reopen()
     {
         Store.Dispose();
         Store = JobStore.Open(Pages);
     }
 
-    /// <summary>Goes on from a checkpoint that was written, committed and loaded.</summary>
+    /// <summary>Writes and commits a checkpoint, then reopens the store from it.</summary>
     public void Reload(CheckpointFile file)
     {
         using (CheckpointWriter writer = file.BeginWrite(Pages.Freeze(Checkpoint())))
@@ -68,14 +68,14 @@ public sealed class Replica : IDisposable
         StateHash = Store.StateHash,
     };
 
-    /// <summary>The encoded results of the last entry.</summary>
+    /// <summary>Returns the encoded results of the last entry.</summary>
     public List<byte[]> Results() =>
         Output.Results.ConvertAll(result => Output.Encoded(result).ToArray());
 
-    /// <summary>The job as text, null when there is none.</summary>
+    /// <summary>Returns the job as text, or null if it does not exist.</summary>
     public string? Job(JobId id) => Shot(id)?.ToString();
 
-    /// <summary>Null when there is no such job.</summary>
+    /// <summary>Returns a snapshot of the job, or null if it does not exist.</summary>
     public JobShot? Shot(JobId id)
     {
         using var buffer = new PooledBuffer();
@@ -86,7 +86,7 @@ public sealed class Replica : IDisposable
         return Shots.Of(view);
     }
 
-    /// <summary>The queue as text, null when there is none.</summary>
+    /// <summary>Returns the queue as text, or null if it does not exist.</summary>
     public string? Queue(string name)
     {
         using var buffer = new PooledBuffer();
@@ -96,7 +96,7 @@ public sealed class Replica : IDisposable
         return Shots.Of(view).ToString();
     }
 
-    /// <summary>All recurring schedules as text.</summary>
+    /// <summary>Returns all recurring schedules as text.</summary>
     public List<string> Schedules()
     {
         using var buffer = new PooledBuffer();
@@ -112,7 +112,7 @@ public sealed class Replica : IDisposable
         return schedules;
     }
 
-    /// <summary>The purge, redrive or bulk change as text, null when there is none.</summary>
+    /// <summary>Returns the purge, redrive or bulk change as text, or null if it does not exist.</summary>
     public string? Operation(OperationId id)
     {
         using var buffer = new PooledBuffer();

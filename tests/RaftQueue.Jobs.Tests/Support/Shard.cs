@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests.Support;
 
-/// <summary>A replica with a clock and one command an entry: for tests that tell a story.</summary>
+/// <summary>A replica with a manual clock that applies one command per entry, for scenario tests.</summary>
 public sealed class Shard(Replica replica) : IDisposable
 {
     private ulong _number;
@@ -18,13 +18,13 @@ public sealed class Shard(Replica replica) : IDisposable
 
     public JobStore Store => Replica.Store;
 
-    /// <summary>Unix ms of the next entry.</summary>
+    /// <summary>Gets or sets the timestamp of the next entry, in Unix milliseconds.</summary>
     public long Now { get; set; } = 1_000_000;
 
-    /// <summary>Ids in the order of results of the last command.</summary>
+    /// <summary>Gets the job ids that the last command returned, in order.</summary>
     public List<JobId> Ids { get; } = [];
 
-    /// <summary>Tokens of the last lease.</summary>
+    /// <summary>Gets the lease tokens that the last command returned.</summary>
     public List<LeaseToken> Tokens { get; } = [];
 
     public string Run(CommandType type, byte[] body, bool single = false)
@@ -47,7 +47,7 @@ public sealed class Shard(Replica replica) : IDisposable
         return [.. Tokens];
     }
 
-    /// <summary>Time passes and an entry shows it.</summary>
+    /// <summary>Advances the clock and applies a tick.</summary>
     public void Advance(long milliseconds)
     {
         Now += milliseconds;

@@ -11,7 +11,7 @@ public static class ShardLimits
     public static void SetLimit(this Shard shard, string name, long? concurrency, RateLimit? rate = null) =>
         shard.Run(CommandType.PutLimit, Bodies.PutLimit(name, new Limit(concurrency, rate)));
 
-    /// <summary>Sets <c>defaults.limits</c>; no names remove the setting.</summary>
+    /// <summary>Sets <c>defaults.limits</c>, or removes the setting if no names are given.</summary>
     public static void SetQueueLimits(this Shard shard, string queue, params string[] names) =>
         shard.Patch(queue, new SettingsPatch { OtherDefaults = [("limits", names.Length == 0 ? null : names)] });
 
@@ -36,7 +36,7 @@ public static class ShardLimits
         return view.Running;
     }
 
-    /// <summary>The limit that the job shows with <c>reason: limit</c>; empty for none.</summary>
+    /// <summary>Returns the limit that the job reports with <c>reason: limit</c>, or an empty string if there is none.</summary>
     public static string HeldBackBy(this Shard shard, JobId id)
     {
         using var buffer = new PooledBuffer();

@@ -4,7 +4,7 @@ using RaftQueue.Cli.Tests;
 
 namespace RaftQueue.Kafka.Tests;
 
-/// <summary>The mock brokers of librdkafka, which live in this process and make each topic that somebody asks for.</summary>
+/// <summary>Wraps librdkafka's mock brokers, which run in this process and create topics on demand.</summary>
 internal sealed class MockKafka : IDisposable
 {
     private readonly IProducer<Null, Null> _brokers;
@@ -27,14 +27,14 @@ internal sealed class MockKafka : IDisposable
         _brokers.Dispose();
     }
 
-    /// <summary>Reads a topic from its beginning until there is enough.</summary>
+    /// <summary>Reads a topic from the beginning until <paramref name="isEnough"/> returns true.</summary>
     public async Task<IReadOnlyList<Message<string, string>>> ReadAsync(string topic, Func<IReadOnlyList<Message<string, string>>, bool> isEnough)
     {
         var config = new ConsumerConfig { BootstrapServers = Brokers, GroupId = "test" };
         using IConsumer<string, string> consumer = new ConsumerBuilder<string, string>(config).Build();
         consumer.Assign(_admin.GetMetadata(topic, Run.Patience).Topics[0].Partitions.Select(partition => new TopicPartitionOffset(topic, partition.PartitionId, Offset.Beginning)));
         var records = new List<Message<string, string>>();
-        await Run.UntilAsync($"{topic} has all that is expected", () =>
+        await Run.UntilAsync($"{topic} contains all expected records", () =>
         {
             while (consumer.Consume(TimeSpan.FromMilliseconds(100)) is { } next) records.Add(next.Message);
             return Task.FromResult(isEnough(records));

@@ -4,7 +4,7 @@ using RaftQueue.Cli.Tests;
 
 namespace RaftQueue.Kafka.Tests;
 
-/// <summary>The built command `raftqueue-kafka` as a process of its own.</summary>
+/// <summary>Runs the built <c>raftqueue-kafka</c> command as a separate process.</summary>
 internal sealed class Relay : IDisposable
 {
     private readonly Process _process;
@@ -21,17 +21,17 @@ internal sealed class Relay : IDisposable
     {
         try
         {
-            await Run.UntilAsync("it is said", () => Task.FromResult(Count(text) > 0 || _process.HasExited));
+            await Run.UntilAsync("the relay logs the text", () => Task.FromResult(Count(text) > 0 || _process.HasExited));
         }
         finally
         {
-            Assert.True(Count(text) > 0, $"It never said '{text}', but:\n{string.Join('\n', _said)}");
+            Assert.True(Count(text) > 0, $"The relay never logged '{text}'. Its output was:\n{string.Join('\n', _said)}");
         }
     }
 
     public int Count(string text) => _said.Count(line => line.Contains(text, StringComparison.Ordinal));
 
-    /// <summary>Sends a signal and waits for the end. Returns the exit code.</summary>
+    /// <summary>Sends a signal, waits for the process to exit, and returns its exit code.</summary>
     public Task<int> EndAsync(int signal)
     {
         Run.Signal(_process.Id, signal);

@@ -5,7 +5,7 @@ using RaftQueue.Cli.Tests;
 
 namespace RaftQueue.Kafka.Tests;
 
-/// <summary>Jobs of three real nodes on their way to mock brokers.</summary>
+/// <summary>Tests relaying jobs from three real nodes to mock Kafka brokers.</summary>
 public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluster>, IDisposable
 {
     private readonly MockKafka _kafka = new();
@@ -27,7 +27,8 @@ public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluste
         await FinishAsync("ends", 1);
         IReadOnlyList<Message<string, string>> records = await _kafka.ReadAsync("ends", records => records.DistinctBy(record => record.Key).Count() >= 3);
         Assert.All(records, record => Assert.StartsWith("ends/", record.Key, StringComparison.Ordinal));
-        Message<string, string> dead = records.First(record => record.Key == $"ends/{jobs[1]}"); // some may come twice
+        // A job may be delivered twice.
+        Message<string, string> dead = records.First(record => record.Key == $"ends/{jobs[1]}");
         JsonElement value = JsonDocument.Parse(dead.Value).RootElement;
         Assert.Equal((jobs[1], "dead", "no such address"), (value.GetProperty("id").GetString(), value.GetProperty("state").GetString(), value.GetProperty("error").GetString()));
         Assert.False(value.TryGetProperty("payload", out _));
@@ -51,7 +52,7 @@ public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluste
         string[] finished = await finishing;
         using Relay next = Start("killed", "--queue", "killed");
         await _kafka.ReadAsync("killed", records => finished.All(records.Select(record => record.Key["killed/".Length..]).ToHashSet().Contains));
-        Assert.Equal((1, 0), (next.Count("goes on behind"), next.Count("missed")));
+        Assert.Equal((1, 0), (next.Count("resuming after"), next.Count("missed")));
     }
 
     [Fact]
@@ -66,16 +67,16 @@ public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluste
         }
 
         string[] missed = await FinishAsync("gap", 10);
-        await _client.CheckpointAsync(); // after a restart nodes know only events behind it
+        await _client.CheckpointAsync(); // After a restart, the nodes have only the events that follow this checkpoint.
         await cluster.StopAsync();
         await cluster.StartAsync();
         using Relay next = Start("gap", "--queue", "gap", "--payload");
-        await next.HasSaidAsync("All 11 ended jobs that the cluster keeps were sent, 10 of them from that time");
+        await next.HasSaidAsync("Sent all 11 finished jobs that the cluster retains, 10 of them from that period");
         IReadOnlyList<Message<string, string>> records = await _kafka.ReadAsync("gap", records => records.Count >= 12);
         Assert.Empty(missed.Except(records.Select(record => record.Key["gap/".Length..])));
         Assert.Equal("""{"n":1.0}""", JsonDocument.Parse(records[^1].Value).RootElement.GetProperty("payload").GetRawText());
         using Relay first = Start("gap-from-the-beginning", "--queue", "gap");
-        await first.HasSaidAsync("11 jobs that ended before");
+        await first.HasSaidAsync("11 jobs that finished before");
     }
 
     [Fact]
@@ -84,12 +85,12 @@ public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluste
         using Relay relay = Start("away");
         await relay.HasSaidAsync("no earlier position");
         await cluster.StopAsync();
-        await relay.HasSaidAsync("The cluster does not answer");
+        await relay.HasSaidAsync("The cluster is not responding");
         await cluster.StartAsync();
-        await relay.HasSaidAsync("The cluster answers again");
+        await relay.HasSaidAsync("The cluster is responding again");
         string[] jobs = await FinishAsync("away", 1);
         await _kafka.ReadAsync("away", records => records.Any(record => record.Key == $"away/{jobs[0]}"));
-        Assert.Equal(1, relay.Count("The cluster does not answer"));
+        Assert.Equal(1, relay.Count("The cluster is not responding"));
     }
 
     [Fact]
@@ -108,7 +109,7 @@ public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluste
 
     private Relay Start(string topic, params string[] arguments) => new(cluster, [$"kafka://{_kafka.Brokers}/{topic}", .. arguments]);
 
-    /// <summary>Enqueues jobs and ends them. Returns their ids.</summary>
+    /// <summary>Enqueues jobs, acks or fails each of them, and returns their ids.</summary>
     private async Task<string[]> FinishAsync(string queue, int count, Func<int, bool>? dies = null, string error = "no such address")
     {
         IReadOnlyList<EnqueuedJob> jobs = await _client.EnqueueBatchAsync(queue, [.. Enumerable.Range(0, count).Select(_ => new NewJob { Payload = JsonText.Parse("""{"n":1.0}""") })]);

@@ -36,7 +36,8 @@ public sealed class FuzzTests
 
     private static bool Survives(byte[] bytes)
     {
-        // The runtime itself may allocate once on this thread when it recompiles a method; the reader would do so each time.
+        // The runtime may allocate once on this thread when it recompiles a method. An allocating reader would allocate on every
+        // attempt.
         long allocated = long.MaxValue;
         for (int attempt = 0; attempt < 3 && allocated != 0; attempt++)
         {
@@ -50,7 +51,7 @@ public sealed class FuzzTests
         return true;
     }
 
-    /// <summary>Calls every method in turn at every place, and goes on behind whatever can be skipped.</summary>
+    /// <summary>Calls every read method starting at every offset, and continues after each value that can be skipped.</summary>
     private static bool ReadsAll(ReadOnlySpan<byte> bytes)
     {
         for (int start = 0; start < bytes.Length; start++)

@@ -5,7 +5,7 @@ using Package = MessagePack;
 
 namespace RaftQueue.MessagePack.Tests;
 
-/// <summary>The package MessagePack, written by other people, judges this writer and reader.</summary>
+/// <summary>Checks this writer and reader against the third-party MessagePack package.</summary>
 public sealed class PackageTests
 {
     private static readonly Config s_config = Config.QuickThrowOnFailure.WithMaxTest(1_000);
@@ -42,7 +42,7 @@ public sealed class PackageTests
         Prop.ForAll(Values.Any.ToArbitrary(), value => Encode(value).AsSpan().SequenceEqual(value.Encode())).Check(s_config);
     }
 
-    /// <summary>This writer has no floats, but clients send them.</summary>
+    /// <summary>This writer does not write floats, but clients send them.</summary>
     [Fact]
     public void ThisReaderReadsFloatsOfThePackage() => Prop.ForAll(ArbMap.Default.ArbFor<double>(), number =>
     {

@@ -43,8 +43,8 @@ public sealed class PooledBufferTests
     [Theory]
     [InlineData(0, 0)]
     [InlineData(100, 100)]
-    [InlineData(2_000_000, 2_000_000)] // its array goes along
-    [InlineData(100, 2_000_000)]       // too much of it is unused
+    [InlineData(2_000_000, 2_000_000)] // The array itself is handed over.
+    [InlineData(100, 2_000_000)]       // Too much of the array is unused to hand it over.
     public void WhatIsDetachedStaysAsItIs(int length, int reserved)
     {
         using var buffer = new PooledBuffer(initialBytes: 0);
@@ -89,7 +89,8 @@ public sealed class PooledBufferTests
         using var buffer = new PooledBuffer();
         byte[] text = new byte[100];
         WriteJob(buffer, text);
-        // The runtime itself may allocate once on this thread when it recompiles a method; the buffer would do so each time.
+        // The runtime may allocate once on this thread when it recompiles a method. An allocating buffer would allocate on every
+        // attempt.
         long allocated = long.MaxValue;
         for (int attempt = 0; attempt < 3 && allocated != 0; attempt++)
         {

@@ -173,7 +173,7 @@ public sealed class ReaderTests
 
     private static bool Skips(byte[] bytes) => new MessagePackReader(bytes).TrySkip();
 
-    /// <summary>Containers of one value (maps with a nil key) one in the other, a nil inside.</summary>
+    /// <summary>Builds nested containers with one value each and a nil at the innermost level. Maps use a nil key.</summary>
     private static byte[] Nested(byte opener, int depth)
     {
         byte[] unit = opener == 0x81 ? [0x81, 0xc0] : [opener];

@@ -2,7 +2,7 @@ using System.Collections;
 
 namespace RaftQueue.MessagePack.Tests;
 
-/// <summary>A list that is equal to another with equal items.</summary>
+/// <summary>A list with structural equality.</summary>
 public sealed class Seq<T>(T[] items) : IReadOnlyList<T>, IEquatable<Seq<T>>
 {
     public int Count => items.Length;

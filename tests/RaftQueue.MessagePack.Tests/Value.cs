@@ -1,13 +1,13 @@
 namespace RaftQueue.MessagePack.Tests;
 
-/// <summary>A value of the format as a tree, so that tests can generate, write, read and compare it.</summary>
+/// <summary>A MessagePack value as a tree, so that tests can generate, write, read and compare it.</summary>
 public abstract record Value
 {
     public sealed record Nil : Value;
 
     public sealed record Bool(bool Is) : Value;
 
-    /// <summary>From <see cref="long.MinValue"/> to <see cref="ulong.MaxValue"/>.</summary>
+    /// <summary>An integer from <see cref="long.MinValue"/> to <see cref="ulong.MaxValue"/>.</summary>
     public sealed record Integer(Int128 Is) : Value;
 
     public sealed record Text(string Is) : Value;
@@ -16,7 +16,7 @@ public abstract record Value
 
     public sealed record List(Seq<Value> Items) : Value;
 
-    /// <summary>Keys and values in turn.</summary>
+    /// <summary>A map, stored as alternating keys and values.</summary>
     public sealed record Map(Seq<Value> Items) : Value;
 
     public void WriteTo(MessagePackWriter writer)

@@ -4,7 +4,7 @@ using FsCheck.Fluent;
 
 namespace RaftQueue.MessagePack.Tests;
 
-/// <summary>Generators, with the edges of every size class.</summary>
+/// <summary>Value generators that cover the boundaries of every size class.</summary>
 public static class Values
 {
     private static readonly int[] s_lengths = [0, 1, 15, 16, 31, 32, 33, 255, 256, 300];

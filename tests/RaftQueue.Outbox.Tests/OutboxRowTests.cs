@@ -2,7 +2,9 @@ using System.Text;
 
 namespace RaftQueue.Outbox.Tests;
 
-/// <summary>What a relay makes of a row. All else about it needs a database: tests/integration/outbox.</summary>
+/// <summary>
+/// Tests how the relay interprets a row. The relay's other tests need a database and are in tests/integration/outbox.
+/// </summary>
 public sealed class OutboxRowTests
 {
     private const string Unique = """

@@ -9,7 +9,7 @@ public sealed class RowSenderTests
 {
     private readonly OutboxRow[] _rows = [.. Enumerable.Range(1, 10).Select(i => new OutboxRow(i, $"{i}", "mail", $$"""{"payload":{{i}}}"""))];
 
-    /// <summary>A wrong address of the cluster, or a token that is missing, must not empty the outbox.</summary>
+    /// <summary>A wrong cluster address or a missing token must not empty the outbox.</summary>
     [Theory]
     [InlineData(404, "not_found")]
     [InlineData(405, "method_not_allowed")]
@@ -38,7 +38,7 @@ public sealed class RowSenderTests
         Assert.All(_rows, row => Assert.Null(row.Refusal));
     }
 
-    /// <summary>Where the answer does not name the job, it is looked for.</summary>
+    /// <summary>If the response does not identify the invalid job, the sender searches for it.</summary>
     [Fact]
     public async Task OneBadJobStopsNoOther()
     {
@@ -78,7 +78,7 @@ public sealed class RowSenderTests
         return await new RowSender(client).TrySendAsync(_rows, CancellationToken.None, CancellationToken.None);
     }
 
-    /// <summary>Answers a batch, of which it is told the payloads.</summary>
+    /// <summary>Responds to each batch request with the result of a callback that receives the batch's payloads.</summary>
     private sealed class FakeCluster(Func<List<int>, (int Status, string Code)> answer) : HttpMessageHandler
     {
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)

@@ -2,10 +2,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>Carries what an adopter asks for from a reader to it.</summary>
+/// <summary>Copies the pages that a checkpoint installer requests from a checkpoint reader.</summary>
 internal static class Adoption
 {
-    /// <summary>One question and its answer. False when nothing was asked.</summary>
+    /// <summary>Performs one request and its response. Returns false if the installer requested nothing.</summary>
     public static bool Step(CheckpointReader from, CheckpointInstaller to, int batch = 15)
     {
         PageName[] names = new PageName[batch];
@@ -17,7 +17,7 @@ internal static class Adoption
         for (int i = 0; i < count; i++)
         {
             if (!found[i]) continue;
-            Assert.True(to.Give(names[i], contents.AsSpan(at, names[i].ContentBytes)), $"{names[i]} was taken");
+            Assert.True(to.Give(names[i], contents.AsSpan(at, names[i].ContentBytes)), $"{names[i]} must be accepted");
             at += names[i].ContentBytes;
         }
 
@@ -50,7 +50,7 @@ internal static class Adoption
         return to.Outcome;
     }
 
-    /// <summary>From the beginning to the commit.</summary>
+    /// <summary>Runs a complete installation, including the commit.</summary>
     public static InstallProgress Run(CheckpointWorld from, CheckpointWorld to, bool verifyOwn = false)
     {
         using CheckpointReader reader = from.File.OpenReader()!;

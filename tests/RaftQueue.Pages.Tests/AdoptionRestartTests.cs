@@ -3,7 +3,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>A node ends while it takes over another's checkpoint, and begins again.</summary>
+/// <summary>Tests a node that stops while it installs a peer's checkpoint and then restarts.</summary>
 public sealed class AdoptionRestartTests
 {
     private const int Pages = 700;
@@ -19,13 +19,13 @@ public sealed class AdoptionRestartTests
         InstallProgress progress = Adoption.Run(sender, receiver);
         Assert.Equal(Pages, progress.PagesFetched);
 
-        // What was in the buffer of the process is fetched once more, and the table.
+        // The pages that were still in the process's buffer are fetched again, and so is the page table.
         long buffered = receiver.Options.SliceBytes / PageStore.PageSize;
         Assert.InRange(progress.BytesFetched / PageStore.PageSize, 1, Pages - before + buffered + 4);
         AssertSame(sender, receiver);
     }
 
-    /// <summary>Jobs with the same payload make pages that are the same.</summary>
+    /// <summary>Jobs with the same payload produce identical pages.</summary>
     [Fact]
     public void PagesWithTheSameContentCountEach()
     {
@@ -59,7 +59,7 @@ public sealed class AdoptionRestartTests
         }
     }
 
-    /// <summary>It is killed again and again: each time goes on where the last one ended.</summary>
+    /// <summary>The process is killed repeatedly, and each run resumes where the previous one stopped.</summary>
     [Fact]
     public void EveryLifeBringsItFurther()
     {
@@ -83,7 +83,7 @@ public sealed class AdoptionRestartTests
         AssertSame(sender, receiver);
     }
 
-    /// <summary>It has a checkpoint of its own, loads it, and pages leave memory before it hears that it is behind.</summary>
+    /// <summary>The node loads its own checkpoint and evicts pages before it learns that it is lagging.</summary>
     [Theory]
     [InlineData(CrashMode.ProcessDeath)]
     [InlineData(CrashMode.PowerLoss)]
@@ -105,7 +105,10 @@ public sealed class AdoptionRestartTests
         Assert.False(receiver.Disk.FileExists(CheckpointFile.FetchingPath(CheckpointWorld.Path)));
     }
 
-    /// <summary>The other side has a page more at the beginning and others changed: the rest is not fetched again.</summary>
+    /// <summary>
+    /// The sender's new checkpoint has additional pages at the beginning and some changed pages. The other pages are not fetched
+    /// again.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -127,7 +130,7 @@ public sealed class AdoptionRestartTests
         AssertSame(sender, receiver);
     }
 
-    /// <summary>Not another process but another attempt: the first had no space, or was given up.</summary>
+    /// <summary>The same process retries because the first attempt ran out of space or was abandoned.</summary>
     [Fact]
     public void AnotherAttemptOfTheSameProcessGoesOnToo()
     {
@@ -141,8 +144,8 @@ public sealed class AdoptionRestartTests
     }
 
     /// <summary>
-    /// The first life's fsync failed: what the second reads of it stands in the page cache alone, and no fsync of the second would bring it
-    /// to the medium if it were not written again.
+    /// The first run's fsync failed, so the data that the second run reads exists only in the page cache. No later fsync would
+    /// make it durable unless it is written again.
     /// </summary>
     [Theory]
     [InlineData(false)]
@@ -163,7 +166,10 @@ public sealed class AdoptionRestartTests
         AssertSame(sender, receiver);
     }
 
-    /// <summary>At every operation of the second life, which takes over what the first one left: the old or the new is whole, and the third goes on.</summary>
+    /// <summary>
+    /// Crashes at every operation of the second run, which reuses the pages that the first run left. Either the old or the new
+    /// checkpoint must be intact, and the third run must complete.
+    /// </summary>
     [Fact]
     public void ACrashAtAnyOperationOfTheSecondLife()
     {
@@ -188,7 +194,7 @@ public sealed class AdoptionRestartTests
         }
     }
 
-    /// <summary>Half of what the first life left turned bad before the second looks at it.</summary>
+    /// <summary>Half of the pages that the first run left are corrupted before the second run checks them.</summary>
     [Fact]
     public void WhatTurnedBadMeanwhileIsFetched()
     {
@@ -211,7 +217,10 @@ public sealed class AdoptionRestartTests
         AssertSame(sender, receiver);
     }
 
-    /// <summary>A large file in which much is free, and pages that left memory stood all over it: only what the transfer took can be wanted.</summary>
+    /// <summary>
+    /// The file is large and mostly free, with stale evicted pages throughout. Only the slots that the transfer used can hold
+    /// useful pages.
+    /// </summary>
     [Fact]
     public void OnlyWhereTheTransferWroteIsLookedAt()
     {
@@ -228,7 +237,9 @@ public sealed class AdoptionRestartTests
         AssertSame(sender, receiver);
     }
 
-    /// <summary>Each step reads at most 64 slots, what is left is read once, and asking for what is wanted reads nothing.</summary>
+    /// <summary>
+    /// Each step reads at most 64 slots, leftover pages are read once, and determining the pages to fetch reads nothing.
+    /// </summary>
     [Fact]
     public void WhatIsLeftIsReadOnceInSmallSteps()
     {
@@ -259,7 +270,7 @@ public sealed class AdoptionRestartTests
         Assert.Equal(begin, disk.ReadBytes);
     }
 
-    /// <summary>It was never needed: the space is free with the next checkpoint of its own.</summary>
+    /// <summary>If the leftover pages are never needed, the node's next own checkpoint frees their space.</summary>
     [Fact]
     public void WhatIsLeftIsForgottenWithTheNextCheckpoint()
     {
@@ -277,7 +288,10 @@ public sealed class AdoptionRestartTests
         Assert.Equal(0, receiver.File.Slots.LeftCount);
     }
 
-    /// <summary>Everything changes and leaves memory while it is held: it goes before the file grows beyond its bound.</summary>
+    /// <summary>
+    /// All pages change and are evicted while the leftover pages are retained. The leftovers must be discarded before the file
+    /// exceeds its bound.
+    /// </summary>
     [Fact]
     public void WhatIsLeftIsGivenUpBeforeTheFileGrowsTooFar()
     {
@@ -289,7 +303,7 @@ public sealed class AdoptionRestartTests
         Assert.True(receiver.File.Slots.LeftCount > 0);
         long slack = 16 * receiver.Options.ExtentBytes / PageStore.PageSize;
         ChangeAll(receiver);
-        using (receiver.Begin()) // four copies, if all were kept
+        using (receiver.Begin()) // Keeping everything would need four copies of the state.
         {
             for (uint page = 1; page <= Pages; page++)
             {
@@ -305,7 +319,7 @@ public sealed class AdoptionRestartTests
         AssertSame(sender, receiver);
     }
 
-    /// <summary>A full disk: what is held is there to be used.</summary>
+    /// <summary>On a full disk, the space of the leftover pages is reused.</summary>
     [Fact]
     public void WhatIsLeftIsGivenUpOnAFullDisk()
     {
@@ -341,7 +355,7 @@ public sealed class AdoptionRestartTests
         return receiver.Disk.Operations - start;
     }
 
-    /// <summary>Two checkpoints of another state.</summary>
+    /// <summary>Creates a lagging node that has two checkpoints of a different state.</summary>
     private static CheckpointWorld Behind(ulong seed, int pages = 60)
     {
         var world = new CheckpointWorld(seed, residentPages: 16);
@@ -369,7 +383,7 @@ public sealed class AdoptionRestartTests
         return sender;
     }
 
-    /// <summary>How many pages were taken.</summary>
+    /// <summary>Fetches half of the sender's pages and returns the number fetched.</summary>
     private static long TakeHalf(CheckpointWorld sender, CheckpointWorld receiver) => TakeHalf(sender, receiver, out _);
 
     private static long TakeHalf(CheckpointWorld sender, CheckpointWorld receiver, out CheckpointInstaller adopter) =>

@@ -1,9 +1,12 @@
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>No single step on the apply loop is longer because the state, or what changed of it, is large.</summary>
+/// <summary>No single step on the apply loop gets longer as the state, or its dirty part, grows.</summary>
 public sealed class BoundedStepTests
 {
-    /// <summary>All of memory was used again and again: the hand would go round it several times before it meets a page to evict.</summary>
+    /// <summary>
+    /// All resident pages were used repeatedly, so an unbounded clock hand would circle several times before it found a page to
+    /// evict.
+    /// </summary>
     [Fact]
     public void TheSearchForVictimsDoesNotGrowWithMemory()
     {
@@ -21,7 +24,9 @@ public sealed class BoundedStepTests
         Assert.InRange(world.Store.Counters.ResidentPages, 1, Resident);
     }
 
-    /// <summary>Who needs one page waits for one search, however many frames should be free.</summary>
+    /// <summary>
+    /// A caller that needs one page waits for only one eviction search, regardless of how many frames should be free.
+    /// </summary>
     [Fact]
     public void ATakenFrameSendsOneBatchOnItsWay()
     {
@@ -37,7 +42,10 @@ public sealed class BoundedStepTests
         }
     }
 
-    /// <summary>Which slots are free is found a part of the file at a time, and what is taken and given back meanwhile counts.</summary>
+    /// <summary>
+    /// Free slots are found one block of the file at a time, and slots that are allocated or released during the sweep are
+    /// accounted for.
+    /// </summary>
     [Fact]
     public void FreeSlotsAreFoundABlockAtATime()
     {
@@ -101,7 +109,7 @@ public sealed class BoundedStepTests
         while (world.Store.Settle())
         {
             long now = world.Store.Counters.ResidentPages;
-            // What was copied comes back at once, in the first step.
+            // The frames that were already copied are all released in the first step.
             if (steps++ > 0) Assert.InRange(before - now, 0, 1024 + 256);
             before = now;
         }
@@ -110,7 +118,7 @@ public sealed class BoundedStepTests
         Assert.Equal(Pages, world.Store.Counters.ResidentPages);
     }
 
-    /// <summary>Where memory is short no page has to leave it as long as there are such frames.</summary>
+    /// <summary>When memory is short, no page is evicted as long as such frames are available.</summary>
     [Fact]
     public void FramesThatTheWriterCopiedAreUsedAgainWhileItWrites()
     {
@@ -130,7 +138,10 @@ public sealed class BoundedStepTests
         writer.Commit();
     }
 
-    /// <summary>The next checkpoint begins, is written and evicted from while frames of the last one are still to be released.</summary>
+    /// <summary>
+    /// The next checkpoint starts, is written and has pages evicted while frames of the previous one are still waiting to be
+    /// released.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(40)]
@@ -153,7 +164,9 @@ public sealed class BoundedStepTests
         world.Reopen();
     }
 
-    /// <summary>Changes of a checkpoint that was given up come back page by page, while pages are written, freed, allocated and evicted.</summary>
+    /// <summary>
+    /// The changes of an aborted checkpoint are merged back page by page, while pages are written, freed, allocated and evicted.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(40)]
@@ -205,7 +218,7 @@ public sealed class BoundedStepTests
         Assert.Equal(2, store.AllocatedPages);
     }
 
-    /// <summary>A checkpoint of so many pages is begun, and each of them changes before it is written.</summary>
+    /// <summary>Starts a checkpoint of the given number of pages and changes each page before it is written.</summary>
     private static CheckpointWriter ChangeAllWhileFrozen(CheckpointWorld world, int pages)
     {
         while (world.Store.AllocatedPages < pages) world.Store.Allocate();

@@ -1,6 +1,9 @@
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>Memory comes in large pages of the processor's, and goes back in whole ones: the rest of one that is broken up is slow for ever.</summary>
+/// <summary>
+/// Memory is allocated in huge pages and released only in complete huge pages, because the remainder of a split huge page stays
+/// slow permanently.
+/// </summary>
 public sealed class BufferPoolTests : IDisposable
 {
     private const int Chunk = 512;
@@ -19,7 +22,7 @@ public sealed class BufferPoolTests : IDisposable
         _pool.Return((4 * Chunk) - 1);
         Assert.Equal((3 * Chunk, (3 * Chunk) - 100), (_pool.Filled, _pool.Taken));
 
-        // What is kept is used first, and what was given back only when nothing else is free.
+        // Retained frames are used first. Released memory is used only when no other frame is free.
         for (int i = 0; i < 100; i++) Assert.InRange(_pool.Take(), 0u, 99u);
         Assert.Equal(3 * Chunk, _pool.Filled);
         Assert.InRange(_pool.Take(), 3u * Chunk, (4u * Chunk) - 1);

@@ -7,7 +7,9 @@ namespace RaftQueue.Pages.Tests;
 
 public sealed class CheckpointAdoptionTests
 {
-    /// <summary>Two histories with a common beginning, against dictionaries: what is fetched is what differs, no page more.</summary>
+    /// <summary>
+    /// Checks two histories with a common prefix against their models: exactly the pages that differ are fetched.
+    /// </summary>
     [Fact]
     public void OnlyPagesThatDifferAreFetched() =>
         Prop.ForAll(ArbMap.Default.ArbFor<(ushort Seed, byte Common, byte Apart, byte Own, byte Pages)>(), item =>
@@ -87,7 +89,7 @@ public sealed class CheckpointAdoptionTests
             {
                 for (int i = 0; i < 3; i++) Adoption.Step(reader, adopter, 9);
 
-                // The checkpoint that is read stays as it is while its own writer goes on.
+                // The checkpoint being read stays unchanged while the sender writes newer ones.
                 for (int i = 0; i < 4; i++)
                 {
                     sender.Churn(10, 200);
@@ -104,7 +106,7 @@ public sealed class CheckpointAdoptionTests
             adopter.Commit();
             AssertSame(sender, receiver);
 
-            // What was fetched of an older checkpoint and is still the same is not fetched again.
+            // Pages that were fetched from an older checkpoint and have not changed are not fetched again.
             Assert.InRange(adopter.Progress.BytesFetched / PageName.PageBytes, sender.Model.Pages.Count, sender.Model.Pages.Count + 200);
             reader.Dispose();
         }
@@ -116,7 +118,7 @@ public sealed class CheckpointAdoptionTests
         CheckpointWorld one = WithHistory(5, 400, 300);
         CheckpointWorld two = WithHistory(5, 0, 300);
         two.Churn(400, 300);
-        two.Checkpoint(); // the same state, elsewhere in its file
+        two.Checkpoint(); // The same state, stored in different slots of the file.
         two.Checkpoint();
         var receiver = new CheckpointWorld(6);
         using CheckpointInstaller adopter = receiver.File.BeginAdopt(verifyOwn: false);
@@ -124,7 +126,7 @@ public sealed class CheckpointAdoptionTests
         {
             adopter.AimAt(first);
             for (int i = 0; i < 5; i++) Adoption.Step(first, adopter);
-            adopter.TakeWanted(new PageName[20]); // asked, and the connection broke
+            adopter.TakeWanted(new PageName[20]); // These pages are requested, but the connection breaks.
         }
 
         Assert.InRange(adopter.Progress.PagesFetched, 1, adopter.Progress.PagesNeeded - 20);
@@ -161,7 +163,7 @@ public sealed class CheckpointAdoptionTests
             Assert.False(adopter.Give(name[0], content.AsSpan(0, length - 1)));
             Assert.False(adopter.Give(name[0], []));
 
-            // What nobody asked for changes nothing.
+            // Unrequested pages are ignored.
             Assert.True(adopter.Give(name[0] with { Number = name[0].Number ^ 77 }, content.AsSpan(0, length)));
             Assert.True(adopter.Give(name[0] with { Hash = 5 }, content.AsSpan(0, length)));
             Assert.True(adopter.Give(name[0], content.AsSpan(0, length)));
@@ -194,7 +196,7 @@ public sealed class CheckpointAdoptionTests
         again.Aim(reader.Info, 0, reader.Pages);
         Assert.Equal(CheckpointOutcome.Damaged, again.Outcome);
 
-        // Page 0 and no page 1.
+        // An invalid table that has page 0 but no page 1.
         byte[] leaf = new byte[PageName.NodeBytes];
         leaf[0] = 1;
         AimAtLeaf(again, reader.Info, leaf, 1);

@@ -2,7 +2,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>The process or the machine dies at every operation that changes the disk, one after the other.</summary>
+/// <summary>Simulates a process crash or a power loss at each operation that changes the disk, in turn.</summary>
 public sealed class CheckpointCrashTests
 {
     private const int PowerLosses = 3;
@@ -146,14 +146,14 @@ public sealed class CheckpointCrashTests
         world.File.Dispose();
         CheckpointFile file = CheckpointFile.OpenOrCreate(world.Disk, CheckpointWorld.Path, world.Options);
         long found = file.Newest!.Index.Value;
-        Assert.True(!finished || found == 9, $"a finished adoption was lost, seed {seed}, operation {at}");
+        Assert.True(!finished || found == 9, $"a completed installation was lost, seed {seed}, operation {at}");
         using (PageStore loaded = file.Load(new PageStoreOptions()))
         {
             if (found == 9) sender.Model.AssertHeldBy(loaded);
             else world.ByIndex[found].AssertHeldBy(loaded);
         }
 
-        // What was found stays found, and the same adoption goes through from here.
+        // The recovered checkpoint survives another crash, and the same installation then succeeds.
         world.Disk.Crash(CrashMode.PowerLoss);
         world.Continue();
         Assert.Equal(found, world.File.Newest!.Index.Value);

@@ -24,7 +24,7 @@ public sealed class CheckpointDamageTests
         Assert.Contains(expected, Assert.Single(file.Damage).ToString(), StringComparison.Ordinal);
         Assert.False(world.Check().IsClean);
 
-        // Written on, and the damaged one is overwritten before the older one.
+        // The next checkpoint must overwrite the corrupted one, not the older one.
         using (PageHandle page = store.Pin(PageNumber.Root, PageIntent.Write)) page.Write[9] = 9;
         using (CheckpointWriter writer = file.BeginWrite(store.Freeze(CheckpointWorld.InfoFor(3))))
         {
@@ -127,11 +127,11 @@ public sealed class CheckpointDamageTests
         }
     }
 
-    /// <summary>Tables whose checksums are right but which no writer would make.</summary>
+    /// <summary>Covers page tables that have valid checksums but that no writer would produce.</summary>
     [Theory]
     [InlineData("used twice")]
     [InlineData("outside the file")]
-    [InlineData("checksum for nothing")]
+    [InlineData("checksum in an empty entry")]
     [InlineData("the superblock says")]
     public void ASealedButImpossibleTableIsDamage(string what)
     {
@@ -140,7 +140,7 @@ public sealed class CheckpointDamageTests
         TableEntry entry = leaf[3];
         if (what == "used twice") leaf.Set(200, entry);
         if (what == "outside the file") leaf.Set(3, entry with { Slot = 1_000_000 });
-        if (what == "checksum for nothing") leaf.Set(200, new TableEntry(0, 1, 1));
+        if (what == "checksum in an empty entry") leaf.Set(200, new TableEntry(0, 1, 1));
         if (what == "the superblock says") leaf.Set(3, default);
         TableNode middle = root.Child(0)!.Clone();
         TableNode top = root.Clone();
@@ -207,7 +207,7 @@ public sealed class CheckpointDamageTests
     {
         uint slot = what switch
         {
-            0 => 1, // the second superblock, which the second checkpoint is in
+            0 => 1, // The second superblock, which holds the second checkpoint.
             1 => newest.Root.Slot,
             2 => root[0].Slot,
             3 => root.Child(0)![0].Slot,

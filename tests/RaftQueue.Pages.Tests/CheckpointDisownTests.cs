@@ -3,7 +3,10 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>What takes the place of a disowned checkpoint, and a crash at each operation of it: one of the two is there afterwards.</summary>
+/// <summary>
+/// Crashes at each operation while a disowned checkpoint is replaced. Either the old checkpoint or its replacement must exist
+/// afterwards.
+/// </summary>
 public sealed class CheckpointDisownTests
 {
     private const long NewIndex = 100;
@@ -18,7 +21,10 @@ public sealed class CheckpointDisownTests
     [InlineData(3)]
     public void ACrashWhileAPeersCheckpointIsTakenOver(int checkpoints) => CrashEverywhere(checkpoints, Adopt);
 
-    /// <summary>The older checkpoint takes the newest one's place; it, the newest that was left, or the next is there after a crash at any operation.</summary>
+    /// <summary>
+    /// After a rollback, the older checkpoint replaces the newest one. A crash at any operation must leave the older checkpoint,
+    /// the abandoned newest one, or the next one.
+    /// </summary>
     [Theory]
     [InlineData(2)]
     [InlineData(3)]
@@ -113,7 +119,9 @@ public sealed class CheckpointDisownTests
         }
     }
 
-    /// <summary>The newest stands in one place or the other, by how many were written.</summary>
+    /// <summary>
+    /// Creates a world whose newest checkpoint is disowned. The number of checkpoints determines which superblock holds it.
+    /// </summary>
     private static CheckpointWorld Disowned(int checkpoints, out long operations)
     {
         var world = new CheckpointWorld(9);

@@ -3,7 +3,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>The last checkpoint that is known to be right stays, whatever becomes of those that are not.</summary>
+/// <summary>The last checkpoint that is known to be correct is kept, regardless of what happens to unconfirmed ones.</summary>
 public sealed class CheckpointKeepingTests
 {
     private const int Before = 2;
@@ -33,7 +33,10 @@ public sealed class CheckpointKeepingTests
         world.ByIndex[agreed].AssertHeldBy(store);
     }
 
-    /// <summary>At each operation of writing over one that is not agreed on: the agreed one is whole afterwards, and the newest is one of the two others or it.</summary>
+    /// <summary>
+    /// Crashes at each operation while an unconfirmed checkpoint is overwritten. The agreed checkpoint must be intact afterwards,
+    /// and the newest is either that one or one of the two later ones.
+    /// </summary>
     [Fact]
     public void ACrashLeavesTheAgreedOne()
     {
@@ -60,7 +63,10 @@ public sealed class CheckpointKeepingTests
         }
     }
 
-    /// <summary>Before the first that is agreed on, the empty state is the one to go back to: the file keeps the newest alone.</summary>
+    /// <summary>
+    /// Until the first checkpoint is agreed on, the rollback target is the empty state, so the file keeps only the newest
+    /// checkpoint.
+    /// </summary>
     [Fact]
     public void WithoutAnAgreedOneOnlyTheNewestIsKept()
     {
@@ -72,7 +78,10 @@ public sealed class CheckpointKeepingTests
         Assert.Equal((0, 3), Kept(world));
     }
 
-    /// <summary>Three copies of the state are there and a fourth is needed: the one being written is given up, and the next, when less changes, is written.</summary>
+    /// <summary>
+    /// The file holds three copies of the state and a fourth is needed, so the checkpoint in progress is aborted. The next one
+    /// succeeds because fewer pages change.
+    /// </summary>
     [Fact]
     public void WithoutRoomForAllTheAgreedOneStaysAndTheNewOneIsGivenUp()
     {
@@ -120,7 +129,7 @@ public sealed class CheckpointKeepingTests
         world.Churn(20);
     }
 
-    /// <summary>Two that are agreed on were written, and one that is not.</summary>
+    /// <summary>Creates a world with two agreed checkpoints followed by an unconfirmed one.</summary>
     private static CheckpointWorld Doubted(int residentPages)
     {
         var world = new CheckpointWorld(20, residentPages: residentPages);

@@ -7,7 +7,7 @@ namespace RaftQueue.Pages.Tests;
 
 public sealed class CheckpointModelTests
 {
-    /// <summary>Random steps, freezes, slices, commits, aborts, crashes and loads against a dictionary.</summary>
+    /// <summary>Runs random steps, freezes, slices, commits, aborts, crashes and loads against a dictionary model.</summary>
     [Theory]
     [InlineData(0, false)]
     [InlineData(16, false)]
@@ -79,7 +79,7 @@ public sealed class CheckpointModelTests
             {
             }
 
-            Assert.Equal(502 + 4 + 2 + 1, all.BlocksWritten); // pages, leaves, middle nodes, root
+            Assert.Equal(502 + 4 + 2 + 1, all.BlocksWritten); // Pages, leaves, middle nodes and the root.
             all.Commit();
         }
 
@@ -90,7 +90,7 @@ public sealed class CheckpointModelTests
         Assert.Equal(world.Store.ComputeRootHash(), one.RootHash);
     }
 
-    /// <summary>Whole leaves of the table come and go.</summary>
+    /// <summary>Entire leaves of the page table are emptied and refilled.</summary>
     [Fact]
     public void LeavesThatEmptyAndFillAgainLeaveNoTrace()
     {
@@ -126,7 +126,7 @@ public sealed class CheckpointModelTests
             if (kind is DiskOperation.DataSync or DiskOperation.Allocate) unsynced = 0;
             if (kind != DiskOperation.Write) return;
 
-            // Every write counts as a whole slice, the longest there is.
+            // Count every write as a full slice, which is the largest possible write.
             most = Math.Max(most, unsynced += world.Options.SliceBytes);
         };
         for (int i = 0; i < 2000; i++) world.Model.Allocate(world.Store);
@@ -136,7 +136,7 @@ public sealed class CheckpointModelTests
         Assert.InRange(most, 1, world.Options.SyncBytes);
     }
 
-    // Each number is a step: the kind of step and what it touches are drawn from it, so that a shorter list is a simpler case.
+    // Each number seeds one step, including its kind and the pages it touches, so that a shorter list is a simpler case.
     private static void Run(ushort[] steps, int residentPages, bool writesAhead)
     {
         var world = new CheckpointWorld((ulong)steps.Length, residentPages: residentPages, writesAhead: writesAhead);
@@ -180,7 +180,7 @@ public sealed class CheckpointModelTests
         Assert.True(world.Check().IsClean);
     }
 
-    /// <summary>One slice, or the commit; true when that ended it.</summary>
+    /// <summary>Writes one slice, or commits if all slices are written. Returns true after the commit.</summary>
     private static bool Advance(CheckpointWriter writer, ulong hash, ref long committed)
     {
         if (writer.Outcome == CheckpointOutcome.Writing)

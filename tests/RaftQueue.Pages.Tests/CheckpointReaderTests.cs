@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>What a reader of a checkpoint says of its pages.</summary>
+/// <summary>Tests how a checkpoint reader enumerates its pages.</summary>
 public sealed class CheckpointReaderTests
 {
     [Theory]

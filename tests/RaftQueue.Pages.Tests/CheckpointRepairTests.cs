@@ -3,7 +3,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>A checkpoint file with damage is made whole with what a peer has, and nothing damaged is used again.</summary>
+/// <summary>A corrupted checkpoint file is repaired with a peer's pages, and corrupted data is never reused.</summary>
 public sealed class CheckpointRepairTests
 {
     [Fact]
@@ -116,7 +116,8 @@ public sealed class CheckpointRepairTests
 
         using (CheckpointReader reader = damaged.File.OpenReader()!)
         {
-            uint leaf = reader.State.Superblock.Root.Slot - 2; // written last: leaves, their parent, the root
+            // The last slots written are the leaves, their parent and the root.
+            uint leaf = reader.State.Superblock.Root.Slot - 2;
             damaged.Disk.FlipBit(CheckpointWorld.Path, (leaf * (long)PageStore.PageSize) + 9, 1);
         }
 
@@ -178,7 +179,7 @@ public sealed class CheckpointRepairTests
         Assert.Equal([true, false, false, false, false, false], found);
     }
 
-    /// <summary>Two files with the same newest state, of which the first has been written more often.</summary>
+    /// <summary>Creates two checkpoint files with the same newest state.</summary>
     private static (CheckpointWorld Sender, CheckpointWorld Twin) Twins(ulong seed)
     {
         var sender = new CheckpointWorld(seed);

@@ -20,8 +20,8 @@ public sealed class CheckpointSpaceTests
             largest = Math.Max(largest, world.Store.AllocatedPages);
         }
 
-        // The newest; what the older has else and what the next adds, at most 60 pages and 4 nodes each; an extent ahead. Where pages leave
-        // memory the file has room for writing in runs, within its bound.
+        // The file needs the newest checkpoint, at most 60 pages and 4 nodes each for the older and the next checkpoint, and one
+        // preallocated extent. If pages are evicted, the file also grows within its bound so that they can be written in runs.
         long needed = largest + 5 + (2 * (60 + 5)) + (world.Options.ExtentBytes / PageStore.PageSize) + Superblock.Places;
         long bound = residentPages == 0 ? needed : 3 * (largest + 5);
         Assert.InRange(world.File.FileBytes / PageStore.PageSize, 1, bound);
@@ -116,10 +116,12 @@ public sealed class CheckpointSpaceTests
             }
         }
 
-        Assert.Fail("the script ends");
+        Assert.Fail("the script never completed without a crash");
     }
 
-    /// <summary>The file is large so that pages leave memory in runs; then others take nearly all that the disk has left.</summary>
+    /// <summary>
+    /// The file has grown so that pages can be evicted in runs. Other files then use nearly all remaining disk space.
+    /// </summary>
     [Fact]
     public void WithLittleLeftOnTheDiskTheEndOfTheFileIsGivenBack()
     {
@@ -137,7 +139,7 @@ public sealed class CheckpointSpaceTests
         world.Model.AssertHeldBy(world.Store);
         Assert.True(world.Check().IsClean);
 
-        // Nothing of this comes back as long as the disk has no more.
+        // The file does not grow again while the disk stays nearly full.
         long slots = world.File.Slots.Slots;
         for (int i = 0; i < 4; i++) Round(30);
         Assert.InRange(world.File.Slots.Slots, Pages, slots);
@@ -234,7 +236,7 @@ public sealed class CheckpointSpaceTests
         Assert.Equal(1, world.File.Newest!.Index.Value);
         Assert.True(world.Check().IsClean);
 
-        // Space again: the same changes and newer ones are in the next checkpoint.
+        // Once space is available again, the next checkpoint contains both the earlier and the newer changes.
         world.Disk.CapacityBytes = null;
         world.Churn(50, 300);
         ulong hash = world.Store.ComputeRootHash();

@@ -2,7 +2,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>The writer and a reader on threads of their own, beside the apply loop: timing changes nothing they see.</summary>
+/// <summary>
+/// Runs the writer and a reader on their own threads, concurrently with the apply loop. Timing must not affect what they see.
+/// </summary>
 public sealed class CheckpointThreadTests
 {
     [Theory]

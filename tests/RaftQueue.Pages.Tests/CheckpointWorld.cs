@@ -3,13 +3,13 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>A disk with one checkpoint file, the store that goes with it and the model of both.</summary>
+/// <summary>A simulated disk with one checkpoint file, its page store, and the reference model of both.</summary>
 internal sealed class CheckpointWorld
 {
     public const string Directory = "/data/shard-0";
     public const string Path = Directory + "/checkpoint";
 
-    private readonly SplitMix64? _ahead; // null: nobody writes ahead
+    private readonly SplitMix64? _ahead; // Null if pages are not written ahead.
 
     public static readonly CheckpointOptions Small = new()
     {
@@ -31,7 +31,7 @@ internal sealed class CheckpointWorld
         Attach();
     }
 
-    /// <summary>How the store is made; the bound of its memory is 0 for none.</summary>
+    /// <summary>Gets the options of the store. A resident page limit of 0 means no limit.</summary>
     public PageStoreOptions StoreOptions { get; }
 
     public SplitMix64 Random { get; }
@@ -46,12 +46,12 @@ internal sealed class CheckpointWorld
 
     public StateModel Model { get; private set; } = new();
 
-    /// <summary>What the last checkpoints that were begun hold, by index.</summary>
+    /// <summary>Gets the expected content of the most recently started checkpoints, by index.</summary>
     public Dictionary<long, StateModel> ByIndex { get; } = [];
 
     public long LastIndex { get; private set; }
 
-    /// <summary>The last checkpoint whose commit returned.</summary>
+    /// <summary>Gets the index of the last checkpoint whose commit returned.</summary>
     public long LastCommitted { get; private set; }
 
     public static CheckpointInfo InfoFor(long index) => new()
@@ -82,7 +82,8 @@ internal sealed class CheckpointWorld
         return File.BeginWrite(Store.Freeze(InfoFor(LastIndex)));
     }
 
-    /// <param name="between">Steps between two slices of the writer.</param>
+    /// <summary>Writes and commits a checkpoint, and returns its root hash.</summary>
+    /// <param name="between">The number of random steps between two slices of the writer.</param>
     public ulong Checkpoint(int between = 0)
     {
         using CheckpointWriter writer = Begin();
@@ -94,7 +95,9 @@ internal sealed class CheckpointWorld
         return writer.RootHash;
     }
 
-    /// <summary>The process is over, cleanly or not: opens the file again and loads and compares what it has.</summary>
+    /// <summary>
+    /// Simulates a restart after a clean exit or a crash: reopens the file, loads it, and compares it with the model.
+    /// </summary>
     public void Reopen()
     {
         File.Dispose();
@@ -111,14 +114,14 @@ internal sealed class CheckpointWorld
         }
     }
 
-    /// <summary>Opens the file again without comparing: it holds what another world's did.</summary>
+    /// <summary>Reopens the file without comparing it with the model, because it may hold another world's state.</summary>
     public void Continue()
     {
         File.Dispose();
         File = CheckpointFile.OpenOrCreate(Disk, Path, Options);
     }
 
-    /// <summary>As the loops beside the apply loop would, now and then.</summary>
+    /// <summary>Randomly performs the work of the background loops that run concurrently with the apply loop.</summary>
     public void WorkSomeAhead()
     {
         if (_ahead is null) return;
@@ -131,7 +134,7 @@ internal sealed class CheckpointWorld
         if (_ahead is not null) Store.AttachWriter(() => { });
     }
 
-    /// <summary>No more is in memory than may be, and the file's slots are accounted for.</summary>
+    /// <summary>Asserts that resident pages and reserved memory are within the configured limit.</summary>
     public void AssertBounded()
     {
         if (StoreOptions.MaxResidentPages == 0) return;

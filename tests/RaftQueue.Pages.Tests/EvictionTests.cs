@@ -3,7 +3,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>What stays in memory and what goes, and how it comes back.</summary>
+/// <summary>Tests which pages are evicted and how they are read back.</summary>
 public sealed class EvictionTests
 {
     [Fact]
@@ -17,7 +17,7 @@ public sealed class EvictionTests
         {
             world.Store.BeginStep();
             world.Model.Read(world.Store, page);
-            world.Model.Read(world.Store, page); // again in the same step: no sign that it is needed once more
+            world.Model.Read(world.Store, page); // A second access in the same step must not count as reuse.
             TouchHot(world, Hot);
         }
 
@@ -25,7 +25,7 @@ public sealed class EvictionTests
         world.AssertBounded();
     }
 
-    /// <summary>What is known of each page is paid from the memory for pages.</summary>
+    /// <summary>The per-page metadata is charged to the memory budget for pages.</summary>
     [Fact]
     public void AStateThatGrowsGivesMemoryOfPagesBack()
     {
@@ -107,7 +107,7 @@ public sealed class EvictionTests
         Assert.IsType<DiskException>(Assert.Single(told));
     }
 
-    /// <summary>Everything in memory is dirty, a checkpoint is being written, and all of it changes once more.</summary>
+    /// <summary>All resident pages are dirty, a checkpoint is being written, and every page changes again.</summary>
     [Fact]
     public void ChangesDuringACheckpointAreWrittenEarlyAndMemoryStaysBounded()
     {
@@ -137,7 +137,10 @@ public sealed class EvictionTests
         Assert.Equal(0, world.File.Slots.EvictedSlots);
     }
 
-    /// <summary>Pages in memory, in the last checkpoint, evicted since, and of a checkpoint that is being written or was given up.</summary>
+    /// <summary>
+    /// Covers pages that are resident, in the last checkpoint, evicted since then, or part of a checkpoint that is in progress or
+    /// was aborted.
+    /// </summary>
     [Fact]
     public void TheHashInPlaceIsThatOfAllPagesAndTouchesNone()
     {
@@ -178,7 +181,7 @@ public sealed class EvictionTests
             if (round % 7 == 6) world.Checkpoint();
         }
 
-        // The newest, the older, and the changed pages that are not in memory; an extent ahead.
+        // The newest checkpoint, the older one, the evicted dirty pages, and one preallocated extent.
         long bound = (3 * 306) + (world.Options.ExtentBytes / PageStore.PageSize) + Superblock.Places;
         Assert.InRange(world.File.FileBytes / PageStore.PageSize, 1, bound);
         world.Checkpoint();
@@ -223,7 +226,7 @@ public sealed class EvictionTests
         Assert.False(world.Store.IsShortOfSpace);
     }
 
-    /// <summary>Whoever applies entries can stop between two of them, and go on when there is room.</summary>
+    /// <summary>The apply loop can stop between two entries and resume when space is available.</summary>
     [Fact]
     public void WhoIsOutOfSpaceKnowsItBeforeTheEnd()
     {
@@ -243,7 +246,9 @@ public sealed class EvictionTests
         for (; page <= 200; page++) Touch(store, page, PageIntent.Write);
     }
 
-    /// <summary>The state that is replaced goes on until the apply loop changes over, on slots that the new one does not have.</summary>
+    /// <summary>
+    /// The replaced state stays in use until the apply loop switches over, so its slots must not overlap those of the new state.
+    /// </summary>
     [Fact]
     public void AStoreGoesOnReadingWhatAnAdoptedCheckpointReplaced()
     {

@@ -3,7 +3,9 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>Several loops share a checkpoint file: an fsync that failed for one of them failed for all.</summary>
+/// <summary>
+/// Several loops share one checkpoint file, so an fsync that fails for one of them must count as failed for all.
+/// </summary>
 public sealed class FailedSyncTests
 {
     [Fact]
@@ -16,12 +18,13 @@ public sealed class FailedSyncTests
         for (uint page = 1; page <= 300; page++) world.Model.Write(world.Store, page, world.Random);
         Assert.True(world.File.Slots.UnsyncedBytes > 0);
         world.Disk.FailNext(DiskOperation.DataSync);
-        Assert.Throws<DiskException>(() => world.File.Sync()); // as the loop that evicts would, which then ends the node
+        // Simulates the eviction loop, which would then stop the node.
+        Assert.Throws<DiskException>(() => world.File.Sync());
 
-        Assert.Throws<DiskException>(() => world.Checkpoint()); // while the checkpoint loop still runs
+        Assert.Throws<DiskException>(() => world.Checkpoint()); // The checkpoint loop is still running at this point.
         world.Disk.Crash(CrashMode.PowerLoss);
         CheckpointCheckReport report = world.Check();
-        Assert.True(report.IsClean, $"{report.DamageCount} damaged");
+        Assert.True(report.IsClean, $"{report.DamageCount} corruptions found");
         Assert.Equal(new LogIndex(1), CheckpointFile.OpenOrCreate(world.Disk, CheckpointWorld.Path, world.Options).Newest?.Index);
     }
 }

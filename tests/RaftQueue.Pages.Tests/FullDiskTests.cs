@@ -4,8 +4,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Pages.Tests;
 
 /// <summary>
-/// A state grows until new work is refused for want of space. What it has is changed on and on after that, by as much between two
-/// checkpoints as the reserve is for: each checkpoint is written, and memory stays within what applying needs.
+/// Grows a state until new work is rejected for lack of space, then keeps changing it by as much per checkpoint as the reserve
+/// allows. Every checkpoint must succeed, and the store must never run out of space for applying entries.
 /// </summary>
 [Trait("Category", "Long")]
 public sealed class FullDiskTests
@@ -40,7 +40,10 @@ public sealed class FullDiskTests
         Assert.False(world.File.IsShort);
     }
 
-    /// <summary>Whoever opens the file knows at once that there is no room: else each start would take new work, and with it of the reserve.</summary>
+    /// <summary>
+    /// The lack of space must be detected as soon as the file is opened. Otherwise every restart would accept new work and
+    /// consume part of the reserve.
+    /// </summary>
     [Fact]
     public void StartsDoNotUseUpTheReserve()
     {
@@ -67,7 +70,7 @@ public sealed class FullDiskTests
         Assert.True(world.Check().IsClean);
     }
 
-    /// <summary>Others may fill the disk from one moment to the next: what the file holds free is enough.</summary>
+    /// <summary>Other processes can fill the disk at any time, so the free space inside the file must be sufficient.</summary>
     [Theory]
     [InlineData(5, false)]
     [InlineData(6, true)]

@@ -3,7 +3,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>Readers lose their checkpoint when space is needed: they are told first, and only then its slots serve somebody else.</summary>
+/// <summary>A reader loses its checkpoint when space is needed. It must be revoked before its slots are reused.</summary>
 public sealed class ReaderRevocationTests
 {
     private const int Pages = 60;
@@ -39,7 +39,7 @@ public sealed class ReaderRevocationTests
         disk.BeforeRead = null;
         makesSpace.Start();
         SpinWait.SpinUntil(() => makesSpace.ThreadState.HasFlag(ThreadState.WaitSleepJoin));
-        file.OpenReader()!.Dispose(); // whereupon it is counted anew what is kept
+        file.OpenReader()!.Dispose(); // This recomputes which slots are retained.
         long whileReading = file.Slots.Busy.Count();
         goOn.Set();
         reads.Join();

@@ -3,7 +3,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>Pages that leave memory are written several at once, however scattered they are in the state and the free slots in the file.</summary>
+/// <summary>Evicted pages are written in contiguous runs, even if the pages and the file's free slots are scattered.</summary>
 public sealed class RunTests
 {
     private const int Pages = 6000;
@@ -33,7 +33,7 @@ public sealed class RunTests
             while (file.Trim()) { }
         }
 
-        Assert.True(written > 3000, $"{written} pages left memory");
+        Assert.True(written > 3000, $"{written} pages were evicted");
         Assert.True(written >= 4 * writes, $"{written} pages were written with {writes} calls");
         Assert.InRange(file.FileBytes / PageStore.PageSize, Pages, 3 * (Pages + (Pages / 100) + 4));
     }
@@ -61,26 +61,29 @@ public sealed class RunTests
             Assert.Equal(slots.Length, slots.Distinct().Count());
             Assert.All(slots, slot => Assert.False(file.Slots.Busy.Contains(slot)));
             forgotten.UnionWith(slots);
-            // Once more there is nothing that was used since.
+            // A second pass finds no slot that was used in the meantime.
             disk.Calls.Clear();
             while (file.ForgetFree()) { }
             Assert.Empty(disk.Calls);
         }
 
-        Assert.True(forgotten.Count > Pages / 2, $"{forgotten.Count} slots were forgotten");
+        Assert.True(forgotten.Count > Pages / 2, $"{forgotten.Count} slots were dropped from the OS cache");
         foreach (PageNumber page in Enumerable.Range(1, Pages).Select(number => new PageNumber((uint)number)))
         {
             using PageHandle handle = store.Pin(page, PageIntent.Read);
         }
     }
 
-    /// <summary>Growing the file waits for the disk: the apply loop does with what is free, others make room for longer runs.</summary>
+    /// <summary>
+    /// Growing the file blocks on the disk, so the apply loop uses only the free slots, and other threads grow the file for
+    /// longer runs.
+    /// </summary>
     [Fact]
     public void TheApplyLoopDoesNotGrowTheFileForRuns()
     {
         var world = new CheckpointWorld(74, new CheckpointOptions { ExtentBytes = 64 * 4096 });
         for (int i = 1; i < Pages; i++) world.Store.Allocate();
-        world.Checkpoint(); // so many pages that there is room for runs
+        world.Checkpoint(); // The state is large enough that the file's bound leaves space for runs.
         SlotFile slots = world.File.Slots;
         StoreSlots store = slots.Open();
         var taken = new List<uint>();
@@ -94,14 +97,15 @@ public sealed class RunTests
     }
 
     /// <summary>
-    /// The file has free slots enough, in short runs: with little left on the disk it does with them, and leaves the log its room.
+    /// The file has enough free slots, but only in short runs. On a nearly full disk it must use those and leave the log's
+    /// reserve untouched.
     /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public void WithLittleLeftOnTheDiskTheFileDoesNotGrowForRuns(bool isTight)
     {
-        const int Least = 14_000; // two checkpoints, what is written, and what was evicted, in slots
+        const int Least = 14_000; // The slots for two checkpoints, the pages being written and the evicted pages.
         const int Worth = Pages + (Pages / 100) + 4;
         const long LogReserve = 64 * PageStore.PageSize;
         var world = new CheckpointWorld(73, new CheckpointOptions { ExtentBytes = 64 * 4096, LogReserveBytes = LogReserve }, residentPages: 1500);

@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages.Tests;
 
 /// <summary>
-/// A disk for one large file whose blocks of 4 KiB mostly end after 16 bytes. What it holds is not on the managed heap, or was there from
-/// the beginning, so that others' memory can be measured beside it.
+/// A disk for one large file in which most 4 KiB blocks are zero after their first 16 bytes. Its content is either preallocated
+/// or off the managed heap, so it does not disturb memory measurements.
 /// </summary>
 internal sealed class ShortPagesDisk(int blocks) : IDisk, IDiskFile
 {
@@ -24,7 +24,7 @@ internal sealed class ShortPagesDisk(int blocks) : IDisk, IDiskFile
 
     public void CreateDirectory(string path)
     {
-        // There is one file.
+        // There is only one file and no directories.
     }
 
     public void Rename(string from, string to) => throw new NotSupportedException();
@@ -92,7 +92,7 @@ internal sealed class ShortPagesDisk(int blocks) : IDisk, IDiskFile
 
     public void Advise(DiskAdvice advice, long offset, long length)
     {
-        // All of it is in memory.
+        // The entire file is in memory.
     }
 
     public unsafe void Dispose()

@@ -4,13 +4,13 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Pages.Tests;
 
 /// <summary>
-/// The file has room for three copies of the largest state of late (see CheckpointFile.Space.cs) and a fixed slack, whatever changes,
-/// leaves memory, is read for peers or is purged, and however far a checkpoint comes meanwhile.
+/// The file never exceeds three copies of the largest recent state (see CheckpointFile.Space.cs) plus a fixed slack, regardless
+/// of changes, evictions, reads for peers, purges and the progress of a checkpoint.
 /// </summary>
 [Trait("Category", "Long")]
 public sealed class SpaceBoundTests
 {
-    /// <summary>Checkpoints that it takes until what a purge left stands low and the end of the file is given back.</summary>
+    /// <summary>The number of checkpoints needed after a purge to compact the remaining pages and truncate the file.</summary>
     private const int Late = 6;
 
     private const int SlackExtents = 16;
@@ -24,7 +24,9 @@ public sealed class SpaceBoundTests
         for (ulong seed = 1; seed <= (ulong)TestRuns.Times(2); seed++) new Churn(seed, residentPages).Run(150);
     }
 
-    /// <summary>Everything changes and leaves memory before a checkpoint, between two and while one is written: the worst there is.</summary>
+    /// <summary>
+    /// The worst case: every page changes and is evicted before a checkpoint, between two checkpoints, and while one is written.
+    /// </summary>
     [Fact]
     public void TheOlderCheckpointIsGivenUpBeforeTheFileGrowsOn()
     {
@@ -58,10 +60,12 @@ public sealed class SpaceBoundTests
             }
         }
 
-        Assert.True(gone && kept, "the older one is given up between the first and the last of these crashes");
+        Assert.True(gone && kept, "the older checkpoint must be discarded between the first and the last of these crash points");
     }
 
-    /// <summary>What only a reader keeps is taken from it when space is needed; it never gives out anything else.</summary>
+    /// <summary>
+    /// Slots that only a reader retains are reclaimed when space is needed. The reader must never return other data instead.
+    /// </summary>
     [Fact]
     public void AReaderIsToldThatItsCheckpointIsGone()
     {
@@ -94,8 +98,9 @@ public sealed class SpaceBoundTests
         world.Reopen();
     }
 
-    /// <param name="crashAt">The disk operation at which it ends; null: at the end.</param>
-    /// <param name="givenUpAt">The number of disk operations when the older checkpoint was found to be given up.</param>
+    /// <summary>Runs a workload that would need four copies of the state.</summary>
+    /// <param name="crashAt">The disk operation at which to crash, or null to run to completion.</param>
+    /// <param name="givenUpAt">The number of disk operations when the older checkpoint was first seen to be discarded.</param>
     private static CheckpointWorld FourCopies(long? crashAt, out long givenUpAt)
     {
         givenUpAt = 0;
@@ -140,7 +145,7 @@ public sealed class SpaceBoundTests
         }
     }
 
-    /// <summary>A store under random work of all kinds, each page with its own number of changes in it.</summary>
+    /// <summary>Applies random operations of all kinds to a store. Each page stores the number of times it was changed.</summary>
     private sealed class Churn(ulong seed, int residentPages)
     {
         private const int MostPages = 2_500;
@@ -153,7 +158,7 @@ public sealed class SpaceBoundTests
         private readonly List<CheckpointReader> _readers = [];
         private CheckpointWriter? _writer;
         private long _frozenPages;
-        private long _largest; // since the last commit
+        private long _largest; // The largest page count since the last commit.
         private long _index;
 
         public void Run(int actions)

@@ -2,11 +2,11 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>What the pages should hold: a dictionary beside the store, changed with it by seeded steps.</summary>
+/// <summary>The reference model of the pages: a dictionary that seeded steps change together with the store.</summary>
 internal sealed class StateModel
 {
     private readonly SortedDictionary<uint, byte[]> _pages = new() { [1] = new byte[PageStore.PageSize] };
-    private uint _lowestFree = 1; // no page below it is free
+    private uint _lowestFree = 1; // No page below this number is free.
 
     public IReadOnlyDictionary<uint, byte[]> Pages => _pages;
 
@@ -17,7 +17,10 @@ internal sealed class StateModel
         return copy;
     }
 
-    /// <summary>One allocation, free or write to both, drawn from <paramref name="random"/>; at most so many pages.</summary>
+    /// <summary>
+    /// Applies one random allocation, free, write or read to both the store and the model, and allocates at most
+    /// <paramref name="pages"/> pages.
+    /// </summary>
     public void Step(PageStore store, IRandomSource random, int pages)
     {
         long kind = random.NextBelow(12);

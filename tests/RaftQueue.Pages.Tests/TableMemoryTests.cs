@@ -4,15 +4,16 @@ using Xunit.Abstractions;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>What the store knows of pages costs what it says, measured where it knows most.</summary>
+/// <summary>Measures the store's per-page metadata in the worst case and compares it with the documented cost.</summary>
 public sealed class TableMemoryTests(ITestOutputHelper output)
 {
-    private const int Pages = 262_000; // nearly all that the entries have room for then
+    private const int Pages = 262_000; // Nearly fills the capacity of the entry array at this size.
     private const int Resident = 3_000;
 
     /// <summary>
-    /// All pages stand in a checkpoint; all changed and are in the one that is being written, whose table is nearly done, and all
-    /// changed again and were evicted; of what is frozen, some in every block of the table was in memory when it changed.
+    /// All pages are in a committed checkpoint. All have changed and are in a second checkpoint, whose table is nearly complete.
+    /// All have then changed again and been evicted. In every block of the table, some frozen pages were resident when they
+    /// changed.
     /// </summary>
     [Fact]
     public void APageCostsNoMoreThanSaidWhileAllChangeDuringACheckpoint()
@@ -39,7 +40,7 @@ public sealed class TableMemoryTests(ITestOutputHelper output)
         }
 
         ChangeAll(store, 2);
-        for (uint page = 40; page < Pages; page += 250) Change(store, page, 3); // these are in memory
+        for (uint page = 40; page < Pages; page += 250) Change(store, page, 3); // These pages stay resident.
         using CheckpointWriter writer = file.BeginWrite(store.Freeze(CheckpointWorld.InfoFor(2)));
         ChangeAll(store, 4);
         while (writer.RunOnce())
@@ -47,9 +48,9 @@ public sealed class TableMemoryTests(ITestOutputHelper output)
         }
 
         Assert.Equal(CheckpointOutcome.Ready, writer.Outcome);
-        long entries = (Pages + 72L) * sizeof(ulong); // what room there is, off the managed heap
+        long entries = (Pages + 72L) * sizeof(ulong); // The capacity of the entry array, which is off the managed heap.
         double bytes = (graph.Add(file, store, writer) + entries) / (double)Pages;
-        output.WriteLine($"{bytes:F1} bytes a page");
+        output.WriteLine($"{bytes:F1} bytes per page");
         Assert.InRange(bytes, PageStore.TableBytesPerPage * 0.8, PageStore.TableBytesPerPage);
     }
 

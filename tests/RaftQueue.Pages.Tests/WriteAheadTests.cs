@@ -2,7 +2,9 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>Pages that another loop writes before their memory is needed, and what happens to them meanwhile.</summary>
+/// <summary>
+/// Tests pages that a background loop writes before their memory is needed, and changes to them while they are written.
+/// </summary>
 public sealed class WriteAheadTests
 {
     private const int Pages = 400;
@@ -50,7 +52,9 @@ public sealed class WriteAheadTests
         world.Model.AssertHeldBy(world.Store);
     }
 
-    /// <summary>Changed, freed, or freed and made again while it is written: what was copied before is not what the page holds.</summary>
+    /// <summary>
+    /// A page that is changed, freed, or freed and reallocated while it is written must not be read back from the stale copy.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
@@ -82,7 +86,10 @@ public sealed class WriteAheadTests
         Assert.Equal(0, world.File.Slots.EvictedSlots);
     }
 
-    /// <summary>A freeze, its end, and changes after it come between the copy and its arrival, in every order.</summary>
+    /// <summary>
+    /// A freeze, its end and later changes occur, in every combination, between the copy of a page and the completion of its
+    /// write.
+    /// </summary>
     [Theory]
     [InlineData(false, false)]
     [InlineData(false, true)]

@@ -7,7 +7,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Backups of running clusters, and new clusters that begin with them.</summary>
+/// <summary>Tests backups of running clusters, and new clusters that are restored from them.</summary>
 public sealed class BackupTests
 {
     private const int Shards = 2;
@@ -32,12 +32,12 @@ public sealed class BackupTests
             fresh.AwaitSameState(shard);
         }
 
-        fresh.RunFor(5_000); // they compare what they have
+        fresh.RunFor(5_000); // The nodes compare their states.
         foreach (CommandOutcome outcome in confirmed) Assert.NotNull(JobIn(fresh[1], outcome.Shard, IdOf(outcome)));
         Assert.All(fresh[1].Node!.Status().Shards, shard => Assert.True(shard.AppliedIndex.Value > 1L << 40));
         fresh.Enqueue(fresh[2], "a", "1");
 
-        // One that loses its disk gets everything from the others.
+        // A node that loses its disk recovers everything from the others.
         fresh.Crash(fresh[3], CrashMode.PowerLoss);
         fresh.Wipe(fresh[3]);
         fresh.Start(fresh[3]);
@@ -58,7 +58,7 @@ public sealed class BackupTests
         using var fresh = new SimulatedCluster(3, Shards, 74);
         Restore(fresh, fresh[1], first);
         Restore(fresh, fresh[2], first);
-        fresh.StartAll(); // the third is blank
+        fresh.StartAll(); // The third node is empty.
         fresh.RunFor(10_000);
         Assert.All(fresh.Nodes, node => Assert.True(node.Node!.Status().Shards[0].Leader.IsNone));
         Assert.Contains("were not restored from the same backup", fresh.History, StringComparison.Ordinal);
@@ -80,14 +80,16 @@ public sealed class BackupTests
         {
             if (isOneAway) cluster.Crash(cluster[3], CrashMode.ProcessDeath);
             cluster.Enqueue(cluster[2], "a", "1");
-            LogIndex index = cluster.Await(cluster[2].Node!.NameCheckpointAsync(default), "a checkpoint is named").Index;
+            LogIndex index = cluster.Await(cluster[2].Node!.NameCheckpointAsync(default), "a checkpoint is requested").Index;
             Assert.False(cluster.Await(new ValueTask<bool>(cluster[2].Node!.IsCheckpointedAsync(default, index.Next)), "an answer"));
-            cluster.RunUntil(() => cluster.Await(new ValueTask<bool>(cluster[2].Node!.IsCheckpointedAsync(default, index)), "an answer"), "all have it");
+            cluster.RunUntil(() => cluster.Await(new ValueTask<bool>(cluster[2].Node!.IsCheckpointedAsync(default, index)), "an answer"), "all nodes have written the checkpoint");
             Assert.All(cluster.Nodes.Where(node => node.IsRunning), node => Assert.True(node.Node!.Parts.Files[default].Newest!.Index >= index));
         }
     }
 
-    /// <summary>It was asked like the others, and died before it knew of them all.</summary>
+    /// <summary>
+    /// The member responded during bootstrap like the others, but crashed before it had heard from all of them.
+    /// </summary>
     [Fact]
     public void AMemberThatComesLateFollowsTheOthers()
     {
@@ -98,7 +100,7 @@ public sealed class BackupTests
         using var fresh = new SimulatedCluster(3, Shards, 81);
         foreach (SimulatedNode node in fresh.Nodes) Restore(fresh, node, backup);
         fresh.StartAll();
-        fresh.RunUntil(() => fresh[1].Node!.Parts.Replica.Shards.All(shard => shard.Raft.Membership is not null), "one knows all");
+        fresh.RunUntil(() => fresh[1].Node!.Parts.Replica.Shards.All(shard => shard.Raft.Membership is not null), "one node knows all members");
         fresh.Crash(fresh[3], CrashMode.ProcessDeath);
         for (int shard = 0; shard < Shards; shard++) fresh[3].Disk.Delete($"/data/shard-{shard}/bootstrap");
         fresh.AwaitLeader();
@@ -124,10 +126,12 @@ public sealed class BackupTests
         Assert.Throws<SimulatedCrashException>(() => Restore(fresh, fresh[1], backup));
         disk.OnOperation = null;
         disk.Crash(CrashMode.ProcessDeath);
-        Assert.Contains("'raftqueue restore' broke off", Assert.Throws<NodeStartException>(() => fresh.Start(fresh[1])).Message, StringComparison.Ordinal);
+        Assert.Contains("'raftqueue restore' was interrupted", Assert.Throws<NodeStartException>(() => fresh.Start(fresh[1])).Message, StringComparison.Ordinal);
     }
 
-    /// <summary>An operator repairs one node with a backup where an empty directory would do.</summary>
+    /// <summary>
+    /// An operator repairs one node by restoring a backup, although an empty directory would have been sufficient.
+    /// </summary>
     [Fact]
     public void ANodeThatIsRestoredIntoARunningClusterDoesNoHarm()
     {
@@ -136,7 +140,7 @@ public sealed class BackupTests
         byte[] own = BackUp(cluster, cluster[1]);
         for (int i = 0; i < 20; i++) cluster.Enqueue(cluster[1], "a", "2");
         Again(cluster, cluster[3], own);
-        // It begins anew by itself, without the backup.
+        // The node discards the backup by itself and restarts empty.
         Assert.Throws<StateDivergedException>(() => AwaitVoter(cluster, cluster[3]));
         cluster.Crash(cluster[3], CrashMode.ProcessDeath);
         cluster.Start(cluster[3]);
@@ -144,7 +148,9 @@ public sealed class BackupTests
         cluster.AwaitSameState();
     }
 
-    /// <summary>What stands in that state has the indexes of other entries than the cluster's: none of them may be counted as a copy.</summary>
+    /// <summary>
+    /// The foreign state has the same log indexes for different entries, so it must never be counted as a replica.
+    /// </summary>
     [Fact]
     public void NorDoesItWithTheBackupOfAnotherCluster()
     {
@@ -164,7 +170,8 @@ public sealed class BackupTests
         SimulatedNode victim = cluster[3];
         cluster.NodeFailed = (node, exception) =>
         {
-            if (node != victim || exception is not StateDivergedException) return false; // it begins anew with the others' state
+            // The node restarts with the other nodes' state.
+            if (node != victim || exception is not StateDivergedException) return false;
             cluster.Crash(node, CrashMode.ProcessDeath);
             return true;
         };
@@ -187,12 +194,12 @@ public sealed class BackupTests
         old.Enqueue(old[1], "a", "1");
         byte[] backup = BackUp(old, old[1]);
         using (var whole = new BackupFile(new MemoryStream(backup), "x")) Assert.Equal((Shards, "test"), (whole.Shards, whole.ClusterId));
-        Assert.Equal("'x' is not whole: it breaks off after 5000 bytes. Take another backup.", WhyNot(backup[..5000]));
-        Assert.Contains("'x' is not whole", WhyNot(backup[..^1]), StringComparison.Ordinal);
-        Assert.Contains("'x' is not whole", WhyNot(backup[..^16]), StringComparison.Ordinal);
-        Assert.Contains("'x' is damaged at byte", WhyNot([.. backup, 0]), StringComparison.Ordinal);
-        Assert.Contains("'x' is no backup", WhyNot("{\"jobs\":[]} and so on"u8.ToArray()), StringComparison.Ordinal);
-        Assert.Contains("'x' is no backup", WhyNot([]), StringComparison.Ordinal);
+        Assert.Equal("'x' is incomplete: it ends after 5000 bytes. Use another backup.", WhyNot(backup[..5000]));
+        Assert.Contains("'x' is incomplete", WhyNot(backup[..^1]), StringComparison.Ordinal);
+        Assert.Contains("'x' is incomplete", WhyNot(backup[..^16]), StringComparison.Ordinal);
+        Assert.Contains("'x' is corrupt at byte", WhyNot([.. backup, 0]), StringComparison.Ordinal);
+        Assert.Contains("'x' is not a backup", WhyNot("{\"jobs\":[]} and so on"u8.ToArray()), StringComparison.Ordinal);
+        Assert.Contains("'x' is not a backup", WhyNot([]), StringComparison.Ordinal);
         for (int at = 0; at < backup.Length; at += 997)
         {
             byte[] damaged = [.. backup];
@@ -227,7 +234,7 @@ public sealed class BackupTests
             cluster.RunUntil(
                 () =>
                 {
-                    LogIndex index = cluster.Await(node.Node!.NameCheckpointAsync(id), "a checkpoint is named").Index;
+                    LogIndex index = cluster.Await(node.Node!.NameCheckpointAsync(id), "a checkpoint is requested").Index;
                     cluster.RunFor(500);
                     return node.Node!.Parts.Files[id].Newest?.Index >= index;
                 },
@@ -247,7 +254,7 @@ public sealed class BackupTests
     }
 
     private static void AwaitVoter(SimulatedCluster cluster, SimulatedNode node) =>
-        cluster.RunUntil(() => IsVoter(cluster, node), "it is a voter again", 60_000, 100);
+        cluster.RunUntil(() => IsVoter(cluster, node), "the node is a voter again", 60_000, 100);
 
     private static bool IsVoter(SimulatedCluster cluster, SimulatedNode node)
     {

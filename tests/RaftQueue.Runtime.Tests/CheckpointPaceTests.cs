@@ -5,7 +5,10 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>The log has the disk for most of the time while a checkpoint is written, and checkpoints do not follow each other without a pause.</summary>
+/// <summary>
+/// While a checkpoint is written, the disk is left to the log most of the time, and checkpoints do not follow each other without
+/// a pause.
+/// </summary>
 public sealed class CheckpointPaceTests
 {
     private const long WriteMicroseconds = 2_000;
@@ -14,14 +17,14 @@ public sealed class CheckpointPaceTests
     public void TheWriterRestsThreeTimesAsLongAsItWorked()
     {
         long[] rests = RestsOfAWriter(isBusy: true);
-        // Slices of 256 KiB: a megabyte has four, and the last goes on to the superblock without a rest.
-        Assert.True(rests.Length >= 2, $"{rests.Length} rests");
-        Assert.All(rests, rest => Assert.True(rest >= 3 * WriteMicroseconds, $"{rest} us of rest"));
+        // A megabyte is four slices of 256 KiB, and the last slice is followed by the superblock without a pause.
+        Assert.True(rests.Length >= 2, $"only {rests.Length} pauses");
+        Assert.All(rests, rest => Assert.True(rest >= 3 * WriteMicroseconds, $"the pause was only {rest} us"));
     }
 
-    /// <summary>A node that is started again soon after has little log to apply then.</summary>
+    /// <summary>A node that restarts soon afterwards then has little log to replay.</summary>
     [Fact]
-    public void ItDoesNotWhileNobodyUsesTheLog() => Assert.True(RestsOfAWriter(isBusy: false).Length <= 1, "it rests once, until it has seen that the log stands still");
+    public void ItDoesNotWhileNobodyUsesTheLog() => Assert.True(RestsOfAWriter(isBusy: false).Length <= 1, "the writer may pause only once, until it has seen that the log is idle");
 
     private static long[] RestsOfAWriter(bool isBusy)
     {
@@ -56,8 +59,8 @@ public sealed class CheckpointPaceTests
     }
 
     /// <summary>
-    /// Should the newest checkpoint turn out damaged, the one before and the log behind it lead as far. A power loss would end the log short
-    /// of a checkpoint that was made the newest too early.
+    /// If the newest checkpoint turns out to be corrupted, the previous one plus the log must reach the same index. If a
+    /// checkpoint were committed too early, a power loss could leave the log ending before it.
     /// </summary>
     [Fact]
     public void ACheckpointIsTheNewestOnlyWhenTheOwnLogReachesIt()
@@ -70,17 +73,20 @@ public sealed class CheckpointPaceTests
         follower.Loops!.Hold("log", long.MaxValue);
         string big = $"\"{new string('x', 300_000)}\"";
         for (int i = 0; i < 6; i++) cluster.Enqueue(cluster.AwaitLeader(), "work", big);
-        cluster.RunUntil(() => parts.Applies[0].Link.CheckpointIndex > LogIndex.Zero, "a position for a checkpoint is applied");
+        cluster.RunUntil(() => parts.Applies[0].Link.CheckpointIndex > LogIndex.Zero, "a checkpoint position is applied");
         cluster.RunFor(2_000);
         LogIndex named = parts.Applies[0].Link.CheckpointIndex;
         Assert.True(parts.Shared.Wal.DurableIndex(shard) < named);
         Assert.Null(parts.Files[shard].Newest);
         follower.Loops.Hold("log", cluster.Clock.MonotonicMicroseconds);
-        cluster.RunUntil(() => parts.Files[shard].Newest?.Index == named, "it is the newest", 1_000);
+        cluster.RunUntil(() => parts.Files[shard].Newest?.Index == named, "the checkpoint is committed", 1_000);
         Assert.True(parts.Shared.Wal.DurableIndex(shard) >= named);
     }
 
-    /// <summary>Who is still writing skips the next position. What a restart would have to apply again stays counted, and is covered as soon as that is possible.</summary>
+    /// <summary>
+    /// A node that is still writing a checkpoint skips the next position. The work that a restart would replay stays counted, and
+    /// is checkpointed as soon as possible.
+    /// </summary>
     [Fact]
     public void WhatASkippedPositionWouldHaveCoveredIsCoveredWithoutAnyNewWork()
     {
@@ -91,7 +97,7 @@ public sealed class CheckpointPaceTests
         foreach (SimulatedNode node in cluster.Nodes) node.Loops!.Hold("checkpoint", ManualLoopHost.Forever);
         string big = $"\"{new string('x', 300_000)}\"";
         for (int i = 0; i < 6; i++) cluster.Enqueue(leader, "work", big);
-        cluster.RunUntil(() => link.CheckpointIndex > LogIndex.Zero, "a checkpoint is begun");
+        cluster.RunUntil(() => link.CheckpointIndex > LogIndex.Zero, "a checkpoint is started");
         LogIndex begun = link.CheckpointIndex;
         for (int i = 0; i < 6; i++) cluster.Enqueue(leader, "work", big);
         LogIndex last = leader.Node.Status().Shards[0].LastIndex;
@@ -101,7 +107,7 @@ public sealed class CheckpointPaceTests
         cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.Status().Shards[0].Checkpoint.Index >= last), "everything is in a checkpoint");
     }
 
-    /// <summary>Work that a restart would have to do again is a reason for a checkpoint, however little log it left.</summary>
+    /// <summary>Work that a restart would have to replay triggers a checkpoint, even if it produced little log.</summary>
     [Theory]
     [InlineData(2_600_000, 2_000, true)]
     [InlineData(1_200_000, 12_000, true)]
@@ -123,7 +129,7 @@ public sealed class CheckpointPaceTests
         Assert.Equal(isNamed, link.AppliedMicroseconds < workMicroseconds);
     }
 
-    /// <summary>A machine that is hardly fast enough would write checkpoints all the time, and be slower for it.</summary>
+    /// <summary>Otherwise a machine that barely keeps up would write checkpoints continuously and become even slower.</summary>
     [Theory]
     [InlineData(3_000_000, 6_500, false)]
     [InlineData(3_000_000, 8_500, true)]
@@ -136,7 +142,7 @@ public sealed class CheckpointPaceTests
         cluster.Enqueue(leader, "work", "1");
         ShardLink link = leader.Node!.Parts.Applies[0].Link;
         leader.Node.Parts.Replica.Post(new NameCheckpoint(new ShardId(0)));
-        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.Status().Shards[0].Checkpoint.Index > LogIndex.Zero), "all have a checkpoint");
+        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.Status().Shards[0].Checkpoint.Index > LogIndex.Zero), "all nodes have a checkpoint");
         LogIndex last = link.CheckpointIndex;
         link.CheckpointWritten(last, 4_000_000, 0, 0);
         link.AppliedMicroseconds = workMicroseconds;
@@ -144,7 +150,10 @@ public sealed class CheckpointPaceTests
         Assert.Equal(isNamed, link.CheckpointIndex > last);
     }
 
-    /// <summary>Each checkpoint gives space back; where nobody works there would be none. So too for a node that comes back when all others are done.</summary>
+    /// <summary>
+    /// Checkpoints reclaim space, so they must also occur in an idle cluster. The same applies to a node that returns after all
+    /// others have finished.
+    /// </summary>
     [Theory]
     [Trait("Category", "Long")]
     [InlineData(false)]
@@ -165,14 +174,14 @@ public sealed class CheckpointPaceTests
         {
             cluster.RunFor(100);
             cluster.Crash(away, CrashMode.ProcessDeath);
-            cluster.RunUntil(() => !cluster.Nodes.Exists(node => node != away && IsLong(node)), "the others' files are short", 120_000);
+            cluster.RunUntil(() => !cluster.Nodes.Exists(node => node != away && IsLong(node)), "the other nodes' files have shrunk", 120_000);
             cluster.RunFor(60_000);
             cluster.Start(away);
             cluster.RunFor(1_000);
             Assert.True(IsLong(away));
         }
 
-        cluster.RunUntil(() => !cluster.Nodes.Exists(IsLong), "all files are short", 120_000);
+        cluster.RunUntil(() => !cluster.Nodes.Exists(IsLong), "all files have shrunk", 120_000);
 
         static bool IsLong(SimulatedNode node)
         {
@@ -181,7 +190,9 @@ public sealed class CheckpointPaceTests
         }
     }
 
-    /// <summary>A checkpoint on the way would make a start longer, and is worth little: the next position is near.</summary>
+    /// <summary>
+    /// An intermediate checkpoint would slow down the start and has little value, because the next position is near.
+    /// </summary>
     [Fact]
     public void WhoHasMuchToApplyAfterAStartSkipsThePositionsOnItsWay()
     {
@@ -201,10 +212,10 @@ public sealed class CheckpointPaceTests
         cluster.RunFor(1_000);
         Assert.Equal(LogIndex.Zero, follower.Node!.Status().Shards[0].Checkpoint.Index);
         leader.Node.Parts.Replica.Post(new NameCheckpoint(new ShardId(0)));
-        cluster.RunUntil(() => follower.Node.Status().Shards[0].Checkpoint.Index > passed, "the next one is written");
+        cluster.RunUntil(() => follower.Node.Status().Shards[0].Checkpoint.Index > passed, "the next checkpoint is written");
     }
 
-    /// <summary>Who skips a position has twice as much to apply again after a kill.</summary>
+    /// <summary>A node that skips a position has twice as much to replay after a crash.</summary>
     [Fact]
     public void TheNextPositionWaitsForAVoterThatWritesMoreSlowly()
     {
@@ -232,7 +243,10 @@ public sealed class CheckpointPaceTests
         Assert.Equal(0, skipped);
     }
 
-    /// <summary>Only what was committed when it started is old: under load it would never come by a position otherwise until it has caught up.</summary>
+    /// <summary>
+    /// Only positions that were committed when the node started are skipped. Otherwise a node under load would write no
+    /// checkpoint until it has caught up.
+    /// </summary>
     [Fact]
     public void APositionNamedAfterTheStartIsWrittenHoweverMuchIsBehindIt()
     {
@@ -243,7 +257,7 @@ public sealed class CheckpointPaceTests
         for (int i = 0; i < 10; i++) cluster.Enqueue(leader, "work", "1");
         cluster.Crash(follower, CrashMode.ProcessDeath);
         cluster.Start(follower);
-        cluster.RunUntil(() => follower.Node!.Parts.Replica.Shards[0].Raft.CommitIndex > LogIndex.Zero, "it knows what is committed", 5_000, 1);
+        cluster.RunUntil(() => follower.Node!.Parts.Replica.Shards[0].Raft.CommitIndex > LogIndex.Zero, "the follower knows the commit index", 5_000, 1);
         follower.Loops!.Hold("apply", ManualLoopHost.Forever);
         leader.Node!.Parts.Replica.Post(new NameCheckpoint(new ShardId(0)));
         for (int i = 0; i < 400; i++) cluster.Enqueue(leader, "work", "1");
@@ -253,7 +267,10 @@ public sealed class CheckpointPaceTests
         cluster.RunUntil(() => follower.Node!.Status().Shards[0].Checkpoint.Index == named, "it is written");
     }
 
-    /// <summary>It writes none at what was committed before, and the others would have more and more to apply again meanwhile.</summary>
+    /// <summary>
+    /// A restarted node skips positions that were committed before its start. Waiting for it would leave the other nodes with
+    /// more and more to replay.
+    /// </summary>
     [Fact]
     public void TheNextPositionDoesNotWaitForWhoHasJustStarted()
     {
@@ -264,7 +281,7 @@ public sealed class CheckpointPaceTests
         foreach (SimulatedNode node in cluster.Nodes) node.Loops!.Slow("checkpoint", 400_000, ManualLoopHost.Forever);
         ShardLink link = leader.Node!.Parts.Applies[0].Link;
         LogIndex first = NameOne();
-        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.Status().Shards[0].Checkpoint.Index == first), "all have the first", 60_000);
+        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.Status().Shards[0].Checkpoint.Index == first), "all nodes have the first checkpoint", 60_000);
         long took = link.Checkpoint.Microseconds;
         LogIndex second = NameOne();
         long begun = cluster.Clock.MonotonicMicroseconds;
@@ -272,11 +289,11 @@ public sealed class CheckpointPaceTests
         cluster.Crash(restarted, CrashMode.ProcessDeath);
         cluster.Start(restarted);
         link.AppliedMicroseconds = 6_000_000;
-        cluster.RunUntil(() => link.CheckpointIndex > second, "the next is named", 120_000);
+        cluster.RunUntil(() => link.CheckpointIndex > second, "the next position is chosen", 120_000);
         long waited = cluster.Clock.MonotonicMicroseconds - begun;
-        Assert.True(restarted.Node!.Status().Shards[0].Checkpoint.Index < second, "it skipped the second");
-        Assert.True(took > 2_000_000, $"{took} us is enough to tell");
-        Assert.True(waited < 2 * took, $"named after {waited} us, where the leader took {took}");
+        Assert.True(restarted.Node!.Status().Shards[0].Checkpoint.Index < second, "the restarted node must have skipped the second position");
+        Assert.True(took > 2_000_000, $"the checkpoint took only {took} us, which is too short for this test");
+        Assert.True(waited < 2 * took, $"the next position was chosen after {waited} us, but the leader's checkpoint took only {took} us");
 
         LogIndex NameOne()
         {
@@ -284,7 +301,7 @@ public sealed class CheckpointPaceTests
             string big = $"\"{new string('x', 300_000)}\"";
             for (int i = 0; i < 6; i++) cluster.Enqueue(leader, "work", big);
             leader.Node!.Parts.Replica.Post(new NameCheckpoint(new ShardId(0)));
-            cluster.RunUntil(() => link.CheckpointIndex > before, "a position is named");
+            cluster.RunUntil(() => link.CheckpointIndex > before, "a position is chosen");
             return link.CheckpointIndex;
         }
     }

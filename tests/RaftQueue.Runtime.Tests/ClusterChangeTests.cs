@@ -4,7 +4,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>What operators change, asked of any node.</summary>
+/// <summary>Tests operators' leadership and membership changes, which can be requested at any node.</summary>
 public sealed class ClusterChangeTests
 {
     [Fact]
@@ -21,7 +21,7 @@ public sealed class ClusterChangeTests
         }
     }
 
-    /// <summary>Else the shards would spread their leaders again some seconds later.</summary>
+    /// <summary>Otherwise the shards would rebalance their leaders a few seconds later.</summary>
     [Fact]
     public void LeadersStayWhereTheyWereMoved()
     {
@@ -49,7 +49,7 @@ public sealed class ClusterChangeTests
         Assert.Equal(leader, cluster.Leader());
     }
 
-    /// <summary>It may be started before it is added, or after.</summary>
+    /// <summary>The node can be started before or after it is added.</summary>
     [Theory]
     [InlineData(1, true)]
     [InlineData(1, false)]
@@ -68,7 +68,9 @@ public sealed class ClusterChangeTests
         Assert.Equal("http://new4", cluster[1].Node!.Status().Shards[0].Members.Single(member => member.Id.Value == 4).Http);
     }
 
-    /// <summary>A machine is gone for ever, and another one with another id takes its place. The others are not started again.</summary>
+    /// <summary>
+    /// A machine is lost permanently and is replaced by a node with a different id, without restarting the other nodes.
+    /// </summary>
     [Fact]
     public void ADeadNodeIsReplaced()
     {
@@ -84,13 +86,13 @@ public sealed class ClusterChangeTests
         cluster.Crash(cluster[1], CrashMode.ProcessDeath);
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster[4], "work", "new").Kind);
 
-        // Should the old machine be switched on again, it is told.
+        // If the old machine is started again, it is notified of its removal.
         cluster.Start(cluster[2]);
         cluster.RunUntil(() => cluster[2].Node!.Removed.IsCompleted, "the old node knows that it was removed");
         Assert.False(cluster[3].Node!.RemovalBegan.IsCompleted || cluster[4].Node!.RemovalBegan.IsCompleted);
     }
 
-    /// <summary>What is in the directory of a node that nobody waits for may be of another cluster, whose name is the same.</summary>
+    /// <summary>The data directory of an unexpected node could belong to another cluster with the same name.</summary>
     [Fact]
     public void ARemovedNodeIsAddedAgainWithAnEmptyDirectoryOnly()
     {
@@ -107,7 +109,7 @@ public sealed class ClusterChangeTests
         cluster.AwaitSameState();
     }
 
-    /// <summary>It comes back when the one that it knows is gone: the new one has to be let in to lead it.</summary>
+    /// <summary>The node returns after the members it knows are gone, so it must admit the new node as its leader.</summary>
     [Fact]
     public void ANodeThatWasDownFollowsOneThatItHasNeverHeardOf()
     {
@@ -123,7 +125,9 @@ public sealed class ClusterChangeTests
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster[3], "work", "1").Kind);
     }
 
-    /// <summary>What is under way there is answered, and the node knows when to end. Also the leader can be removed.</summary>
+    /// <summary>
+    /// The removed node responds to its in-flight requests and knows when to exit. The leader can be removed too.
+    /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -143,7 +147,7 @@ public sealed class ClusterChangeTests
         gone.Node.EndWaits();
         cluster.RunUntil(() => gone.Node.Removed.IsCompleted, "the node knows that it was removed");
         Assert.DoesNotContain(calls, call => !call.IsCompleted);
-        Assert.Equal(ClusterChangeResult.Done, cluster.Await(new ValueTask<ClusterChangeResult>(removal), "the answer to the removal"));
+        Assert.Equal(ClusterChangeResult.Done, cluster.Await(new ValueTask<ClusterChangeResult>(removal), "the response to the removal"));
         Assert.All(calls, call => Assert.Equal(OutcomeKind.Applied, call.Result.Kind));
         Assert.DoesNotContain(cluster.Nodes, node => node != gone && node.Node?.RemovalBegan.IsCompleted == true);
     }
@@ -158,7 +162,7 @@ public sealed class ClusterChangeTests
         Assert.Equal(ClusterChangeResult.Done, Change(cluster, cluster[1], ClusterChangeKind.Remove, new NodeId(2)));
     }
 
-    /// <summary>It answers, and nothing could be committed with it.</summary>
+    /// <summary>The voter responds, but no entry could be committed with its help.</summary>
     [Fact]
     public void AVoterThatStoresNothingIsNotCountedOn()
     {
@@ -175,7 +179,7 @@ public sealed class ClusterChangeTests
         Assert.Equal(ClusterChangeResult.Done, Change(cluster, leader, ClusterChangeKind.Remove, others[1].Id));
     }
 
-    /// <summary>Three nodes that run, and a fourth that knows them.</summary>
+    /// <summary>Creates a cluster with three running nodes and a fourth, stopped node that is configured to join them.</summary>
     private static SimulatedCluster Three(int shards)
     {
         var cluster = new SimulatedCluster(4, shards, seed: 74, options => options.NodeId.Value == 4

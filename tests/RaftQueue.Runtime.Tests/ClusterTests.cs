@@ -34,7 +34,7 @@ public sealed class ClusterTests
         cluster.RunFor(5_000);
         Assert.Null(cluster.Leader());
         foreach (SimulatedNode node in cluster.Nodes) node.Disk.CapacityBytes = null;
-        // Until the log has tried again and found room, new work is refused.
+        // New work is rejected until the log has retried and found space.
         CommandOutcome outcome = cluster.Enqueue(cluster.AwaitLeader(), "work", "1");
         for (int waited = 0; outcome.Kind == OutcomeKind.NotApplied && waited < 50; waited++)
         {
@@ -45,7 +45,10 @@ public sealed class ClusterTests
         Assert.Equal(OutcomeKind.Applied, outcome.Kind);
     }
 
-    /// <summary>Everybody knows with whom the cluster begins before anybody votes: from then on a majority is enough, whatever ends in between.</summary>
+    /// <summary>
+    /// Every node persists the initial membership before any node votes. From then on a majority is sufficient, regardless of
+    /// which nodes crash.
+    /// </summary>
     [Theory]
     [InlineData(CrashMode.ProcessDeath)]
     [InlineData(CrashMode.PowerLoss)]
@@ -54,7 +57,7 @@ public sealed class ClusterTests
         var cluster = new SimulatedCluster(3, 1, seed: 25);
         cluster.StartAll();
         foreach (SimulatedNode node in cluster.Nodes) node.Loops!.Hold("log", long.MaxValue);
-        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.Parts.Replica.Shards[0].Raft.Membership is not null), "all are known to be blank");
+        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.Parts.Replica.Shards[0].Raft.Membership is not null), "all nodes are known to be empty");
         foreach (SimulatedNode node in cluster.Nodes) cluster.Crash(node, mode);
         cluster.Start(cluster[1]);
         cluster.Start(cluster[2]);
@@ -144,7 +147,7 @@ public sealed class ClusterTests
             "the wiped node is a voter again");
         cluster.AwaitSameState();
 
-        // It counts again: the other follower may go.
+        // The wiped node counts toward the quorum again, so the other follower can fail.
         SimulatedNode other = cluster.Nodes.Find(node => node != victim && node != cluster.AwaitLeader())!;
         cluster.Crash(other, CrashMode.ProcessDeath);
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster.AwaitLeader(), "work", "last").Kind);
@@ -155,15 +158,15 @@ public sealed class ClusterTests
     {
         var cluster = new SimulatedCluster(3, 3, seed: 21);
         cluster.StartAll();
-        cluster.RunUntil(() => cluster.Leader(0) == cluster[1] && cluster.Leader(1) == cluster[2], "leaders are spread", 60_000);
+        cluster.RunUntil(() => cluster.Leader(0) == cluster[1] && cluster.Leader(1) == cluster[2], "the leaders are balanced", 60_000);
         SimulatedNode victim = cluster[3];
         cluster.Crash(victim, CrashMode.PowerLoss);
         cluster.Wipe(victim);
 
-        // Only the leader of shard 0 reaches it before it starts again.
+        // Only the leader of shard 0 reaches the node before it restarts.
         cluster.Network.Cut(cluster[2].Id, victim.Id);
         cluster.Start(victim);
-        cluster.RunUntil(() => victim.Node!.Parts.Replica.Shards[0].Raft.LastIndex > LogIndex.Zero, "shard 0 has begun there");
+        cluster.RunUntil(() => victim.Node!.Parts.Replica.Shards[0].Raft.LastIndex > LogIndex.Zero, "shard 0 has entries on the wiped node");
         Assert.Equal(LogIndex.Zero, victim.Node!.Parts.Replica.Shards[1].Raft.LastIndex);
         cluster.Crash(victim, CrashMode.ProcessDeath);
         cluster.Network.Heal();
@@ -173,7 +176,7 @@ public sealed class ClusterTests
                 shard.Raft.Membership is { IsJoint: false } membership
                 && membership.IsVoter(victim.Id)
                 && membership.Names(victim.Id, victim.Node.Parts.Shared.Incarnation)),
-            "it is a voter of every shard");
+            "the node is a voter of every shard");
     }
 
     [Fact]
@@ -194,7 +197,7 @@ public sealed class ClusterTests
             cluster.Network.Cut(other.Id, wiped.Id);
         }
 
-        // The old leader names the wiped node in an entry that only the two of them hold, and that the others will never have.
+        // The old leader adds the wiped node in an entry that only these two nodes hold and that the others never receive.
         cluster.Start(wiped);
         cluster.RunUntil(() => wiped.Node!.Status().Shards[0].LastIndex.Value > 0, "the old leader's entries reach the wiped node");
         cluster.Crash(first, CrashMode.ProcessDeath);
@@ -230,7 +233,7 @@ public sealed class ClusterTests
         cluster.AwaitSameState();
         Assert.Contains("installed", cluster.History, StringComparison.Ordinal);
 
-        // And it starts again from what it fetched.
+        // The follower can also restart from the fetched checkpoint.
         cluster.Crash(behind, CrashMode.PowerLoss);
         cluster.Start(behind);
         cluster.RunUntil(() => behind.Node!.IsReady, "the follower is back again");
@@ -255,7 +258,7 @@ public sealed class ClusterTests
         long length = victim.Disk.ReadAll(path).Length;
         for (long offset = 8192; offset < length; offset += 4096) victim.Disk.FlipBit(path, offset + 100, 3);
         cluster.Start(victim);
-        cluster.RunUntil(() => victim.Node!.IsReady, "the damaged node is repaired");
+        cluster.RunUntil(() => victim.Node!.IsReady, "the corrupted node is repaired");
         cluster.AwaitSameState();
     }
 
@@ -284,7 +287,7 @@ public sealed class ClusterTests
         cluster.Enqueue(old, "work", "0");
         cluster.Network.Isolate(old.Id);
         ValueTask<CommandOutcome> pending = cluster.EnqueueAsync(old, "work", "1");
-        CommandOutcome outcome = cluster.Await(pending, "the isolated leader's answer");
+        CommandOutcome outcome = cluster.Await(pending, "the isolated leader's response");
         Assert.Equal(OutcomeKind.Unknown, outcome.Kind);
         SimulatedNode next = cluster.AwaitLeader();
         Assert.NotEqual(old, next);
@@ -326,7 +329,7 @@ public sealed class ClusterTests
         Task stopping = leader.Node!.StopAsync(TimeSpan.FromSeconds(5));
         long begun = cluster.Clock.MonotonicMicroseconds;
         cluster.RunUntil(() => stopping.IsCompleted, "the leader stopped");
-        Assert.True(cluster.Clock.MonotonicMicroseconds - begun < 300_000, "it did not wait for an election timeout");
+        Assert.True(cluster.Clock.MonotonicMicroseconds - begun < 300_000, "the stop must not wait for an election timeout");
         leader.Node = null;
         leader.Loops = null;
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster.AwaitLeader(), "work", "1").Kind);

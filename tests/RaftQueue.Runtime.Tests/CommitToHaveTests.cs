@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Ready is who keeps up, not who is never behind.</summary>
+/// <summary>A node is ready if it keeps up with the leader. It need not be fully up to date at every instant.</summary>
 public sealed class CommitToHaveTests
 {
     private const long Second = 1_000_000;
@@ -23,7 +23,7 @@ public sealed class CommitToHaveTests
         Assert.Equal(new LogIndex(200), have.Index);
     }
 
-    /// <summary>Who was cut off lacks what came meanwhile, however long ago it was ready.</summary>
+    /// <summary>A node that was disconnected lacks the entries committed since, even if it was ready before.</summary>
     [Fact]
     public void ANewContactBeginsWithAllThatIsCommitted()
     {

@@ -135,12 +135,12 @@ public sealed class ConsistentBackupTests
         using SimulatedCluster cluster = BusyCluster(12, out _);
         Task<NotAppliedReason>[] admitted = [.. Enumerable.Range(0, 4).Select(_ => Start(cluster[2], Stream.Null))];
         var oneTooMany = new ValueTask<NotAppliedReason>(Start(cluster[2], Stream.Null));
-        Assert.Equal(NotAppliedReason.Overloaded, cluster.Await(oneTooMany, "a refusal"));
+        Assert.Equal(NotAppliedReason.Overloaded, cluster.Await(oneTooMany, "a rejection"));
         foreach (Task<NotAppliedReason> each in admitted) Finish(cluster, each);
         Finish(cluster, Start(cluster[2], Stream.Null));
     }
 
-    /// <summary>A cluster whose workers are in the middle of the orders, on a network with varying latency.</summary>
+    /// <summary>Creates a cluster whose workers are in the middle of the orders, on a network with varying latency.</summary>
     private static SimulatedCluster BusyCluster(ulong seed, out CrossShardFlows flows)
     {
         var cluster = new SimulatedCluster(3, CrossShardFlows.Shards, seed, CrossShardFlows.Configure);

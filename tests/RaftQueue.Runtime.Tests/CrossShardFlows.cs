@@ -77,7 +77,7 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
         }
     };
 
-    /// <summary>Whether this many orders have been shipped.</summary>
+    /// <summary>Returns whether at least the given number of orders have been shipped.</summary>
     public bool HasShipped(int orders) => Count(s_shipments, JobState.Succeeded) >= orders;
 
     /// <summary>Runs the workers until all orders are done, and asserts that each step happened once.</summary>
@@ -90,7 +90,9 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
         Assert.Equal((Orders, Orders, Orders, Orders, Orders), Outcome());
     }
 
-    /// <summary>Also asserts that exactly the limit's permits are available afterwards.</summary>
+    /// <summary>
+    /// Asserts that all orders complete with each step once, and that exactly the limit's permits are available afterwards.
+    /// </summary>
     public void AssertEveryStepHappensOnce()
     {
         AssertAllOrdersAreDone();
@@ -165,7 +167,7 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
 
     private static ShardId ShardOf(string queue) => QueueName.ShardOf(Utf8(queue), Shards);
 
-    /// <summary>A queue name in the shard at this distance from the shard that counts the limit's permits.</summary>
+    /// <summary>Returns a queue name in the shard at the given distance from the shard that counts the limit's permits.</summary>
     private static string QueueIn(string prefix, int distance) => Enumerable.Range(0, 1_000).Select(number => $"{prefix}{number}")
         .First(name => ShardOf(name).Value == (ShardOf(LimitName).Value + distance) % Shards);
 }

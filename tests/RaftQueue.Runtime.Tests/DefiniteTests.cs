@@ -4,7 +4,7 @@ using RaftQueue.Simulation;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>"Not applied" is said only of what nobody may still apply.</summary>
+/// <summary>A request is reported as "not applied" only if no node can still apply it.</summary>
 public sealed class DefiniteTests
 {
     [Fact]
@@ -16,7 +16,7 @@ public sealed class DefiniteTests
         SimulatedNode follower = cluster.Nodes.Find(node => node != leader)!;
         cluster.Enqueue(follower, "work", "0");
 
-        // The first copy waits at the leader; the second one is refused.
+        // The first copy waits at the leader, and the second copy is rejected.
         leader.Loops!.Hold("replica", cluster.Clock.MonotonicMicroseconds + 100_000);
         Task<CommandOutcome> enqueued = cluster.EnqueueAsync(follower, "work", "1").AsTask();
         PendingRequest request = AwaitCopies(cluster, follower, 1);
@@ -26,7 +26,7 @@ public sealed class DefiniteTests
         AwaitCopies(cluster, follower, 2);
         router.Rejected(leader.Id, NotAppliedReason.DiskFull, request.Number);
         Assert.False(enqueued.IsCompleted, "the first copy may still be applied");
-        CommandOutcome outcome = cluster.Await(new ValueTask<CommandOutcome>(enqueued), "what became of it");
+        CommandOutcome outcome = cluster.Await(new ValueTask<CommandOutcome>(enqueued), "the outcome of the enqueue");
         Assert.Equal((OutcomeKind.Applied, ResultCode.Ok), (outcome.Kind, outcome.Code));
         CommandOutcome lease = cluster.Await(cluster.LeaseAsync(leader, "work", 10, waitMs: 0), "a lease");
         Assert.Equal(["0", "1"], TestCommands.Grants(lease).Select(grant => grant.Payload));
@@ -66,7 +66,7 @@ public sealed class DefiniteTests
     private static PendingRequest AwaitCopies(SimulatedCluster cluster, SimulatedNode node, int copies)
     {
         PendingRequest? request = null;
-        cluster.RunUntil(() => (request = Open(node, 0).SingleOrDefault())?.Copies == copies, $"{copies} copies have left", 50);
+        cluster.RunUntil(() => (request = Open(node, 0).SingleOrDefault())?.Copies == copies, $"{copies} copies have been sent", 50);
         return request!;
     }
 

@@ -6,7 +6,9 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>The offline check of a data directory, beyond checksums: what stands in it has to belong together.</summary>
+/// <summary>
+/// Tests the offline check of a data directory. In addition to valid checksums, its files must be consistent with each other.
+/// </summary>
 public sealed class DirectoryCheckTests
 {
     private const string Checkpoint = "/data/shard-0/checkpoint";
@@ -26,7 +28,7 @@ public sealed class DirectoryCheckTests
     {
         FakeDisk disk = Stopped();
         disk.Delete(Checkpoint);
-        Assert.Matches("^shard 0: the log begins at [0-9]+, and there is no checkpoint in front of it$", TheProblem(disk));
+        Assert.Matches("^shard 0: the log begins at [0-9]+, and no checkpoint precedes it$", TheProblem(disk));
         Assert.False(disk.FileExists(Checkpoint));
     }
 
@@ -39,7 +41,10 @@ public sealed class DirectoryCheckTests
         Assert.Matches("^shard 0: the log begins at [0-9]+, and the newest checkpoint ends at [0-9]+$", TheProblem(disk));
     }
 
-    /// <summary>The log covers it, and the checkpoint before it is whole: nothing is lost, but the next time there is nothing to fall back on.</summary>
+    /// <summary>
+    /// The log covers the lost checkpoint and the previous one is intact. No data is lost, but there is no fallback left for the
+    /// next failure.
+    /// </summary>
     [Fact]
     public void ACheckpointOfWhichNothingIsLeft()
     {
@@ -48,7 +53,7 @@ public sealed class DirectoryCheckTests
         int newest = BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(16)) > BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(4096 + 16)) ? 0 : 4096;
         content.AsSpan(newest, 4096).Clear();
         Replace(disk, Checkpoint, content);
-        Assert.Matches("^/data/shard-0/checkpoint: the checkpoint at index [0-9]+ is gone$", TheProblem(disk));
+        Assert.Matches("^/data/shard-0/checkpoint: the checkpoint at index [0-9]+ is missing$", TheProblem(disk));
     }
 
     [Theory]
@@ -72,7 +77,7 @@ public sealed class DirectoryCheckTests
         Assert.Contains(report.Notes, note => note.Contains("a peer's checkpoint was being fetched", StringComparison.Ordinal));
     }
 
-    /// <summary>Superblock and pages are whole, each by its checksum, and of two states.</summary>
+    /// <summary>The superblock and the pages each have valid checksums, but they belong to different states.</summary>
     [Theory]
     [InlineData(12)] // the shard
     [InlineData(24)] // the index
@@ -86,7 +91,7 @@ public sealed class DirectoryCheckTests
         uint crc = Crc32C.Compute(content.AsSpan(place, 4092));
         BinaryPrimitives.WriteUInt32LittleEndian(content.AsSpan(place + 4092), crc);
         Replace(disk, Checkpoint, content);
-        Assert.Contains("it is not the state that the superblock tells of", TheProblem(disk), StringComparison.Ordinal);
+        Assert.Contains("the state does not match the superblock", TheProblem(disk), StringComparison.Ordinal);
     }
 
     private static string TheProblem(FakeDisk disk) => Assert.Single(DirectoryCheck.Check(disk, "/data", _ => { }).Problems);
@@ -99,7 +104,7 @@ public sealed class DirectoryCheckTests
         file.DataSync();
     }
 
-    /// <summary>The disk of a node that has written checkpoints and is down.</summary>
+    /// <summary>Returns the disk of a stopped node that has written checkpoints.</summary>
     private static FakeDisk Stopped(int jobs = 24)
     {
         var cluster = new SimulatedCluster(1, 1, seed: 71, options => options with { CheckpointLogMiB = 1 });

@@ -7,13 +7,17 @@ using static RaftQueue.Runtime.Tests.PageRootTests;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Two of three differ, and the third cannot say who is right: they apply the log again from what a majority agreed on, once.</summary>
+/// <summary>
+/// The states of two of three nodes differ, and the third cannot break the tie. Both roll back, once, to the last checkpoint that
+/// a majority agreed on and replay the log.
+/// </summary>
 public sealed class DoubtTests
 {
     private const string Directory = "/data/shard-0";
 
     [Theory]
-    [InlineData(true)] // it is back, and needs a checkpoint that nobody in doubt gives
+    // The third node is back, but needs a checkpoint, which a node with an unconfirmed state does not serve.
+    [InlineData(true)]
     [InlineData(false)]
     public void TheDoubtEndsWithTheLogAppliedAgain(bool thirdIsBack)
     {
@@ -28,13 +32,13 @@ public sealed class DoubtTests
             Assert.True(node.Node!.Status().Shards[0].IsStateUnconfirmed);
             Assert.False(node.Node.IsReady);
         });
-        cluster.RunUntil(() => stopped.Count == 2, "both go back", 60_000);
+        cluster.RunUntil(() => stopped.Count == 2, "both nodes stop to roll back", 60_000);
         Assert.All(stopped, node => Assert.NotNull(ReplayMarker.Read(node.Disk, Directory)));
         foreach (SimulatedNode node in stopped) cluster.Start(node);
-        cluster.RunUntil(() => cluster.Leader() is { } now && now.Node!.IsReady, "somebody leads", 60_000);
+        cluster.RunUntil(() => cluster.Leader() is { } now && now.Node!.IsReady, "a leader is ready", 60_000);
         Enqueue(cluster, "served again");
         if (!thirdIsBack) cluster.Start(third);
-        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all are ready, the third with their state", 120_000);
+        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are ready, including the third", 120_000);
         for (int i = 0; i < 3; i++) UntilTheNextCheckpoint(cluster);
         cluster.AwaitSameState();
         Assert.Single(cluster.Nodes.Select(node => PageRootTests.Pages(node).ComputeRootHashInPlace()).Distinct());
@@ -42,25 +46,30 @@ public sealed class DoubtTests
         Assert.All(cluster.Nodes, node => Assert.Null(ReplayMarker.Read(node.Disk, Directory)));
     }
 
-    /// <summary>No accident: the same page comes out differently again. An operator has to look; nobody is served and nobody stops.</summary>
+    /// <summary>
+    /// The divergence is deterministic, because the same page differs again after the replay. An operator must intervene: the
+    /// nodes serve no requests but keep running.
+    /// </summary>
     [Fact]
     public void WhoDiffersAgainDoesNotGoBackAgain()
     {
         SimulatedCluster cluster = Started(seed: 403);
         (SimulatedNode leader, SimulatedNode wrong, _) = Doubting(cluster);
         List<SimulatedNode> stopped = Stops(cluster);
-        cluster.RunUntil(() => stopped.Count == 2, "both go back", 60_000);
+        cluster.RunUntil(() => stopped.Count == 2, "both nodes stop to roll back", 60_000);
         cluster.Start(leader);
         cluster.Start(wrong);
         Flip(wrong, 1);
-        cluster.RunUntil(() => IsStateUnconfirmed(leader) && IsStateUnconfirmed(wrong), "they differ again", 60_000);
+        cluster.RunUntil(() => IsStateUnconfirmed(leader) && IsStateUnconfirmed(wrong), "the states differ again", 60_000);
         cluster.RunFor(200_000);
         Assert.Equal(2, stopped.Count);
         foreach (SimulatedNode node in new[] { leader, wrong }) AssertServesNobody(cluster, node);
         Assert.True(leader.Node!.Status().Shards[0].IsStateUnconfirmed);
     }
 
-    /// <summary>Started again by somebody, a node tells of both checkpoints that it has, and knows again on which of them a majority agreed.</summary>
+    /// <summary>
+    /// After an external restart, a node reports both of its checkpoints and relearns which one a majority agreed on.
+    /// </summary>
     [Fact]
     public void WhoIsStartedAgainInDoubtGoesBackToo()
     {
@@ -72,17 +81,17 @@ public sealed class DoubtTests
             cluster.Start(node);
         }
 
-        cluster.RunUntil(() => IsStateUnconfirmed(leader) && IsStateUnconfirmed(wrong), "they are in doubt again", 60_000);
+        cluster.RunUntil(() => IsStateUnconfirmed(leader) && IsStateUnconfirmed(wrong), "both states are unconfirmed again", 60_000);
         List<SimulatedNode> stopped = Stops(cluster);
-        cluster.RunUntil(() => stopped.Count == 2, "both go back", 60_000);
+        cluster.RunUntil(() => stopped.Count == 2, "both nodes stop to roll back", 60_000);
         foreach (SimulatedNode node in stopped) cluster.Start(node);
-        cluster.RunUntil(() => cluster.Leader() is { } now && now.Node!.IsReady, "somebody leads", 60_000);
+        cluster.RunUntil(() => cluster.Leader() is { } now && now.Node!.IsReady, "a leader is ready", 60_000);
         Enqueue(cluster, "served again");
     }
 
     /// <summary>
-    /// Each life is shorter than the doubt has to last, and has one more checkpoint that the other contradicts: none of them takes the place of the
-    /// last on which a majority agreed.
+    /// Each run ends before the rollback timeout and adds another checkpoint that the other node contradicts. None of them may
+    /// replace the last checkpoint that a majority agreed on.
     /// </summary>
     [Theory]
     [InlineData(CrashMode.ProcessDeath)]
@@ -101,20 +110,23 @@ public sealed class DoubtTests
             }
 
             cluster.AwaitLeader().Node!.Parts.Replica.Post(new NameCheckpoint(new ShardId(0)));
-            cluster.RunUntil(() => Newest(leader) > before[0] && Newest(wrong) > before[1], "both have another checkpoint", 20_000);
+            cluster.RunUntil(() => Newest(leader) > before[0] && Newest(wrong) > before[1], "both nodes have another checkpoint", 20_000);
             cluster.RunFor(3_000);
         }
 
         List<SimulatedNode> stopped = Stops(cluster);
-        cluster.RunUntil(() => stopped.Count == 2, "both go back", 60_000);
+        cluster.RunUntil(() => stopped.Count == 2, "both nodes stop to roll back", 60_000);
         foreach (SimulatedNode node in stopped) cluster.Start(node);
-        cluster.RunUntil(() => cluster.Leader() is { } now && now.Node!.IsReady, "somebody leads", 60_000);
+        cluster.RunUntil(() => cluster.Leader() is { } now && now.Node!.IsReady, "a leader is ready", 60_000);
         Enqueue(cluster, "served again");
         UntilTheNextCheckpoint(cluster);
         Assert.All(new[] { leader, wrong }, node => Assert.Equal(0, NobodysBits(node)));
     }
 
-    /// <summary>It does not remember that it was in doubt, and the third, who needs a checkpoint, would make a majority of what is wrong.</summary>
+    /// <summary>
+    /// A restarted node does not remember that its state was unconfirmed. If the third node installed its checkpoint, the wrong
+    /// state would have a majority.
+    /// </summary>
     [Fact]
     public void WhoIsStartedAgainInDoubtGivesItsStateToNobody()
     {
@@ -123,7 +135,7 @@ public sealed class DoubtTests
         cluster.Crash(wrong, CrashMode.ProcessDeath);
         cluster.Start(wrong);
         cluster.Start(third);
-        cluster.RunUntil(() => IsStateUnconfirmed(wrong), "it is in doubt again", 10_000);
+        cluster.RunUntil(() => IsStateUnconfirmed(wrong), "the state is unconfirmed again", 10_000);
         cluster.RunFor(5_000);
         Assert.Contains("a checkpoint at or above", cluster.History, StringComparison.Ordinal);
         Assert.DoesNotContain("installed", cluster.History, StringComparison.Ordinal);
@@ -131,7 +143,9 @@ public sealed class DoubtTests
         Assert.Equal(1, NobodysBits(wrong));
     }
 
-    /// <summary>Also who began before: a majority would have what may be wrong.</summary>
+    /// <summary>
+    /// A transfer that is already in progress stops too, because otherwise a majority could hold a state that may be wrong.
+    /// </summary>
     [Fact]
     public void WhoTakesAStateOverGetsNoMoreOfItOnceItIsInDoubt()
     {
@@ -146,7 +160,10 @@ public sealed class DoubtTests
         Assert.False(reader.TryRead([], [], [], out _));
     }
 
-    /// <summary>The leader has said nothing about the position at which the others differ, and goes on; these answer nobody, also who waits already.</summary>
+    /// <summary>
+    /// The leader skipped the position at which the other two nodes differ, and keeps running. Those two must serve no requests,
+    /// including ones that are already waiting.
+    /// </summary>
     [Fact]
     public void AFollowerInDoubtServesNobodyWhileTheLeaderIsNot()
     {
@@ -160,7 +177,7 @@ public sealed class DoubtTests
             Read: node.Node!.ReadJobAsync(job, withPayload: false, 600_000, ReadConsistency.Linearizable).AsTask()));
         (SimulatedNode right, SimulatedNode skips, SimulatedNode wrong) = DoubtThatOneSkipped(cluster);
         Assert.Same(third, skips);
-        cluster.RunUntil(() => waiting.TrueForAll(each => each.Lease.IsCompleted && each.Read.IsCompleted), "nobody waits for a state in doubt", 2_000);
+        cluster.RunUntil(() => waiting.TrueForAll(each => each.Lease.IsCompleted && each.Read.IsCompleted), "no request waits on an unconfirmed state", 2_000);
         Assert.All(waiting, each => Assert.Equal((OutcomeKind.Unknown, false), (each.Lease.Result.Kind, each.Read.Result.Decided)));
         for (int i = 0; i < 10 && cluster.Leader() != third; i++)
         {
@@ -178,7 +195,10 @@ public sealed class DoubtTests
         }
     }
 
-    /// <summary>Others contradict what it had there, but that is its state no longer; without load no later position would say so.</summary>
+    /// <summary>
+    /// The other nodes contradict the node's earlier state, but it has replaced that state since. Without load, no later position
+    /// would confirm the new one.
+    /// </summary>
     [Fact]
     public void WhoTookAStateOverIsNotInDoubtForTheOneBefore()
     {
@@ -186,7 +206,7 @@ public sealed class DoubtTests
         (SimulatedNode right, SimulatedNode third, SimulatedNode wrong) = DoubtThatOneSkipped(cluster);
         cluster.Crash(wrong, CrashMode.ProcessDeath);
         third.Loops!.Hold("checkpoint", 0);
-        cluster.RunUntil(() => !IsStateUnconfirmed(right), "a majority is right", 60_000);
+        cluster.RunUntil(() => !IsStateUnconfirmed(right), "a majority confirms the correct state", 60_000);
         for (int i = 0; i < 4; i++) UntilTheNextCheckpoint(cluster);
         cluster.Start(wrong);
         cluster.RunUntil(() => wrong.Node!.IsReady, "it is back", 60_000);
@@ -201,7 +221,7 @@ public sealed class DoubtTests
         var stopped = new List<SimulatedNode>();
         cluster.NodeFailed = (node, exception) =>
         {
-            Assert.Contains("its next start applies the log again", Assert.IsType<StateDivergedException>(exception).Message, StringComparison.Ordinal);
+            Assert.Contains("The next start replays the log", Assert.IsType<StateDivergedException>(exception).Message, StringComparison.Ordinal);
             stopped.Add(node);
             cluster.Crash(node, CrashMode.ProcessDeath);
             return true;
@@ -209,7 +229,10 @@ public sealed class DoubtTests
         return stopped;
     }
 
-    /// <summary>The third is down and behind the log, and of the two others one has a byte that the other has not.</summary>
+    /// <summary>
+    /// Stops the third node, lets it fall behind the retained log, and flips a bit on one of the other two, so that both become
+    /// unconfirmed.
+    /// </summary>
     private static (SimulatedNode Leader, SimulatedNode Wrong, SimulatedNode Third) Doubting(SimulatedCluster cluster)
     {
         SimulatedNode leader = cluster.AwaitLeader();
@@ -219,7 +242,7 @@ public sealed class DoubtTests
         for (int i = 0; i < 4; i++) UntilTheNextCheckpoint(cluster);
         Flip(wrong, 1);
         UntilTheNextCheckpoint(cluster);
-        cluster.RunUntil(() => IsStateUnconfirmed(leader) && IsStateUnconfirmed(wrong), "both are in doubt");
+        cluster.RunUntil(() => IsStateUnconfirmed(leader) && IsStateUnconfirmed(wrong), "both states are unconfirmed");
         return (leader, wrong, third);
     }
 }

@@ -4,7 +4,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Committed entries between the log and the state.</summary>
+/// <summary>Tests the read-ahead buffer of committed entries between the log and the state machine.</summary>
 public sealed class EntriesAheadTests
 {
     private const int Entries = 20_000;
@@ -17,7 +17,7 @@ public sealed class EntriesAheadTests
         long next = 1;
         for (int slice = 1; next <= Entries; slice++)
         {
-            // Slices end in the middle of what was read, and more is committed by then.
+            // Each slice ends in the middle of the buffered entries, and more entries are committed by then.
             var committed = new LogIndex(Math.Min(Entries, slice * 70));
             Assert.True(ahead.TryRead(new LogIndex(next), committed));
             for (int i = 0; i < 60 && ahead.Take(committed) is { } entry; i++) Assert.Equal(next++, entry.Index.Value);
@@ -40,7 +40,7 @@ public sealed class EntriesAheadTests
         Assert.Null(ahead.Take(new LogIndex(Entries + 9)));
     }
 
-    /// <summary>It may have megabytes, and a shard that has little to do would keep them until its next one.</summary>
+    /// <summary>An entry can be megabytes in size, and a mostly idle shard would retain it until its next entry.</summary>
     [Fact]
     public void TheLastEntryThatWasTakenIsNotKept()
     {
@@ -61,7 +61,7 @@ public sealed class EntriesAheadTests
         return new WeakReference(ahead.Take(new LogIndex(3)));
     }
 
-    /// <summary>Counts what it gives.</summary>
+    /// <summary>An in-memory log that counts the entries it returns.</summary>
     private sealed class MemoryLog(int entries) : IStoredLog
     {
         public int Given { get; private set; }

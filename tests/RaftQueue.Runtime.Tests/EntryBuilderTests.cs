@@ -7,7 +7,7 @@ using RaftQueue.Transport;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Commands become entries: by copying them together, or where a long one of another node stands.</summary>
+/// <summary>Tests how commands become entries: usually by copying, but in place for a long command from another node.</summary>
 public sealed class EntryBuilderTests
 {
     private const int BodyBytes = 2 * 1024 * 1024;
@@ -20,7 +20,7 @@ public sealed class EntryBuilderTests
         byte[] body = new byte[BodyBytes];
         new Random(1).NextBytes(body);
         byte[] message = new byte[MessageJoiner.RoomInFront + 1 + CommandFrame.HeaderSize + body.Length];
-        int at = MessageJoiner.RoomInFront + 1; // behind the kind of the frame
+        int at = MessageJoiner.RoomInFront + 1; // After the byte that holds the frame kind.
         CommandFrame.WriteHeader(message.AsSpan(at), (ushort)CommandType.Enqueue, s_origin, 5, body.Length);
         body.CopyTo(message, at + CommandFrame.HeaderSize);
         ReadOnlyMemory<byte> there = message.AsMemory(at + CommandFrame.HeaderSize);
@@ -42,7 +42,10 @@ public sealed class EntryBuilderTests
         Assert.True(message.AsSpan().IndexOfAnyExcept((byte)0) < 0);
     }
 
-    /// <summary>Through the real frames, joined from fragments: all replicas and a restarted one have the same.</summary>
+    /// <summary>
+    /// Sends the commands through real frames that are reassembled from fragments. All replicas, including a restarted one, must
+    /// have the same state.
+    /// </summary>
     [Fact]
     public void LongCommandsThroughFollowersAreTheSameOnAllNodes()
     {

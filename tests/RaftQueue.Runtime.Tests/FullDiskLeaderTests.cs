@@ -4,7 +4,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>A full disk and who leads what.</summary>
+/// <summary>Tests how a full disk affects shard leadership.</summary>
 public sealed class FullDiskLeaderTests
 {
     private readonly SimulatedCluster _cluster = new(3, 3, seed: 32);
@@ -16,13 +16,13 @@ public sealed class FullDiskLeaderTests
         AwaitSpread();
         SimulatedNode full = _cluster[2];
         Fill(full);
-        _cluster.RunUntil(() => _cluster.Leader(1) is { } now && now != full, "the full node has handed shard 1 over", 20_000);
+        _cluster.RunUntil(() => _cluster.Leader(1) is { } now && now != full, "the full node has transferred the leadership of shard 1", 20_000);
         long term = TermOf(1);
         _cluster.RunFor(40_000);
         Assert.Equal(term, TermOf(1));
         Assert.NotEqual(full, _cluster.Leader(1));
 
-        // There is room again: it leads its shard again.
+        // Once space is available, the node leads its shard again.
         full.Disk.CapacityBytes = null;
         AwaitSpread();
     }
@@ -33,7 +33,7 @@ public sealed class FullDiskLeaderTests
         _cluster.StartAll();
         AwaitSpread();
 
-        // Each hand-over to where a shard belongs makes the next pause longer.
+        // Each transfer back to a shard's preferred leader lengthens the pause before the next one.
         SimulatedNode full = _cluster[2];
         for (int i = 0; i < 4; i++)
         {
@@ -43,12 +43,15 @@ public sealed class FullDiskLeaderTests
         }
 
         _cluster[1].Node!.Parts.Replica.Post(new HandOver(new ShardId(0), full.Id));
-        _cluster.RunUntil(() => _cluster.Leader(0) == full, "node 2 leads shard 0 once more");
+        _cluster.RunUntil(() => _cluster.Leader(0) == full, "node 2 leads shard 0 again");
         Fill(full);
-        _cluster.RunUntil(() => _cluster.Leader(0) is { } now && now != full, "the full node has handed shard 0 over", 10_000);
+        _cluster.RunUntil(() => _cluster.Leader(0) is { } now && now != full, "the full node has transferred the leadership of shard 0", 10_000);
     }
 
-    /// <summary>The leader's own disk has room for ever: were that enough, the others would use up what they hold for finishing, and no start finds a segment.</summary>
+    /// <summary>
+    /// The leader's own disk never fills up. If that were sufficient, the followers would use up their reserve for finishing work
+    /// and could not allocate a segment at their next start.
+    /// </summary>
     [Fact]
     public void WhereTwoOfThreeAreFullNewWorkIsRefusedThoughTheLeaderHasRoom()
     {
@@ -57,7 +60,7 @@ public sealed class FullDiskLeaderTests
         SimulatedNode leader = cluster.AwaitLeader();
         List<SimulatedNode> full = [.. cluster.Nodes.Where(node => node != leader)];
         foreach (SimulatedNode node in full) node.Disk.CapacityBytes = node.Disk.UsedBytes;
-        string payload = new('x', 5_000); // a segment takes several heartbeats, as at a real load
+        string payload = new('x', 5_000); // Filling a segment takes several heartbeats, as under a realistic load.
         CommandOutcome last = default;
         for (int i = 0; i < 5_000 && last.Reason != NotAppliedReason.DiskFull; i++) last = cluster.Enqueue(leader, "queue", payload);
         Assert.Equal(NotAppliedReason.DiskFull, last.Reason);
@@ -74,7 +77,7 @@ public sealed class FullDiskLeaderTests
     }
 
     private void AwaitSpread() => _cluster.RunUntil(
-        () => Enumerable.Range(0, 3).All(shard => _cluster.Leader(shard) == _cluster[shard + 1]), "leaders are spread", 300_000, 100);
+        () => Enumerable.Range(0, 3).All(shard => _cluster.Leader(shard) == _cluster[shard + 1]), "the leaders are balanced", 300_000, 100);
 
     private void Fill(SimulatedNode node)
     {
@@ -82,7 +85,7 @@ public sealed class FullDiskLeaderTests
         string payload = new('x', 100_000);
         for (int i = 0; !node.Node!.Parts.Shared.IsDiskFull; i++)
         {
-            Assert.True(i < 200, "the log needs another segment");
+            Assert.True(i < 200, "the log must eventually need another segment");
             _cluster.Enqueue(_cluster.AwaitLeader(i % 3), $"queue-{i}", payload);
         }
     }

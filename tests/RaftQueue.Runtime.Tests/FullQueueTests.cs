@@ -9,10 +9,13 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Enqueues wait for room in a full queue with <c>onFull: wait</c>, in no order. One that waits in vain changes nothing.</summary>
+/// <summary>
+/// With <c>onFull: wait</c>, enqueues wait for capacity in a full queue, in no particular order. An enqueue that times out
+/// changes nothing.
+/// </summary>
 public sealed class FullQueueTests
 {
-    /// <summary>Longer than any command is under way, and much shorter than any wait here.</summary>
+    /// <summary>Longer than any command is in flight, and much shorter than any wait in these tests.</summary>
     private const int SoonMs = 100;
     private const long LongMs = 60_000;
     private static readonly ShardId Shard = new(0);
@@ -24,7 +27,7 @@ public sealed class FullQueueTests
         _cluster.StartAll();
         _cluster.AwaitLeader();
         Limit(2, "wait");
-        _cluster.RunFor(SoonMs); // a node that has not heard of it yet would first try without waiting
+        _cluster.RunFor(SoonMs); // A node that has not applied the setting yet would first try without waiting.
     }
 
     [Fact]
@@ -41,7 +44,7 @@ public sealed class FullQueueTests
         Assert.Equal(Enumerable.Range(0, calls.Count).Select(i => $"{i}").Order(), done.Order());
     }
 
-    /// <summary>However many wait, a few of them try to get a place.</summary>
+    /// <summary>Only a few of the waiting enqueues compete for a free slot, regardless of how many are waiting.</summary>
     [Fact]
     public void NotAllThatWaitTryAtOnce()
     {
@@ -57,7 +60,7 @@ public sealed class FullQueueTests
             Assert.Equal(done, calls.Count(call => call.IsCompleted));
         }
 
-        Assert.InRange(CommandsSent() - before, 15, 50); // a lease, an ack and an enqueue each time
+        Assert.InRange(CommandsSent() - before, 15, 50); // One lease, one ack and one enqueue per round.
     }
 
     [Fact]
@@ -77,7 +80,7 @@ public sealed class FullQueueTests
     public void AWaitInVainIsARefusalAndChangesNothing()
     {
         Await(Enqueue(_cluster.Nodes[0], 0, ["0", "1"]));
-        _cluster.RunFor(SoonMs); // a node that still saw room would try at once
+        _cluster.RunFor(SoonMs); // A node that still saw free capacity would try immediately.
         long before = CommandsSent();
         using var gone = new CancellationTokenSource();
         Task<CommandOutcome>[] calls = [.. _cluster.Nodes.Select(node => Enqueue(node, 2_000, ["x"])), .. _cluster.Nodes.Select(node => Enqueue(node, LongMs, ["y"], gone: gone.Token))];
@@ -93,7 +96,7 @@ public sealed class FullQueueTests
         Assert.Empty(WorkOff(_cluster.Nodes[0], 10));
     }
 
-    /// <summary>A change of leader ends no wait, whether the old leader is still there or not.</summary>
+    /// <summary>A leader change does not end any wait, whether or not the old leader is still running.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -107,7 +110,7 @@ public sealed class FullQueueTests
         _cluster.RunFor(SoonMs);
         if (isLost) _cluster.Crash(leader, CrashMode.ProcessDeath);
         else leader.Node!.Parts.Replica.Post(now => leader.Node.Parts.Replica.Shard(Shard).Raft.TransferLeadership(others[0].Id, now / 1000));
-        _cluster.RunUntil(() => _cluster.Leader() is { } next && next != leader, "another one leads");
+        _cluster.RunUntil(() => _cluster.Leader() is { } next && next != leader, "another node leads");
         _cluster.RunFor(SoonMs);
         Assert.DoesNotContain(calls, call => call.IsCompleted);
         for (int done = 1; done <= calls.Count; done++)
@@ -119,7 +122,7 @@ public sealed class FullQueueTests
         Assert.Equal(["x", "x"], WorkOff(others[0], 10));
     }
 
-    /// <summary>An enqueue that does not wait may take the room that one which waits was about to get.</summary>
+    /// <summary>An enqueue that does not wait can take the capacity that a waiting enqueue was about to get.</summary>
     [Fact]
     public void ARequestWhoseRoomIsTakenWaitsOn()
     {
@@ -150,13 +153,16 @@ public sealed class FullQueueTests
         Assert.InRange(taken, 1, 19);
     }
 
-    /// <summary>Not one that never fits, nor one that makes no new job, nor in a queue that refuses from now on.</summary>
+    /// <summary>
+    /// A request does not wait if it can never fit, if it creates no new job, or if the queue is switched to rejecting.
+    /// </summary>
     [Fact]
     public void NoRequestWaitsInVainFromTheStart()
     {
         Assert.Equal(ResultCode.BatchTooLarge, Await(Enqueue(_cluster.Nodes[0], LongMs, ["0", "1", "2"])).Code);
         CommandOutcome first = Await(Enqueue(_cluster.Nodes[1], LongMs, ["0", "1"], key: 7));
-        _cluster.RunFor(SoonMs); // a node that has not heard of the first would ask for room, and be told at the end of its wait
+        // A node that has not applied the first enqueue would wait for capacity and learn the result only at the end of its wait.
+        _cluster.RunFor(SoonMs);
         CommandOutcome again = Await(Enqueue(_cluster.Nodes[2], LongMs, ["0", "1"], key: 7));
         Assert.True(CommandResultReader.TryRead(again.Result.Span, out CommandResultReader result) && result.Replayed && result.Index == first.Index);
         List<Task<CommandOutcome>> calls = _cluster.Nodes.ConvertAll(node => Enqueue(node, LongMs, ["x"]));
@@ -174,7 +180,9 @@ public sealed class FullQueueTests
         Assert.All(calls, call => Assert.Equal(ResultCode.Ok, call.Result.Code));
     }
 
-    /// <summary>A repeat may wait beside the first. One of them enqueues, and both are told the same.</summary>
+    /// <summary>
+    /// A repeated request can wait concurrently with the original. One of them enqueues, and both get the same result.
+    /// </summary>
     [Fact]
     public void ARepeatIsToldWhatBecameOfTheFirst()
     {
@@ -227,7 +235,7 @@ public sealed class FullQueueTests
         Assert.Equal(ResultCode.Ok, Await(_cluster.Nodes[0].Node!.SubmitAsync(Shard, CommandType.PutQueue, body.WrittenSpan).AsTask()).Code);
     }
 
-    /// <summary>Finishes so many jobs at most, and waits until their room can be taken.</summary>
+    /// <summary>Finishes at most the given number of jobs, and waits until the freed capacity is available.</summary>
     private List<string> WorkOff(SimulatedNode at, int jobs)
     {
         List<(JobId Job, ulong Fence, string Payload)> grants = TestCommands.Grants(Lease(at, jobs));

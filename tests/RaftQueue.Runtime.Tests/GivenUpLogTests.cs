@@ -9,8 +9,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Runtime.Tests;
 
 /// <summary>
-/// A node whose checkpoints are damaged so that nothing says what its log goes on from gives that up and fetches everything: what it had
-/// acknowledged stays acknowledged meanwhile.
+/// If corrupted checkpoints leave a node without the state that its log continues from, it discards the log and fetches
+/// everything. Entries that it had acknowledged must stay safe in the meantime.
 /// </summary>
 [Trait("Category", "Long")]
 public sealed class GivenUpLogTests
@@ -32,7 +32,7 @@ public sealed class GivenUpLogTests
         Spoil(cluster, victim);
         cluster.Start(victim);
         Assert.False(Raft(victim).CanVote);
-        cluster.RunUntil(() => victim.Node!.IsReady && Raft(victim).CanVote, "the damaged node has everything again", 20_000);
+        cluster.RunUntil(() => victim.Node!.IsReady && Raft(victim).CanVote, "the corrupted node has fully recovered", 20_000);
         cluster.AwaitSameState();
     }
 
@@ -49,10 +49,10 @@ public sealed class GivenUpLogTests
         cluster.Start(victim);
         DieOnTheWay(cluster, leader, victim);
         cluster.Start(victim);
-        Assert.True(Raft(victim).LastIndex < acknowledged, "it died on the way");
+        Assert.True(Raft(victim).LastIndex < acknowledged, "the node must have crashed before it caught up");
         Assert.False(Raft(victim).CanVote);
         cluster.Network.Heal();
-        cluster.RunUntil(() => Raft(victim).CanVote, "it has everything again", 20_000);
+        cluster.RunUntil(() => Raft(victim).CanVote, "the node has fully recovered", 20_000);
         Assert.True(Raft(victim).LastIndex >= acknowledged);
     }
 
@@ -79,9 +79,9 @@ public sealed class GivenUpLogTests
         Assert.DoesNotContain(new[] { victim, other }, node => Raft(node).Role == Role.Leader);
         Assert.True(victim.Node!.Status().Shards[0].LacksLog);
         cluster.Start(leader);
-        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all are ready", 30_000);
+        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are ready", 30_000);
         cluster.AwaitSameState();
-        cluster.RunUntil(() => !victim.Node!.Status().Shards[0].LacksLog, "it tells that it has everything again");
+        cluster.RunUntil(() => !victim.Node!.Status().Shards[0].LacksLog, "the node reports that its log is complete again");
         Assert.Equal(285, victim.Node!.Parts.Applies[0].Store.JobCount);
     }
 
@@ -99,9 +99,9 @@ public sealed class GivenUpLogTests
         Assert.Equal(acknowledged, link.CheckpointIndex);
         Spoil(cluster, victim);
         cluster.Start(victim);
-        cluster.RunUntil(() => Wal(victim).Log(Shard).FirstIndex > acknowledged && Wal(victim).DurableIndex(Shard) == acknowledged, "its log begins anew");
+        cluster.RunUntil(() => Wal(victim).Log(Shard).FirstIndex > acknowledged && Wal(victim).DurableIndex(Shard) == acknowledged, "the node's log restarts after the checkpoint");
 
-        // What it fetched is damaged in its turn, and it dies before it has anything again.
+        // The fetched checkpoint is corrupted too, and the node crashes before it has recovered anything.
         Spoil(cluster, victim);
         cluster.Network.Isolate(victim.Id);
         for (int life = 0; life < 3; life++)
@@ -115,11 +115,13 @@ public sealed class GivenUpLogTests
 
         cluster.Network.Heal();
         cluster.Start(victim);
-        cluster.RunUntil(() => victim.Node!.IsReady && Raft(victim).CanVote, "it has everything again", 20_000);
+        cluster.RunUntil(() => victim.Node!.IsReady && Raft(victim).CanVote, "the node has fully recovered", 20_000);
         cluster.AwaitSameState();
     }
 
-    /// <summary>A stale read shows what this node has applied. Nothing is not what it has applied.</summary>
+    /// <summary>
+    /// A stale read returns what this node has applied. An empty state is not a valid result after the node has lost its state.
+    /// </summary>
     [Fact]
     public void WithoutItsStateItAnswersNoStaleReads()
     {
@@ -139,11 +141,11 @@ public sealed class GivenUpLogTests
         Assert.False(victim.Node!.IsReady);
 
         cluster.Network.Heal();
-        cluster.RunUntil(() => StaleRead(cluster, victim) is { Decided: true, Found: true }, "it has its state back");
+        cluster.RunUntil(() => StaleRead(cluster, victim) is { Decided: true, Found: true }, "the node has its state back");
         Assert.NotEqual(LogIndex.Zero, StaleRead(cluster, victim).Index);
     }
 
-    /// <summary>Entries that only this node had were never committed: it need not have them again.</summary>
+    /// <summary>Entries that only this node held were never committed, so it does not need to recover them.</summary>
     [Fact]
     public void StaleReadsGoOnThoughTheLogWasLongerThanItWillBe()
     {
@@ -164,7 +166,7 @@ public sealed class GivenUpLogTests
         victim.Disk.SyncDirectory("/data/shard-0");
         cluster.Network.Heal();
         cluster.Start(victim);
-        cluster.RunUntil(() => StaleRead(cluster, victim).Decided, "it reads again");
+        cluster.RunUntil(() => StaleRead(cluster, victim).Decided, "the node serves stale reads again");
         Assert.Equal(Raft(cluster.AwaitLeader()).CommitIndex, StaleRead(cluster, victim).Index);
         Assert.True(StaleRead(cluster, victim).Index < held);
     }
@@ -172,7 +174,10 @@ public sealed class GivenUpLogTests
     private static ReadOutcome StaleRead(SimulatedCluster cluster, SimulatedNode node) => cluster.Await(
         node.Node!.ReadAsync(Shard, ReadConsistency.Stale, 0, static (store, _, _) => store.LeasableCount("work"u8) > 0), "a stale read");
 
-    /// <summary>The third node lacks what the damaged one and the leader answered together; the leader is gone for a while.</summary>
+    /// <summary>
+    /// The third node lacks entries that the corrupted node and the leader committed together, and the leader is down for a
+    /// while.
+    /// </summary>
     [Theory]
     [Trait("Category", "Long")]
     [InlineData(CrashMode.ProcessDeath, 1)]
@@ -207,7 +212,7 @@ public sealed class GivenUpLogTests
             };
             victim.Disk.CrashAtOperation = victim.Disk.Operations + 1 + at;
             StartUnlessItDies(cluster, victim, mode, ref crashed);
-            cluster.RunUntil(() => crashed || (victim.Node!.IsReady && Raft(victim).CanVote), "it died or has everything again", 20_000);
+            cluster.RunUntil(() => crashed || (victim.Node!.IsReady && Raft(victim).CanVote), "the node has crashed or fully recovered", 20_000);
             victim.Disk.CrashAtOperation = null;
             if (!crashed) break;
             crashes++;
@@ -219,13 +224,13 @@ public sealed class GivenUpLogTests
             if (Raft(victim).LastIndex < answered) Assert.DoesNotContain(new[] { victim, other }, node => Raft(node).Role == Role.Leader);
             else whole++;
             cluster.Start(leader);
-            cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), $"all are ready, death at {at}", 30_000);
+            cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), $"all nodes are ready after the crash at operation {at}", 30_000);
             cluster.AwaitSameState();
             Assert.Equal(20, victim.Node!.Parts.Applies.Sum(apply => apply.Store.JobCount));
         }
 
         Assert.InRange(crashes, 15, 44);
-        Assert.True(crashes - whole >= 6, $"of {crashes} deaths {whole} came when it had everything");
+        Assert.True(crashes - whole >= 6, $"{whole} of {crashes} crashes happened after the node had fully recovered");
     }
 
     private static void StartUnlessItDies(SimulatedCluster cluster, SimulatedNode node, CrashMode mode, ref bool died)
@@ -245,13 +250,16 @@ public sealed class GivenUpLogTests
     private static bool IsPlanned(Exception exception) =>
         exception is SimulatedCrashException || (exception.InnerException is { } inner && IsPlanned(inner));
 
-    /// <summary>The checkpoint is installed, some entries behind it are appended, and not all that it had before.</summary>
+    /// <summary>
+    /// Crashes the node after it has installed the checkpoint and appended some later entries, but before it has recovered all
+    /// entries it had.
+    /// </summary>
     private static void DieOnTheWay(SimulatedCluster cluster, SimulatedNode leader, SimulatedNode victim)
     {
         long checkpoint = leader.Node!.Parts.Applies[0].Link.CheckpointIndex.Value;
         cluster.RunUntil(
             () => cluster.History.Contains(" installed, ", StringComparison.Ordinal) && Raft(victim).LastIndex.Value > checkpoint + 1,
-            "it is on its way",
+            "the node has partially caught up",
             60_000);
         cluster.Network.Isolate(victim.Id);
         cluster.RunFor(100);

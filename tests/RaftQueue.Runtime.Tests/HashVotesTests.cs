@@ -3,15 +3,15 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>What a node makes of the hashes that others tell of.</summary>
+/// <summary>Tests how a node evaluates the state hashes that other nodes report.</summary>
 public sealed class HashVotesTests
 {
     private static readonly MemberInfo[] Five =
         [.. Enumerable.Range(1, 5).Select(id => new MemberInfo(new NodeId(id), new Incarnation((ulong)id), $"n{id}:1", $"http://n{id}"))];
 
-    /// <param name="voters">How many there are; node 1 is this one.</param>
-    /// <param name="told">The hashes of nodes 1, 2, ...; a dot has told nothing.</param>
-    /// <param name="expected">By the definition of a majority.</param>
+    /// <summary>Checks the verdict for each combination of reported hashes.</summary>
+    /// <param name="voters">The number of voters. Node 1 is the local node.</param>
+    /// <param name="told">One character per node, starting with node 1: its hash, or a dot if it has reported none.</param>
     [Theory]
     [InlineData(3, "a..", "Open")]
     [InlineData(3, "aa.", "Agreed")]
@@ -89,7 +89,7 @@ public sealed class HashVotesTests
         roots.Told(new NodeId(2), new LogIndex(30), 4);
         Assert.False(roots.IsOpenElsewhere(Five[..3]));
 
-        // One that this node has is judged with its own root.
+        // A position that this node has is checked against its own root.
         roots.Add(new LogIndex(40), 5);
         roots.Told(new NodeId(3), new LogIndex(40), 5);
         Assert.False(roots.IsOpenElsewhere(Five[..3]));
@@ -107,7 +107,7 @@ public sealed class HashVotesTests
 
         Assert.Equal(CheckpointRoots.Kept, roots.Own.Count);
         Assert.Equal(Enumerable.Range(93, CheckpointRoots.Kept), roots.Own.Select(own => (int)own.Index.Value));
-        // Of the other too the highest are kept, in whatever order they came.
+        // The highest positions of the other node are kept too, regardless of their arrival order.
         Assert.Equal(new LogIndex(100), roots.Judge(new NodeId(1), Five[..3]).Index);
     }
 }

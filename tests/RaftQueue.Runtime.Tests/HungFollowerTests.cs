@@ -2,7 +2,7 @@ using RaftQueue.Simulation;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>A follower whose log's disk hangs while its loops answer.</summary>
+/// <summary>Tests a follower whose log disk hangs while its loops still respond.</summary>
 public sealed class HungFollowerTests
 {
     [Fact]
@@ -20,10 +20,10 @@ public sealed class HungFollowerTests
             cluster.Network.Cut(away.Id, leader.Id);
         }
 
-        // It is written by the leader and one other: two of five.
+        // Only the leader and one follower write this entry, which is two of five.
         ValueTask<CommandOutcome> open = cluster.EnqueueAsync(leader, "work", "2");
-        cluster.RunUntil(() => cluster.Leader() is { } now && others[1..].Contains(now), "one of the three leads", 10_000);
+        cluster.RunUntil(() => cluster.Leader() is { } now && others[1..].Contains(now), "one of the three healthy followers leads", 10_000);
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(others[2], "work", "3").Kind);
-        cluster.Await(open, "the first leader's request ends");
+        cluster.Await(open, "the first leader's request completes");
     }
 }

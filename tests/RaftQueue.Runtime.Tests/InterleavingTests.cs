@@ -8,7 +8,7 @@ using RaftQueue.Transport;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Single interleavings of loops and frames that went wrong once, each brought about on purpose.</summary>
+/// <summary>Regression tests that each reproduce one specific interleaving of loops and frames.</summary>
 public sealed class InterleavingTests
 {
     [Fact]
@@ -21,23 +21,24 @@ public sealed class InterleavingTests
         cluster.Enqueue(leader, "work", "1");
         cluster.AwaitSameState();
         LogIndex before = Applied(leader);
-        // For less than four election timeouts, after which a node withdraws its lease requests (UndeliveredLeaseTests).
+        // Hold the loop for less than four election timeouts, after which a node withdraws its lease requests (see
+        // UndeliveredLeaseTests).
         follower.Loops!.Hold("apply", cluster.Clock.MonotonicMicroseconds + 1_000_000);
         Task<CommandOutcome> waiting = cluster.LeaseAsync(follower, "work", 1, waitMs: 0).AsTask();
-        cluster.RunUntil(() => Applied(leader) > before, "the leader has granted it");
+        cluster.RunUntil(() => Applied(leader) > before, "the leader has granted the lease");
 
-        // The leader knows nothing of this waiter any more; the request comes again and finds nothing.
+        // The leader no longer tracks this waiter, so the repeated request finds no job.
         int toldEmpty = 0;
         cluster.Network.Sent = (_, _, kind, _, payload) =>
         {
             if (kind == FrameKind.Forward && payload[0] == (byte)NodeMessageKind.LeaseEmpty) toldEmpty++;
         };
         cluster.Network.Disconnect(leader.Id, follower.Id);
-        cluster.RunUntil(() => toldEmpty > 0, "the repeat is answered empty", 1_000);
+        cluster.RunUntil(() => toldEmpty > 0, "the repeated request gets an empty response", 1_000);
         cluster.RunFor(50);
         Assert.Equal(before, Applied(follower));
         Assert.False(waiting.IsCompleted);
-        CommandOutcome outcome = cluster.Await(new ValueTask<CommandOutcome>(waiting), "what was applied");
+        CommandOutcome outcome = cluster.Await(new ValueTask<CommandOutcome>(waiting), "the applied result");
         Assert.Equal("1", Assert.Single(TestCommands.Grants(outcome)).Payload);
     }
 
@@ -53,7 +54,7 @@ public sealed class InterleavingTests
         {
             if (from == leader.Id && kind == FrameKind.Forward && payload[0] == (byte)NodeMessageKind.ReadIndexReply) replies.Add(payload.ToArray());
         };
-        Assert.True(cluster.Await(Read(follower), "a read of the first life").Decided);
+        Assert.True(cluster.Await(Read(follower), "a read before the restart").Decided);
         byte[] late = Assert.Single(replies);
         cluster.Crash(follower, CrashMode.ProcessDeath);
         LogIndex written = cluster.Enqueue(leader, "work", "1").Index;
@@ -61,14 +62,14 @@ public sealed class InterleavingTests
         cluster.RunUntil(() => follower.Node!.IsReady && cluster.Network.IsConnected(leader.Id, follower.Id), "it is back");
         cluster.RunFor(500);
 
-        // The leader answers nothing now: whatever grants this read is not its answer.
+        // The leader does not respond now, so only the stale reply could grant this read.
         leader.Loops!.Hold("replica", cluster.Clock.MonotonicMicroseconds + 150_000);
         Task<ReadOutcome> read = Read(follower).AsTask();
         cluster.RunFor(20);
         Assert.True(cluster.Network.Send(leader.Id, follower.Id, FrameKind.Forward, new ShardId(0), urgent: true, late));
         cluster.RunFor(20);
         Assert.False(read.IsCompleted);
-        ReadOutcome outcome = cluster.Await(new ValueTask<ReadOutcome>(read), "the true answer");
+        ReadOutcome outcome = cluster.Await(new ValueTask<ReadOutcome>(read), "the leader's real response");
         Assert.True(outcome.Decided && outcome.Index >= written);
     }
 
@@ -82,10 +83,10 @@ public sealed class InterleavingTests
         cluster.Enqueue(leader, "second", "2");
         cluster.AwaitSameState();
 
-        // Each is sent on its way for a job of its own, and the first takes both.
+        // A lease command is proposed for each waiter's own job, but the first command takes both jobs.
         Task<CommandOutcome> both = Lease(leader, ["first", "second"], 10, waitMs: 0);
         Task<CommandOutcome> second = Lease(leader, ["second"], 1, waitMs: 0);
-        cluster.RunUntil(() => both.IsCompleted && second.IsCompleted, "both are answered", 500);
+        cluster.RunUntil(() => both.IsCompleted && second.IsCompleted, "both requests complete", 500);
         Assert.Equal(2, TestCommands.Grants(cluster.Await(new ValueTask<CommandOutcome>(both), "the first")).Count);
         CommandOutcome outcome = cluster.Await(new ValueTask<CommandOutcome>(second), "the second");
         Assert.Equal((OutcomeKind.Applied, ResultCode.Empty), (outcome.Kind, outcome.Code));
@@ -99,7 +100,7 @@ public sealed class InterleavingTests
         SimulatedNode leader = cluster.AwaitLeader();
         for (int i = 0; i < 100; i++)
         {
-            // Whoever waits for both queues takes both jobs, though the second waiter was sent on its way for one of them.
+            // The waiter on both queues takes both jobs, although a command was already proposed for the second waiter.
             Task<CommandOutcome> both = Lease(leader, ["first", "second"], 10, waitMs: 30_000);
             cluster.RunFor(5);
             Task<CommandOutcome> second = Lease(leader, ["second"], 1, waitMs: 20);
@@ -107,7 +108,7 @@ public sealed class InterleavingTests
             Task<CommandOutcome> one = cluster.EnqueueAsync(leader, "first", "1").AsTask();
             Task<CommandOutcome> other = cluster.EnqueueAsync(leader, "second", "2").AsTask();
             cluster.RunUntil(() => one.IsCompleted && other.IsCompleted && both.IsCompleted, "both jobs are leased", 500);
-            cluster.RunUntil(() => second.IsCompleted, $"the second waiter of round {i} is answered", 500);
+            cluster.RunUntil(() => second.IsCompleted, $"the second waiter of round {i} completes", 500);
         }
     }
 

@@ -9,7 +9,7 @@ public sealed class RehearsalTests
     {
         Assert.Equal(8, JitWarmup.Run());
 
-        // All is compiled: another one compiles next to nothing. (The first use of a method may count once more when it was used often.)
+        // Everything is compiled now, so a second run compiles almost nothing. A frequently called method may be recompiled once.
         long before = JitInfo.GetCompiledMethodCount(currentThread: true);
         JitWarmup.Run();
         Assert.InRange(JitInfo.GetCompiledMethodCount(currentThread: true) - before, 0, 10);

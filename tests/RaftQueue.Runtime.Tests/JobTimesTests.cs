@@ -7,7 +7,7 @@ namespace RaftQueue.Runtime.Tests;
 
 public sealed class JobTimesTests
 {
-    /// <summary>All nodes apply what one of them leads, and those that start again do so twice.</summary>
+    /// <summary>Every node applies each entry, and a restarted node applies it twice.</summary>
     [Fact]
     public void EachJobIsMeasuredOnceHoweverManyNodesApplyIt()
     {

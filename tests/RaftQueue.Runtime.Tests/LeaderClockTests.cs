@@ -29,7 +29,7 @@ public sealed class LeaderClockTests
         _clock.Correct(Voters);
         Assert.Equal(_true.WallUnixMs, _clock.NowMs);
 
-        // With fresh samples the wrong clock is outvoted, and the pause does not count.
+        // With fresh samples, the wrong clock is outvoted and the pause has no effect.
         OthersTell(0);
         _clock.Correct(Voters);
         Assert.Equal(_true.WallUnixMs, _clock.NowMs);
@@ -44,7 +44,7 @@ public sealed class LeaderClockTests
         _clock.Correct(Voters);
         Assert.Equal(_true.WallUnixMs, _clock.NowMs);
 
-        // Of the two that say so the one that says less.
+        // Of the two nodes that are ahead, the earlier time is used.
         _clock.Observe(new NodeId(3), _true.WallUnixMs + 9_000);
         _clock.Correct(Voters);
         Assert.Equal(_true.WallUnixMs + 5_000, _clock.NowMs);
@@ -62,7 +62,7 @@ public sealed class LeaderClockTests
         Assert.Equal(_true.WallUnixMs - 100, _clock.NowMs);
     }
 
-    /// <summary>Of five, three were heard: two that are ahead are no majority.</summary>
+    /// <summary>Only three of five clocks are known, and the two that are ahead are not a majority.</summary>
     [Fact]
     public void TwoOfFiveStepNothing()
     {

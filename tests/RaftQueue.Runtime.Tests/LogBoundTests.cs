@@ -5,7 +5,9 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>The log is as long as what no checkpoint covers yet: a leader whose checkpoints do not come takes no more new work than fits.</summary>
+/// <summary>
+/// The log holds all entries that no checkpoint covers yet, so a leader whose checkpoints stall must reject new work at a bound.
+/// </summary>
 public sealed class LogBoundTests
 {
     private const int SegmentBytes = 1 << 20;
@@ -23,7 +25,7 @@ public sealed class LogBoundTests
         int taken = 0;
         while (refused.Kind != OutcomeKind.NotApplied)
         {
-            Assert.True(taken < 100, "the log is bounded");
+            Assert.True(taken < 100, "the log must be bounded");
             refused = cluster.Enqueue(leader, "work", payload);
             if (refused.Kind == OutcomeKind.Applied) taken++;
         }
@@ -31,7 +33,7 @@ public sealed class LogBoundTests
         Assert.Equal(NotAppliedReason.Overloaded, refused.Reason);
         Assert.InRange(leader.Node!.Parts.Shared.Wal.SegmentsPinnedBy(new ShardId(0)), 12, 14);
 
-        // Through another node as well, and what is there is given and finished.
+        // New work is also rejected through another node, while existing jobs can still be leased and finished.
         SimulatedNode other = cluster.Nodes.Find(node => node != leader)!;
         Assert.Equal(NotAppliedReason.Overloaded, cluster.Enqueue(other, "work", payload).Reason);
         (JobId job, ulong fence, _) = Assert.Single(TestCommands.Grants(cluster.Await(cluster.LeaseAsync(leader, "work", 1, waitMs: 1_000), "a lease")));
@@ -40,6 +42,6 @@ public sealed class LogBoundTests
         Assert.Equal(TokenStatus.Ok, TestCommands.Status(acked));
 
         foreach (SimulatedNode node in cluster.Nodes) node.Loops!.Hold("checkpoint", 0);
-        cluster.RunUntil(() => cluster.Enqueue(leader, "work", payload).Kind == OutcomeKind.Applied, "checkpoints come, and new work is taken", 30_000, 100);
+        cluster.RunUntil(() => cluster.Enqueue(leader, "work", payload).Kind == OutcomeKind.Applied, "checkpoints resume and new work is accepted", 30_000, 100);
     }
 }

@@ -27,7 +27,7 @@ public sealed class LongPollTests
         cluster.Enqueue(leader, "work", "1");
         long woken = cluster.Clock.MonotonicMicroseconds;
         cluster.RunUntil(() => waiting.IsCompleted, "the lease is granted");
-        Assert.True(cluster.Clock.MonotonicMicroseconds - woken < 10_000, "within a few network trips");
+        Assert.True(cluster.Clock.MonotonicMicroseconds - woken < 10_000, "the lease must be granted within a few network round trips");
         Assert.Equal("1", Assert.Single(TestCommands.Grants(cluster.Await(new ValueTask<CommandOutcome>(waiting), "the grant"))).Payload);
     }
 
@@ -40,7 +40,7 @@ public sealed class LongPollTests
         foreach (SimulatedNode node in cluster.Nodes)
         {
             long begun = cluster.Clock.MonotonicMicroseconds;
-            CommandOutcome outcome = cluster.Await(cluster.LeaseAsync(node, "work", 1, waitMs: 700), "an empty answer");
+            CommandOutcome outcome = cluster.Await(cluster.LeaseAsync(node, "work", 1, waitMs: 700), "an empty response");
             Assert.Equal((OutcomeKind.Applied, ResultCode.Empty), (outcome.Kind, outcome.Code));
             Assert.InRange(cluster.Clock.MonotonicMicroseconds - begun, 699_000, 900_000);
         }
@@ -55,21 +55,21 @@ public sealed class LongPollTests
         cluster.AwaitLeader(1);
         foreach (SimulatedNode node in cluster.Nodes) _ = cluster.LeaseAsync(node, $"queue-{node.Id}", 1, waitMs: 20_000).AsTask();
         cluster.RunFor(1_000);
-        foreach (SimulatedNode node in cluster.Nodes) Assert.Equal(["queue-1", "queue-2", "queue-3"], Queues(cluster.Await(Ask(node, default), "who waits")));
+        foreach (SimulatedNode node in cluster.Nodes) Assert.Equal(["queue-1", "queue-2", "queue-3"], Queues(cluster.Await(Ask(node, default), "the list of waiting requests")));
 
-        // Who does not answer is not waited for longer than the caller likes.
+        // An unresponsive node is awaited only until the caller cancels.
         cluster.Network.Isolate(new NodeId(3));
         using var patience = new CancellationTokenSource();
         ValueTask<ReadOnlyMemory<byte>[]> asked = Ask(cluster.Nodes[0], patience.Token);
         cluster.RunFor(100);
         Assert.False(asked.IsCompleted);
         patience.Cancel();
-        Assert.Equal(["queue-1", "queue-2"], Queues(cluster.Await(asked, "what is known")));
+        Assert.Equal(["queue-1", "queue-2"], Queues(cluster.Await(asked, "the partial list")));
 
         static ValueTask<ReadOnlyMemory<byte>[]> Ask(SimulatedNode node, CancellationToken patience) => new(node.Node!.WaitingLeasesAsync(patience));
     }
 
-    /// <summary>The first queue of each lease command.</summary>
+    /// <summary>Returns the first queue of each lease command.</summary>
     private static string[] Queues(ReadOnlyMemory<byte>[] answers)
     {
         var queues = new SortedSet<string>(StringComparer.Ordinal);
@@ -87,7 +87,7 @@ public sealed class LongPollTests
         return [.. queues];
     }
 
-    /// <summary>Who was cut off does not know what there is, though it still takes itself for the leader.</summary>
+    /// <summary>A partitioned node cannot know which jobs exist, even though it still considers itself the leader.</summary>
     [Fact]
     public void ALeaderThatNobodyConfirmsDoesNotSayThatThereIsNothing()
     {
@@ -97,7 +97,7 @@ public sealed class LongPollTests
         cluster.Enqueue(old, "other", "0");
         cluster.Network.Isolate(old.Id);
         Task<CommandOutcome> asked = cluster.LeaseAsync(old, "work", 1, waitMs: 0).AsTask();
-        cluster.RunUntil(() => cluster.Leader() is { } now && now != old, "another leads");
+        cluster.RunUntil(() => cluster.Leader() is { } now && now != old, "another node leads");
         cluster.Enqueue(cluster.AwaitLeader(), "work", "1");
         Assert.False(asked.IsCompleted);
         cluster.Network.Heal();
@@ -137,7 +137,7 @@ public sealed class LongPollTests
             cluster.Enqueue(leader, "work", $"{i}");
             cluster.RunFor(100);
             Assert.Equal(i + 1, waiting.Count(task => task.IsCompleted));
-            Assert.True(waiting[i].IsCompleted, $"waiter {i} is served by job {i}");
+            Assert.True(waiting[i].IsCompleted, $"waiter {i} must be served by job {i}");
         }
     }
 
@@ -152,7 +152,7 @@ public sealed class LongPollTests
         LogIndex before = leader.Node!.Status().Shards[0].LastIndex;
         List<Task<CommandOutcome>> asking = [.. Enumerable.Range(0, 10).Select(_ =>
             cluster.LeaseAsync(leader, "work", 5, waitMs: 60_000, pullAheadMs: 120_000).AsTask())];
-        cluster.RunUntil(() => asking.Count(task => task.IsCompleted) == 5, "as many requests as there are jobs for are granted");
+        cluster.RunUntil(() => asking.Count(task => task.IsCompleted) == 5, "all requests for which there are jobs are granted");
         cluster.RunFor(100);
         Assert.InRange(leader.Node.Status().Shards[0].LastIndex.Value - before.Value, 1, 3);
         for (int i = 0; i < 5; i++)
@@ -179,10 +179,10 @@ public sealed class LongPollTests
         byte[] far = TestCommands.Lease("work"u8, 1_000, 60_000, pullAheadMs: 120_000);
         Task<CommandOutcome> first = leader.Node!.LeaseAsync([new LeaseSegment(new ShardId(0), near)], 60_000, CancellationToken.None).AsTask();
         Task<CommandOutcome> second = leader.Node.LeaseAsync([new LeaseSegment(new ShardId(0), far)], 60_000, CancellationToken.None).AsTask();
-        cluster.RunUntil(() => first.IsCompleted, "the first is granted");
+        cluster.RunUntil(() => first.IsCompleted, "the first request is granted");
         long granted = cluster.Clock.MonotonicMicroseconds;
-        cluster.RunUntil(() => second.IsCompleted, "what it left is granted");
-        Assert.True(cluster.Clock.MonotonicMicroseconds - granted < 8_000, "without waiting for the next look at the clock");
+        cluster.RunUntil(() => second.IsCompleted, "the remaining jobs are granted");
+        Assert.True(cluster.Clock.MonotonicMicroseconds - granted < 8_000, "the second grant must not wait for the next timer check");
     }
 
     [Fact]
@@ -196,7 +196,7 @@ public sealed class LongPollTests
         Task<CommandOutcome> waiting = cluster.LeaseAsync(follower, "work", 1, waitMs: 20_000, gone: gone.Token).AsTask();
         cluster.RunFor(500);
         Task<CommandOutcome> enqueued = cluster.EnqueueAsync(leader, "work", "1").AsTask();
-        cluster.RunUntil(() => enqueued.IsCompleted, "the job is there");
+        cluster.RunUntil(() => enqueued.IsCompleted, "the job is enqueued");
         gone.Cancel();
         cluster.RunFor(2_000);
         CommandOutcome outcome = cluster.Await(cluster.LeaseAsync(leader, "work", 1, waitMs: 0), "a lease");
@@ -204,7 +204,9 @@ public sealed class LongPollTests
         Assert.True(waiting.IsCompleted);
     }
 
-    /// <summary>As when its request was answered as unknown: the job would be with nobody for an hour.</summary>
+    /// <summary>
+    /// Simulates a request that ended with an unknown outcome. Otherwise the job would stay leased for an hour without a worker.
+    /// </summary>
     [Fact]
     public void AGrantThatNobodyWaitsForAnyMoreGoesBack()
     {
@@ -238,13 +240,13 @@ public sealed class LongPollTests
         cluster.RunFor(200);
         LogIndex before = leader.Node!.Parts.Replica.Shards[0].Raft.LastIndex;
         Task<CommandOutcome> repeat = leader.Node.LeaseAsync([new LeaseSegment(default, body)], 0, gone.Token).AsTask();
-        cluster.RunUntil(() => leader.Node.Parts.Replica.Shards[0].Raft.LastIndex > before, "the repeat stands in the log");
+        cluster.RunUntil(() => leader.Node.Parts.Replica.Shards[0].Raft.LastIndex > before, "the repeated request is in the log");
         Assert.False(repeat.IsCompleted);
         gone.Cancel();
-        cluster.RunUntil(() => repeat.IsCompleted, "the repeat is answered");
+        cluster.RunUntil(() => repeat.IsCompleted, "the repeated request completes");
         cluster.RunFor(1_000);
         ValueTask<CommandOutcome> ack = leader.Node.SubmitAsync(default, CommandType.Ack, TestCommands.Ack(job, fence));
-        Assert.Equal(TokenStatus.Ok, TestCommands.Status(cluster.Await(ack, "an ack of what the first was told")));
+        Assert.Equal(TokenStatus.Ok, TestCommands.Status(cluster.Await(ack, "an ack of the first request's lease")));
 
         CommandOutcome Ask(SimulatedNode node, CancellationToken callerGone) =>
             cluster.Await(node.Node!.LeaseAsync([new LeaseSegment(default, body)], 0, callerGone), "a lease");
@@ -295,7 +297,7 @@ public sealed class LongPollTests
         Assert.InRange(cluster.Clock.MonotonicMicroseconds - begun, 4_990_000, 5_100_000);
     }
 
-    /// <summary>As when all nodes are stopped at once: nobody is left to say what there is.</summary>
+    /// <summary>Simulates stopping all nodes together, so that no leader remains to confirm that the queue is empty.</summary>
     [Fact]
     public void ANodeThatStopsWithoutALeaderDoesNotHoldWaitsUntilItsDrainIsOver()
     {
@@ -323,7 +325,7 @@ public sealed class LongPollTests
         {
             var others = new List<Task<CommandOutcome>>();
             for (int j = 0; j < 1_000; j++) others.Add(cluster.EnqueueAsync(node, "other", "1").AsTask());
-            cluster.RunUntil(() => others.TrueForAll(task => task.IsCompleted), "the others are answered");
+            cluster.RunUntil(() => others.TrueForAll(task => task.IsCompleted), "the other requests complete");
         }
 
         cluster.Enqueue(node, "work", "1");

@@ -3,7 +3,7 @@ using RaftQueue.Simulation;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Lease requests that name many queues: what they take is bounded, and they are served as others are.</summary>
+/// <summary>Lease requests that name many queues use bounded memory and are served like any other request.</summary>
 public sealed class ManyQueuesTests
 {
     private static readonly ShardId Shard = new(0);
@@ -27,15 +27,15 @@ public sealed class ManyQueuesTests
         cluster.RunFor(500);
         Assert.False(other.IsCompleted);
         cluster.Enqueue(leader, "work", "1");
-        cluster.RunUntil(() => other.IsCompleted, "it is served");
+        cluster.RunUntil(() => other.IsCompleted, "the request is served");
 
         LeaseWaiters waiters = leader.Node!.Parts.Applies[0].Leases;
         Assert.InRange(waiters.Bytes, 50_000, 200_000);
-        cluster.RunUntil(() => waiting.TrueForAll(task => task.IsCompleted), "their waits are over", 30_000);
+        cluster.RunUntil(() => waiting.TrueForAll(task => task.IsCompleted), "all waits have ended", 30_000);
         Assert.Equal(0, waiters.Bytes);
     }
 
-    /// <summary>What they take is gone with the leadership too.</summary>
+    /// <summary>The old leader releases the waiters' memory when it steps down.</summary>
     [Fact]
     public void AnotherLeaderHasThemAnew()
     {
@@ -50,10 +50,10 @@ public sealed class ManyQueuesTests
         SimulatedNode next = cluster.AwaitLeader();
         Assert.Equal([next], cluster.Nodes.FindAll(node => node.Node!.Parts.Applies[0].Leases.Bytes > 0));
         cluster.Enqueue(next, "q0-49", "1");
-        cluster.RunUntil(() => waiting.IsCompleted, "it is served");
+        cluster.RunUntil(() => waiting.IsCompleted, "the request is served");
     }
 
-    /// <summary>One look goes by so many queues: whoever is behind them has its turn at the next.</summary>
+    /// <summary>One pass checks a limited number of queues, and the remaining waiters are checked in the next pass.</summary>
     [Fact]
     public void TheLastOfManyFindsAJobThatComesWithinItsReach()
     {

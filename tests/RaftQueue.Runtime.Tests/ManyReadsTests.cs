@@ -3,7 +3,7 @@ using RaftQueue.Simulation;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Whatever many clients ask for at once, entries are applied in between.</summary>
+/// <summary>Entries are still applied in between, regardless of how many concurrent requests clients send.</summary>
 public sealed class ManyReadsTests
 {
     [Fact]
@@ -31,7 +31,9 @@ public sealed class ManyReadsTests
         Assert.Equal(Enumerable.Range(0, 40), order);
     }
 
-    /// <summary>Hundreds of long listings at once are no reason to apply nothing meanwhile, nor to take the loop for stuck.</summary>
+    /// <summary>
+    /// Hundreds of concurrent long listings must neither block applying entries nor make the loop appear stuck.
+    /// </summary>
     [Fact]
     public void ReadsThatTakeLongTakeTurnsWithEntries()
     {
@@ -47,7 +49,7 @@ public sealed class ManyReadsTests
             cluster.Clock.AdvanceTo(cluster.Clock.MonotonicMicroseconds + 3_000);
             return true;
         }).AsTask())];
-        cluster.RunUntil(() => reads.TrueForAll(read => read.IsCompleted), "all are answered");
+        cluster.RunUntil(() => reads.TrueForAll(read => read.IsCompleted), "all reads complete");
         Assert.InRange(turns.Count, 15, 40);
     }
 }

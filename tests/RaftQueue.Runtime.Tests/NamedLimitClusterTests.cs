@@ -8,7 +8,7 @@ using RaftQueue.Simulation;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Named limits with real nodes and workers, in virtual time. The limit lives in shard 0.</summary>
+/// <summary>Tests named limits with real nodes and workers, in virtual time. Shard 0 owns the limit.</summary>
 public sealed class NamedLimitClusterTests : IDisposable
 {
     private const int Shards = 3;

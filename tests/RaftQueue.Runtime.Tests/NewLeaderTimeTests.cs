@@ -4,7 +4,7 @@ using RaftQueue.Simulation;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Of three clocks one is slow: with which time a new leader begins.</summary>
+/// <summary>Tests which cluster time a new leader starts with if one of three clocks is slow.</summary>
 public sealed class NewLeaderTimeTests
 {
     private const long SlowMs = -60_000;
@@ -24,7 +24,7 @@ public sealed class NewLeaderTimeTests
         Assert.Equal(OutcomeKind.Applied, _cluster.Enqueue(_slow, "work", "1").Kind);
         _slow.Clock.WallOffsetMs = SlowMs;
 
-        // What the followers once heard from each other is too old by now, and so is the newest stamp.
+        // By now, the followers' samples of each other's clocks are stale, and so is the newest entry's timestamp.
         _cluster.RunFor(2 * SampleLifeMs);
     }
 
@@ -45,7 +45,7 @@ public sealed class NewLeaderTimeTests
         Assert.Equal(OutcomeKind.Applied, _cluster.Enqueue(_next, "work", "2").Kind);
         Assert.InRange((_cluster.Clock.MonotonicMicroseconds - before) / 1000, 20, 40);
 
-        // Nobody can say which of the two clocks is right.
+        // With only two clocks, the leader cannot determine which one is correct.
         Assert.InRange(BehindMs(), SampleLifeMs, -SlowMs);
     }
 
@@ -59,7 +59,7 @@ public sealed class NewLeaderTimeTests
         Assert.InRange(BehindMs(), 0, 100);
     }
 
-    /// <summary>A correction after the first entry would be one step between two entries of a term.</summary>
+    /// <summary>A correction after the first entry would make the time jump between two entries of the same term.</summary>
     [Fact]
     public void WhereTheFirstEntryIsLateTimeBeginsWithThatEntry()
     {
@@ -71,7 +71,7 @@ public sealed class NewLeaderTimeTests
         _cluster.RunFor(50);
         Assert.True(Replica.Raft.WantsTermStart);
         _cluster.Network.Mend(_third.Id, _next.Id);
-        _cluster.RunUntil(() => Replica.Raft.LeaderReady, "its term begins");
+        _cluster.RunUntil(() => Replica.Raft.LeaderReady, "the new leader's term begins");
         Assert.InRange(BehindMs(), 0, 100);
     }
 

@@ -5,7 +5,9 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>A node that reads its checkpoint for a peer meets damage, gets those pages back from others, and goes on.</summary>
+/// <summary>
+/// A node that finds corrupted pages while reading its checkpoint for a peer repairs them from other nodes and keeps running.
+/// </summary>
 public sealed class PageMendingTests
 {
     private const string Checkpoint = "/data/shard-0/checkpoint";
@@ -20,13 +22,13 @@ public sealed class PageMendingTests
         long before = cluster.Network.TransferBytes;
         cluster.Start(receiver);
         cluster.RunUntil(() => receiver.Node!.IsReady && receiver.Node.Status().Shards[0].AppliedIndex > LogIndex.Zero, "the empty node has the state", 60_000);
-        cluster.RunUntil(() => CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).IsClean, "the sender's pages are whole", 60_000, everyMs: 50);
-        Assert.True(sender.Node is not null && !sender.Node.Completion.IsCompleted, "it went on meanwhile");
-        Assert.Contains("read for a peer, checkpoint damaged", cluster.History, StringComparison.Ordinal);
+        cluster.RunUntil(() => CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).IsClean, "the sender's pages are intact", 60_000, everyMs: 50);
+        Assert.True(sender.Node is not null && !sender.Node.Completion.IsCompleted, "the sender must have kept running");
+        Assert.Contains("a read for a peer found a corrupt checkpoint", cluster.History, StringComparison.Ordinal);
         Assert.InRange(cluster.Network.TransferBytes - before, 1, (48 + (2 * flipped)) * 200_000);
 
-        // It has not looked at all pages: a checkpoint that it writes since takes over what is damaged. The next start reads all, finds nothing,
-        // and says so by taking the mark away.
+        // The node has not verified all pages, and a later checkpoint inherits any corruption, so the marker stays. The next
+        // start reads all pages, finds no corruption and removes the marker.
         LogIndex written = sender.Node!.Status().Shards[0].Checkpoint.Index;
         Load(cluster, 10);
         Assert.NotEqual(written, sender.Node!.Status().Shards[0].Checkpoint.Index);
@@ -34,12 +36,15 @@ public sealed class PageMendingTests
         cluster.Crash(sender, CrashMode.PowerLoss);
         cluster.Start(sender);
         Assert.False(sender.Disk.FileExists(Mark));
-        Assert.DoesNotContain("no checkpoint is whole", cluster.History, StringComparison.Ordinal);
-        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all are ready", 60_000);
+        Assert.DoesNotContain("no checkpoint is intact", cluster.History, StringComparison.Ordinal);
+        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are ready", 60_000);
         cluster.AwaitSameState();
     }
 
-    /// <summary>What GET /v1/cluster of the sender shows meanwhile, and that pages which came together are synced together.</summary>
+    /// <summary>
+    /// Checks the repair progress that GET /v1/cluster reports on the sender, and that pages which arrive together are synced
+    /// together.
+    /// </summary>
     [Fact]
     public void HowFarItIsIsShownAndTheDiskSyncsOnceForManyPages()
     {
@@ -48,8 +53,8 @@ public sealed class PageMendingTests
         int flipped = Spoil(sender.Disk);
         cluster.Network.Cut(sender.Id, leader.Id);
         cluster.Start(receiver);
-        cluster.RunUntil(() => sender.Node!.Status().Shards[0].Repair is { Phase: "waiting" }, "it met damage, and nobody has those pages now", 60_000);
-        cluster.RunUntil(() => receiver.Node!.Status().Shards[0].Transfer is null && receiver.Node.IsReady, "the receiver has them from the leader", 60_000);
+        cluster.RunUntil(() => sender.Node!.Status().Shards[0].Repair is { Phase: "waiting" }, "the sender found corruption and cannot reach a node with those pages", 60_000);
+        cluster.RunUntil(() => receiver.Node!.Status().Shards[0].Transfer is null && receiver.Node.IsReady, "the receiver has the pages from the leader", 60_000);
         int syncs = 0;
         var seen = new List<RepairStatus>();
         cluster.AfterStep = () =>
@@ -58,7 +63,7 @@ public sealed class PageMendingTests
         };
         sender.Disk.OnOperation = (operation, path) => syncs += operation == DiskOperation.DataSync && path == Checkpoint ? 1 : 0;
         cluster.Network.Heal();
-        cluster.RunUntil(() => sender.Node!.Status().Shards[0] is { Repair: null, Checkpoint.MendedPages: > 0 }, "all are whole again", 60_000);
+        cluster.RunUntil(() => sender.Node!.Status().Shards[0] is { Repair: null, Checkpoint.MendedPages: > 0 }, "all pages are repaired", 60_000);
         Assert.Contains(seen, status => status is { Phase: "fetching", From.Value: > 0 });
         Assert.All(seen, status => Assert.InRange(status.PagesDone, 0, status.PagesNeeded));
         long mended = sender.Node!.Status().Shards[0].Checkpoint.MendedPages;
@@ -69,7 +74,7 @@ public sealed class PageMendingTests
         Assert.True(CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).DamageCount <= flipped - mended);
     }
 
-    /// <summary>Pages that nobody asks for are read all the same.</summary>
+    /// <summary>A background check also reads pages that no request accesses.</summary>
     [Fact]
     public void DamageThatNobodyMetIsFoundAndMended()
     {
@@ -77,13 +82,16 @@ public sealed class PageMendingTests
         cluster.AwaitSameState();
         SimulatedNode node = cluster.Nodes.Find(each => each != cluster.AwaitLeader())!;
         int flipped = Spoil(node.Disk);
-        cluster.RunUntil(() => CheckpointCheck.Check(node.Disk, Checkpoint, _ => { }).IsClean, "its pages are whole", 60_000, everyMs: 500);
-        Assert.Contains("read to check it, checkpoint damaged", cluster.History, StringComparison.Ordinal);
+        cluster.RunUntil(() => CheckpointCheck.Check(node.Disk, Checkpoint, _ => { }).IsClean, "the node's pages are intact", 60_000, everyMs: 500);
+        Assert.Contains("background scrub found a corrupt checkpoint", cluster.History, StringComparison.Ordinal);
         Assert.InRange(node.Node!.Status().Shards[0].Checkpoint.MendedPages, 1, flipped);
         Assert.False(node.Node.Completion.IsCompleted);
     }
 
-    /// <summary>The name of the mark finds no room at first: it is tried again, and what is damaged is mended meanwhile.</summary>
+    /// <summary>
+    /// Creating the marker file fails at first because the disk is full. The node retries, and repairs the corruption in the
+    /// meantime.
+    /// </summary>
     [Fact]
     public void AMarkThatFindsNoRoomIsMadeLater()
     {
@@ -96,14 +104,16 @@ public sealed class PageMendingTests
             if (operation == DiskOperation.Create && path == Mark && refused++ < 2) throw new DiskException("open", path, 28);
         };
         cluster.Start(receiver);
-        cluster.RunUntil(() => CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).IsClean, "the sender's pages are whole", 60_000, everyMs: 50);
-        cluster.RunUntil(() => sender.Disk.FileExists(Mark), "it is marked", 60_000);
+        cluster.RunUntil(() => CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).IsClean, "the sender's pages are intact", 60_000, everyMs: 50);
+        cluster.RunUntil(() => sender.Disk.FileExists(Mark), "the marker file exists", 60_000);
         Assert.Equal(3, refused);
-        Assert.Contains("/data/shard-0/damaged cannot be made, the disk is full", cluster.History, StringComparison.Ordinal);
+        Assert.Contains("cannot create /data/shard-0/damaged: the disk is full", cluster.History, StringComparison.Ordinal);
         Assert.False(sender.Node!.Completion.IsCompleted);
     }
 
-    /// <summary>Of two nodes nothing of the state can be read, and they alone have what was acknowledged last: their logs are kept.</summary>
+    /// <summary>
+    /// Two nodes cannot read any of their state, but only they hold the last acknowledged entries. Their logs must be kept.
+    /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -112,7 +122,7 @@ public sealed class PageMendingTests
         SimulatedCluster cluster = Loaded(85);
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode[] others = [.. cluster.Nodes.Where(node => node != leader)];
-        Load(cluster, 20); // the log begins behind a checkpoint on all of them
+        Load(cluster, 20); // The log now starts after a checkpoint on every node.
         cluster.AwaitSameState();
         Assert.All(cluster.Nodes, node => Assert.True(node.Node!.Parts.Shared.Wal.Log(new ShardId(0)).FirstIndex > new LogIndex(1)));
         cluster.Network.Isolate(others[0].Id);
@@ -127,13 +137,16 @@ public sealed class PageMendingTests
 
         cluster.Network.Heal();
         cluster.StartAll();
-        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all are ready", 60_000);
+        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are ready", 60_000);
         cluster.AwaitSameState();
         CommandOutcome lease = cluster.Await(cluster.LeaseAsync(cluster.AwaitLeader(), "late", 10, waitMs: 0, leaseMs: 60_000), "a lease");
         Assert.Equal(["0", "1", "2", "3", "4"], TestCommands.Grants(lease).Select(grant => grant.Payload));
     }
 
-    /// <summary>Who has the pages cannot be reached: the sender keeps what it has, marked, and mends it when it can.</summary>
+    /// <summary>
+    /// The node that has the pages is unreachable. The sender keeps its checkpoint, marks it as corrupted, and repairs it when it
+    /// can.
+    /// </summary>
     [Fact]
     public void WhatNobodyHasNowIsMendedLater()
     {
@@ -142,18 +155,20 @@ public sealed class PageMendingTests
         Spoil(sender.Disk);
         cluster.Network.Cut(sender.Id, leader.Id);
         cluster.Start(receiver);
-        cluster.RunUntil(() => sender.Disk.FileExists(Mark), "it meets the damage", 60_000);
+        cluster.RunUntil(() => sender.Disk.FileExists(Mark), "the sender finds the corruption", 60_000);
         cluster.RunFor(3_000);
         Assert.False(CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).IsClean);
         Assert.False(sender.Node!.Completion.IsCompleted);
         cluster.Network.Heal();
-        cluster.RunUntil(() => CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).IsClean, "the sender's pages are whole", 60_000, everyMs: 50);
+        cluster.RunUntil(() => CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).IsClean, "the sender's pages are intact", 60_000, everyMs: 50);
         Assert.True(sender.Disk.FileExists(Mark));
-        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all are ready", 60_000);
+        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are ready", 60_000);
         cluster.AwaitSameState();
     }
 
-    /// <summary>Its state is in doubt for a while, and it gives its checkpoint to nobody: what it has to mend it does not forget.</summary>
+    /// <summary>
+    /// While its state is unconfirmed, the node does not serve its checkpoint, but it must remember which pages need repair.
+    /// </summary>
     [Fact]
     public void WhatIsDamagedIsMendedAfterADoubt()
     {
@@ -162,16 +177,20 @@ public sealed class PageMendingTests
         Spoil(sender.Disk);
         cluster.Network.Cut(sender.Id, leader.Id);
         cluster.Start(receiver);
-        cluster.RunUntil(() => sender.Node!.Status().Shards[0].Repair is { Phase: "waiting" }, "it met damage, and nobody has those pages now", 60_000);
+        cluster.RunUntil(() => sender.Node!.Status().Shards[0].Repair is { Phase: "waiting" }, "the sender found corruption and cannot reach a node with those pages", 60_000);
         long met = sender.Node!.Status().Shards[0].Repair!.PagesNeeded;
         cluster.AfterStep = () => sender.Node!.Parts.Files.SetInDoubt(new ShardId(0), true);
-        cluster.RunFor(15_000); // it asks again every ten; by now the receiver may have the leader's state, and those pages
+        // The sender retries every ten seconds. By now the receiver may have the leader's state, including those pages.
+        cluster.RunFor(15_000);
         cluster.AfterStep = null;
         cluster.Network.Heal();
-        cluster.RunUntil(() => sender.Node!.Status().Shards[0].Checkpoint.MendedPages >= met, "what it met is whole", 60_000, everyMs: 50);
+        cluster.RunUntil(() => sender.Node!.Status().Shards[0].Checkpoint.MendedPages >= met, "the corrupted pages that were found are repaired", 60_000, everyMs: 50);
     }
 
-    /// <summary>The receiver is down and has an empty disk; it asks the sender first, because that one does not lead.</summary>
+    /// <summary>
+    /// Assigns the roles, then stops and wipes the receiver. The receiver contacts the sender first, because the sender is not
+    /// the leader.
+    /// </summary>
     private static (SimulatedNode Leader, SimulatedNode Sender, SimulatedNode Receiver) Roles(SimulatedCluster cluster)
     {
         SimulatedNode leader = cluster.AwaitLeader();
@@ -182,7 +201,7 @@ public sealed class PageMendingTests
         return (leader, sender, receiver);
     }
 
-    /// <summary>A bit of each tenth slot that holds nothing but payload: of pages that nobody but a peer reads now.</summary>
+    /// <summary>Flips a bit in every tenth slot that holds only payload. Such pages are not read by normal operations.</summary>
     private static int Spoil(FakeDisk disk)
     {
         byte[] content = disk.ReadAll(Checkpoint);

@@ -8,7 +8,10 @@ using RaftQueue.Transport;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Pages that differ where no outcome does: no state hash sees it, the page trees at checkpoint positions do.</summary>
+/// <summary>
+/// Tests pages that differ without affecting any result. The state hash cannot detect this, but comparing the page trees at
+/// checkpoint positions does.
+/// </summary>
 public sealed class PageRootTests
 {
     private const string RepairMark = "/data/shard-0/repair";
@@ -23,15 +26,15 @@ public sealed class PageRootTests
         SimulatedNode victim = leader ? cluster.AwaitLeader() : cluster.Nodes.Find(node => node != cluster.AwaitLeader())!;
         Flip(victim, 1);
         for (int i = 0; i < 5; i++) Enqueue(cluster, "small");
-        cluster.AwaitSameState(); // the state hashes are equal
+        cluster.AwaitSameState(); // The state hashes are equal.
         StateDivergedException stopped = Assert.Throws<StateDivergedException>(() => UntilTheNextCheckpoint(cluster));
         Assert.Contains("page tree of the checkpoint at index", stopped.Message, StringComparison.Ordinal);
-        Assert.Contains("a majority of the voters has another", stopped.Message, StringComparison.Ordinal);
+        Assert.Contains("a majority of the voters has a different one", stopped.Message, StringComparison.Ordinal);
         Assert.True(victim.Node!.Completion.IsCompleted);
         Assert.True(victim.Disk.FileExists(RepairMark));
 
         cluster.Crash(victim, CrashMode.ProcessDeath);
-        cluster.RunUntil(() => cluster.Leader() is not null, "the others go on");
+        cluster.RunUntil(() => cluster.Leader() is not null, "the other nodes continue");
         Enqueue(cluster, "without it");
         cluster.Start(victim);
         cluster.RunUntil(() => victim.Node!.IsReady, "it is back");
@@ -62,7 +65,8 @@ public sealed class PageRootTests
         Assert.NotEmpty(stopped);
         Assert.All(cluster.Nodes, node => Assert.False(node.Disk.FileExists(RepairMark)));
 
-        // What the first said may have died with it, also with its next life; who is left does not know who is right.
+        // The first node's report may have been lost when it stopped, even after a restart, so the remaining nodes cannot
+        // determine which state is correct.
         for (int i = 0; i < 10 && stopped.Distinct().Count() < 3; i++)
         {
             foreach (SimulatedNode node in cluster.Nodes.FindAll(node => node.IsRunning)) AssertServesNobody(cluster, node);
@@ -83,10 +87,10 @@ public sealed class PageRootTests
         cluster.Crash(third, CrashMode.ProcessDeath);
         Flip(wrong, 1);
         UntilTheNextCheckpoint(cluster);
-        cluster.RunUntil(() => IsStateUnconfirmed(leader) && IsStateUnconfirmed(wrong), "both are in doubt");
-        Assert.Equal("its state differs from others'", leader.Node!.Parts.Replica.Shards[0].Raft.LastStepDownReason);
+        cluster.RunUntil(() => IsStateUnconfirmed(leader) && IsStateUnconfirmed(wrong), "both states are unconfirmed");
+        Assert.Equal("its state differs from other voters'", leader.Node!.Parts.Replica.Shards[0].Raft.LastStepDownReason);
         Assert.Contains("no majority is known to agree on any", cluster.History, StringComparison.Ordinal);
-        cluster.RunUntil(() => cluster.Leader() is not null, "one of them brings the log to the third");
+        cluster.RunUntil(() => cluster.Leader() is not null, "one of them leads and can replicate the log to the third node");
         foreach (SimulatedNode node in new[] { leader, wrong }) AssertServesNobody(cluster, node);
 
         StateDivergedException? stopped = null;
@@ -98,9 +102,9 @@ public sealed class PageRootTests
             return true;
         };
         cluster.Start(third);
-        cluster.RunUntil(() => stopped is not null, "the one that is wrong stops");
-        cluster.RunUntil(() => !IsStateUnconfirmed(leader), "the other one is right");
-        cluster.RunUntil(() => leader.Node!.IsReady && third.Node!.IsReady, "they lead and follow");
+        cluster.RunUntil(() => stopped is not null, "the diverged node stops");
+        cluster.RunUntil(() => !IsStateUnconfirmed(leader), "the other node's state is confirmed");
+        cluster.RunUntil(() => leader.Node!.IsReady && third.Node!.IsReady, "the remaining two nodes are ready");
         Enqueue(cluster, "served again");
     }
 
@@ -110,11 +114,11 @@ public sealed class PageRootTests
         SimulatedCluster cluster = Started(seed: 205);
         (SimulatedNode leader, SimulatedNode third, SimulatedNode wrong) = DoubtThatOneSkipped(cluster);
 
-        // Not the one who is not in doubt: nobody is served, and no position would come from the load.
-        cluster.RunUntil(() => cluster.Leader() is not null, "somebody leads");
+        // The leader must be an unconfirmed node. It serves no requests, so load cannot trigger another checkpoint position.
+        cluster.RunUntil(() => cluster.Leader() is not null, "a leader is elected");
         cluster.RunFor(500);
         cluster.AwaitLeader().Node!.Parts.Replica.Post(new HandOver(new ShardId(0), leader.Id));
-        cluster.RunUntil(() => cluster.Leader() == leader, "the one who was right leads again");
+        cluster.RunUntil(() => cluster.Leader() == leader, "the node with the correct state leads again");
         third.Loops!.Hold("checkpoint", 0);
         var stopped = new List<SimulatedNode>();
         cluster.NodeFailed = (node, exception) =>
@@ -124,13 +128,16 @@ public sealed class PageRootTests
             cluster.Crash(node, CrashMode.ProcessDeath);
             return true;
         };
-        cluster.RunUntil(() => stopped.Contains(wrong), "the one that is wrong stops");
-        cluster.RunUntil(() => !IsStateUnconfirmed(leader), "the other one is right");
+        cluster.RunUntil(() => stopped.Contains(wrong), "the diverged node stops");
+        cluster.RunUntil(() => !IsStateUnconfirmed(leader), "the other node's state is confirmed");
         Enqueue(cluster, "served again");
         Assert.Equal([wrong], stopped);
     }
 
-    /// <summary>The third is not in doubt and leads without load: it says what it has, and only the one that is wrong stops.</summary>
+    /// <summary>
+    /// The third node's state is not disputed, and it leads without load. It reports its page root, and only the diverged node
+    /// stops.
+    /// </summary>
     [Theory]
     [InlineData(208)]
     [InlineData(209)]
@@ -161,29 +168,29 @@ public sealed class PageRootTests
         Enqueue(cluster, "served by the majority");
     }
 
-    /// <summary>Of three the wrong one is gone, and the other skipped the position at which it differed: the next one decides.</summary>
+    /// <summary>The diverged node is down, and the third node skipped the disputed position. The next position decides.</summary>
     [Fact]
     public void ALeaderInDoubtGoesOnWithAMajorityThatSaidNothingElse()
     {
         SimulatedCluster cluster = Started(seed: 305);
         (SimulatedNode leader, SimulatedNode third, SimulatedNode wrong) = DoubtThatOneSkipped(cluster);
         cluster.Crash(wrong, CrashMode.ProcessDeath);
-        cluster.RunUntil(() => cluster.Leader() is not null, "somebody leads");
+        cluster.RunUntil(() => cluster.Leader() is not null, "a leader is elected");
         if (cluster.Leader() != leader)
         {
             cluster.RunFor(500);
             cluster.AwaitLeader().Node!.Parts.Replica.Post(new HandOver(new ShardId(0), leader.Id));
-            cluster.RunUntil(() => cluster.Leader() == leader, "the one in doubt leads");
+            cluster.RunUntil(() => cluster.Leader() == leader, "the unconfirmed node leads");
         }
 
         third.Loops!.Hold("checkpoint", 0);
-        cluster.RunUntil(() => !IsStateUnconfirmed(leader), "both have said what they have", 60_000);
+        cluster.RunUntil(() => !IsStateUnconfirmed(leader), "both nodes have reported their page roots", 60_000);
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster.AwaitLeader(), "work", "1").Kind);
     }
 
     /// <summary>
-    /// It may be in doubt for what somebody told who began anew since, and the leader has nothing to compare. The position that follows is
-    /// decided, and then there is no reason for another.
+    /// The voter may be unconfirmed because of a report from a node that has been reset since, and the leader has nothing to
+    /// compare. The next position is decided, after which no further one is needed.
     /// </summary>
     [Fact]
     public void WhatOnlyOneVoterHasIsFollowedByAFurtherPositionWithoutLoad()
@@ -247,7 +254,10 @@ public sealed class PageRootTests
 
     internal static string Big => $"\"{new string('x', 150_000)}\"";
 
-    /// <summary>A leader differs from one at a position that the third, who was writing a checkpoint, has nothing to say about.</summary>
+    /// <summary>
+    /// Makes the leader differ from one follower at a position that the third node skips because it is still writing a
+    /// checkpoint.
+    /// </summary>
     internal static (SimulatedNode Leader, SimulatedNode Third, SimulatedNode Wrong) DoubtThatOneSkipped(SimulatedCluster cluster)
     {
         SimulatedNode leader = cluster.AwaitLeader();
@@ -257,7 +267,7 @@ public sealed class PageRootTests
         UntilTheNextCheckpoint(cluster, leader, wrong);
         Flip(wrong, 1);
         UntilTheNextCheckpoint(cluster, leader, wrong);
-        cluster.RunUntil(() => IsStateUnconfirmed(leader) && IsStateUnconfirmed(wrong), "both are in doubt");
+        cluster.RunUntil(() => IsStateUnconfirmed(leader) && IsStateUnconfirmed(wrong), "both states are unconfirmed");
         Assert.False(IsStateUnconfirmed(third));
         return (leader, third, wrong);
     }
@@ -274,7 +284,7 @@ public sealed class PageRootTests
         return cluster;
     }
 
-    /// <summary>A byte of the root page that nothing reads.</summary>
+    /// <summary>Flips bits in an unused byte of the root page.</summary>
     internal static void Flip(SimulatedNode node, byte bits)
     {
         using PageHandle page = Pages(node).Pin(PageNumber.Root, PageIntent.Write);
@@ -308,7 +318,10 @@ public sealed class PageRootTests
         Assert.False(read.Decided);
     }
 
-    /// <summary>Enqueues until every running node (or these) has another checkpoint, and gives them time to compare.</summary>
+    /// <summary>
+    /// Enqueues jobs until the given nodes, or all running nodes, have a new checkpoint, then gives them time to compare their
+    /// page roots.
+    /// </summary>
     internal static void UntilTheNextCheckpoint(SimulatedCluster cluster, params SimulatedNode[] nodes)
     {
         List<SimulatedNode> running = nodes.Length > 0 ? [.. nodes] : cluster.Nodes.FindAll(node => node.IsRunning);

@@ -17,7 +17,9 @@ public sealed class PendingReadTests
         Assert.Equal(ReadOutcome.Behind(default), await completion.Task);
     }
 
-    /// <summary>A loop has thousands of reads in its lists while it answers them, each with a job of a megabyte perhaps.</summary>
+    /// <summary>
+    /// A loop keeps thousands of reads in its lists while it responds to them, and each response can contain a job of a megabyte.
+    /// </summary>
     [Fact]
     public void WhoKeepsTheQuestionKeepsNoAnswer()
     {

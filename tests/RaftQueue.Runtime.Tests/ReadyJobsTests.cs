@@ -6,12 +6,12 @@ using RaftQueue.Simulation;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>No lease request waits, and none is told that there is nothing, while a job lies ready that it could have.</summary>
+/// <summary>A lease request neither waits nor gets an empty response while a job that it could lease is ready.</summary>
 public sealed class ReadyJobsTests
 {
     private const long AnyBytes = 8 << 20;
 
-    /// <summary>Longer than any command is under way, and much shorter than any wait here.</summary>
+    /// <summary>Longer than any command is in flight, and much shorter than any wait in these tests.</summary>
     private const int SoonMs = 100;
 
     [Fact]
@@ -27,7 +27,8 @@ public sealed class ReadyJobsTests
             Task<CommandOutcome> other = Lease(leader, ["default"], maxJobs: 2, waitMs: 20_000);
             cluster.RunFor(10);
 
-            // For the job in default the first request is sent on its way, and may find two in critical that came meanwhile.
+            // The first request's command is proposed for the job in "default", but may instead take two jobs that arrived in
+            // "critical" in the meantime.
             _ = cluster.EnqueueAsync(leader, "default", "0").AsTask();
             RunForMicroseconds(cluster, afterMicroseconds);
             for (int i = 0; i < 2; i++) _ = cluster.EnqueueAsync(leader, "critical", "1").AsTask();
@@ -70,7 +71,7 @@ public sealed class ReadyJobsTests
         for (int i = 0; i < 2; i++) _ = cluster.EnqueueAsync(leader, "work", $"{i}").AsTask();
         cluster.RunFor(SoonMs);
         Assert.All(keyed, task => Assert.Equal(["0"], Payloads(cluster, task)));
-        Assert.True(other.IsCompleted, "the second job is granted");
+        Assert.True(other.IsCompleted, "the second job must be granted");
         Assert.Equal(["1"], Payloads(cluster, other));
     }
 
@@ -85,10 +86,10 @@ public sealed class ReadyJobsTests
         cluster.AwaitSameState();
         for (int i = 0; i < 3; i++)
         {
-            // The first counts on all jobs, and has room for one.
+            // The first request is expected to take all jobs, but its byte limit allows only one.
             Task<CommandOutcome> first = Lease(leader, ["work"], maxJobs: 20, waitMs: 0, maxBytes: 100);
             Task<CommandOutcome> second = Lease(leader, ["work"], maxJobs: 1, waitMs: 0);
-            cluster.RunUntil(() => first.IsCompleted && second.IsCompleted, "both are answered", SoonMs);
+            cluster.RunUntil(() => first.IsCompleted && second.IsCompleted, "both requests complete", SoonMs);
             Assert.Single(Payloads(cluster, first));
             Assert.Single(Payloads(cluster, second));
             cluster.Enqueue(leader, "work", payload);
@@ -96,7 +97,7 @@ public sealed class ReadyJobsTests
         }
     }
 
-    /// <summary>One shard has no room for the request, and the other nothing for it.</summary>
+    /// <summary>One shard has no capacity for the request, and the other has no job for it.</summary>
     [Fact]
     public void ThereIsNothingOnlyWhereEveryShardSaysSo()
     {
@@ -117,7 +118,7 @@ public sealed class ReadyJobsTests
             cluster.RunFor(20);
             cluster.Enqueue(leader, first[0], "1");
             CommandOutcome outcome = cluster.Await(new ValueTask<CommandOutcome>(lease), "an answer");
-            Assert.False(outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Empty }, "a job is ready");
+            Assert.False(outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Empty }, "the response must not be empty while a job is ready");
             if (outcome.Kind == OutcomeKind.NotApplied) refused++;
             cluster.Await(new ValueTask<CommandOutcome>(inTheWay), "an answer");
             if (outcome.Kind == OutcomeKind.NotApplied) Assert.Single(Payloads(cluster, Lease(leader, [first[0]], maxJobs: 1, waitMs: 0)));
@@ -126,7 +127,9 @@ public sealed class ReadyJobsTests
         Assert.True(refused > 0);
     }
 
-    /// <summary>A worker that stops closes its connection and asks once more, while what it waited for is being granted.</summary>
+    /// <summary>
+    /// A stopping worker closes its connection and repeats its request while the job it waited for is being granted.
+    /// </summary>
     [Fact]
     public void WhoAsksOnceMoreIsToldWhatCrossedWithTheEndOfItsWait()
     {
@@ -143,7 +146,7 @@ public sealed class ReadyJobsTests
             RunForMicroseconds(cluster, atMicroseconds);
             gone.Cancel();
             Task<CommandOutcome> again = Lease(leader, ["work"], maxJobs: 1, waitMs: 0, key: key);
-            cluster.RunUntil(() => enqueued.IsCompleted && again.IsCompleted && waiting.IsCompleted, "all are answered", SoonMs);
+            cluster.RunUntil(() => enqueued.IsCompleted && again.IsCompleted && waiting.IsCompleted, "all requests complete", SoonMs);
             cluster.RunFor(SoonMs);
             int told = Payloads(cluster, again).Count;
             Assert.Equal(1 - told, leader.Node!.Parts.Applies[0].Store.LeasableCount("work"u8));

@@ -8,7 +8,10 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Requests at the moments when something about them changes: a new leader, a limit, a stop, a caller that goes.</summary>
+/// <summary>
+/// Tests requests while their circumstances change: a new leader, an exhausted limit, a stopping node, or a caller that
+/// disconnects.
+/// </summary>
 public sealed class RequestLifeTests
 {
     [Fact]
@@ -22,7 +25,7 @@ public sealed class RequestLifeTests
         cluster.RunFor(3_600_000);
         cluster.StartAll();
 
-        // Whenever something was delivered, so that some request reaches the new leader together with the vote that made it one.
+        // Submit after every delivery, so that some request reaches the new leader together with the vote that elected it.
         long begun = cluster.Clock.MonotonicMicroseconds;
         long seen = 0;
         long submitted = 0;
@@ -44,8 +47,8 @@ public sealed class RequestLifeTests
                 return cluster.Leader() is not null;
             },
             "a leader");
-        cluster.RunUntil(() => enqueued.TrueForAll(task => task.IsCompleted), "all are answered");
-        Assert.True(cluster.Clock.MonotonicMicroseconds - begun < 300_000_000, "long before the first is due");
+        cluster.RunUntil(() => enqueued.TrueForAll(task => task.IsCompleted), "all requests complete");
+        Assert.True(cluster.Clock.MonotonicMicroseconds - begun < 300_000_000, "the election must finish long before the first job is due");
         CommandOutcome lease = cluster.Await(cluster.LeaseAsync(cluster.AwaitLeader(), "work", 1, waitMs: 100), "a lease");
         Assert.Equal((OutcomeKind.Applied, ResultCode.Empty), (lease.Kind, lease.Code));
     }
@@ -58,11 +61,11 @@ public sealed class RequestLifeTests
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         Proposals proposals = leader.Node!.Parts.Replica.Shards[0].Proposals;
-        // No loop runs in between: nothing becomes durable.
+        // No loop runs in between, so nothing becomes durable.
         long now = cluster.Clock.MonotonicMicroseconds;
         for (int added = 0; proposals.IsEmpty; added++)
         {
-            Assert.True(added < 100, "what is not durable is bounded");
+            Assert.True(added < 100, "the entries that are not yet durable must be bounded");
             proposals.AddOwn(CommandType.Enqueue, new byte[BodyBytes]);
             proposals.Flush(now);
         }
@@ -84,7 +87,7 @@ public sealed class RequestLifeTests
         Proposals proposals = leader.Node!.Parts.Replica.Shards[0].Proposals;
         for (int added = 0; proposals.IsEmpty; added++)
         {
-            Assert.True(added < 100, "what is not durable is bounded");
+            Assert.True(added < 100, "the entries that are not yet durable must be bounded");
             proposals.AddOwn(CommandType.Enqueue, new byte[1_000_000]);
             proposals.Flush(cluster.Clock.MonotonicMicroseconds);
         }
@@ -128,7 +131,7 @@ public sealed class RequestLifeTests
         SimulatedNode leader = cluster.AwaitLeader();
         NodeId other = cluster.Nodes.Find(node => node != leader)!.Id;
         Proposals proposals = leader.Node!.Parts.Replica.Shards[0].Proposals;
-        // The replica loop does not run in between: nothing leaves.
+        // The replica loop does not run in between, so no command is proposed.
         proposals.AddForwarded(other, Forwarded(CommandType.Enqueue, Proposals.MaxWaitingCommands + 1));
         int full = proposals.Count;
         proposals.AddForwarded(other, Forwarded(CommandType.Enqueue, 1));
@@ -145,7 +148,7 @@ public sealed class RequestLifeTests
         Assert.Equal(full, proposals.Count);
     }
 
-    /// <summary>Commands as a follower sends them, with a body that is refused when it is applied.</summary>
+    /// <summary>Encodes commands as a follower forwards them, each with a body that is rejected when it is applied.</summary>
     private static byte[] Forwarded(CommandType type, int count)
     {
         byte[] frames = new byte[count * CommandFrame.HeaderSize];
@@ -199,7 +202,7 @@ public sealed class RequestLifeTests
                 cluster.RunFor(20);
                 gone.Cancel();
                 cluster.RunFor(20);
-                Assert.True(waiting.IsCompleted, $"request {i} of node {node.Id} is over");
+                Assert.True(waiting.IsCompleted, $"request {i} of node {node.Id} must have completed");
             }
 
             Assert.Equal(ResultCode.Ok, cluster.Enqueue(node, "other", "1").Code);
@@ -242,7 +245,7 @@ public sealed class RequestLifeTests
                 cluster.RunFor(1);
             }
 
-            Assert.True(stop.IsCompleted, "the node stopped");
+            Assert.True(stop.IsCompleted, "the node must have stopped");
             cluster.RunFor(10);
             Assert.All(reads, read => Assert.True(read.IsCompleted));
         }

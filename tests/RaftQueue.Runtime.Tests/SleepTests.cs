@@ -3,7 +3,7 @@ using RaftQueue.Simulation;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Machines that sleep: their monotonic clocks stand still, their wall clocks go on.</summary>
+/// <summary>Tests suspended machines, whose monotonic clocks stop while their wall clocks continue.</summary>
 public sealed class SleepTests
 {
     private const long EightHoursMs = 8 * 3_600_000;
@@ -20,7 +20,7 @@ public sealed class SleepTests
         cluster.RunFor(EightHoursMs + 1_000);
         Assert.InRange(BehindMs(cluster), 0, 100);
 
-        // What is asked in the first moment is not stamped with the time of the evening before.
+        // A request right after the resume must not be stamped with the time before the suspend.
         foreach (SimulatedNode node in cluster.Nodes) node.Sleep(EightHoursMs);
         cluster.RunFor(EightHoursMs);
         EnqueueLater(cluster, leader);
@@ -30,7 +30,7 @@ public sealed class SleepTests
         Assert.Single(Lease(cluster, leader));
     }
 
-    /// <summary>An answer that was on its way when all fell asleep says what the clock showed before.</summary>
+    /// <summary>A response that was in flight when all machines were suspended carries the time before the suspend.</summary>
     [Fact]
     public void WhatWasSaidBeforeTheyFellAsleepIsNotTakenForTheTime()
     {

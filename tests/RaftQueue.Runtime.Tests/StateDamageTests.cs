@@ -5,7 +5,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Pages of the state that cannot be read back as they were written, while the node runs and reads them on demand.</summary>
+/// <summary>Tests corrupted state pages that a running node reads on demand.</summary>
 public sealed class StateDamageTests
 {
     private const string Checkpoint = "/data/shard-0/checkpoint";
@@ -22,19 +22,21 @@ public sealed class StateDamageTests
         Assert.NotNull(stopped.Damage.Page);
         Assert.True(victim.Node!.Completion.IsCompleted);
         Assert.Same(stopped, await victim.Node.Completion);
-        Assert.Contains("a page of the state cannot be read; this node stops", cluster.History, StringComparison.Ordinal);
+        Assert.Contains("a state page cannot be read; stopping the node", cluster.History, StringComparison.Ordinal);
         Assert.True(victim.Disk.FileExists(Mark));
 
         cluster.Crash(victim, CrashMode.PowerLoss);
         cluster.Start(victim);
-        Assert.Contains("no checkpoint is whole; what is damaged comes from a peer", cluster.History, StringComparison.Ordinal);
-        cluster.RunUntil(() => victim.Node!.IsReady, "the damaged node is repaired");
+        Assert.Contains("no checkpoint is intact; the corrupt pages will be fetched from a peer", cluster.History, StringComparison.Ordinal);
+        cluster.RunUntil(() => victim.Node!.IsReady, "the corrupted node is repaired");
         Load(cluster, 3);
         cluster.AwaitSameState();
         Assert.False(victim.Disk.FileExists(Mark));
     }
 
-    /// <summary>Their logs are whole, but begin behind the damaged checkpoints; the third has all that was acknowledged.</summary>
+    /// <summary>
+    /// The two logs are intact but start after the corrupted checkpoints. The third node has everything that was acknowledged.
+    /// </summary>
     [Fact]
     public void TwoOfThreeNodesWithDamagedPagesComeBackWithTheThirdOnesState()
     {
@@ -51,14 +53,14 @@ public sealed class StateDamageTests
         cluster.RunFor(5_000);
         Assert.Null(cluster.Leader());
         foreach (SimulatedNode victim in victims) cluster.Start(victim);
-        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all are repaired", 60_000);
+        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are repaired", 60_000);
         Load(cluster, 3);
         cluster.AwaitSameState();
     }
 
     /// <summary>
-    /// Nobody has both: the third node has its state and lacks what the other two have answered together, and these have that in their logs and no
-    /// state in front of it.
+    /// No node has everything. The third node has its state but lacks the entries that the other two committed together. Those
+    /// two have the entries in their logs but not the preceding state.
     /// </summary>
     [Theory]
     [InlineData(CrashMode.ProcessDeath)]
@@ -78,13 +80,13 @@ public sealed class StateDamageTests
         }
 
         foreach (SimulatedNode node in cluster.Nodes) cluster.Start(node);
-        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all are ready", 60_000);
+        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are ready", 60_000);
         cluster.AwaitSameState();
         Assert.Equal(jobs, whole.Node!.Parts.Applies[0].Store.JobCount);
         Load(cluster, 3);
     }
 
-    /// <summary>No node has its whole state, but there is no page that all have lost.</summary>
+    /// <summary>No node has a complete state, but every page is intact on some node.</summary>
     [Fact]
     public void ThreeNodesWithDifferentDamagedPagesMendEachOther()
     {
@@ -99,17 +101,17 @@ public sealed class StateDamageTests
             int before = spoilt;
             Spoil(node, page =>
             {
-                // Pages of payloads: of these each node loses others.
+                // Each node loses a different subset of the payload pages.
                 if (page.AsSpan().IndexOf("xxxxxxxx"u8) < 0 || Crc32C.Compute(page) % 3 != (uint)node.Id.Value - 1) return false;
                 spoilt++;
                 return true;
             });
-            Assert.True(spoilt > before, "each node has damaged pages");
+            Assert.True(spoilt > before, "each node must have corrupted pages");
         }
 
         foreach (SimulatedNode node in cluster.Nodes) cluster.Start(node);
-        Assert.Contains("no checkpoint is whole", cluster.History, StringComparison.Ordinal);
-        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all are ready", 60_000);
+        Assert.Contains("no checkpoint is intact", cluster.History, StringComparison.Ordinal);
+        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are ready", 60_000);
         cluster.AwaitSameState();
         Assert.Equal(jobs, cluster.Nodes[0].Node!.Parts.Applies[0].Store.JobCount);
         Load(cluster, 3);
@@ -123,9 +125,9 @@ public sealed class StateDamageTests
         SimulatedNode victim = cluster.Nodes.Find(node => node != cluster.AwaitLeader())!;
         cluster.Crash(victim, CrashMode.ProcessDeath);
         DamageWhatOnlyTheNewestHas(victim.Disk);
-        cluster.Start(victim); // reads the page of the queue, which is damaged, and then all pages
-        Assert.Contains("checkpoint damaged", cluster.History, StringComparison.Ordinal);
-        Assert.True(victim.Disk.FileExists(Mark), "until a checkpoint is known to be whole");
+        cluster.Start(victim); // Reads the queue's page, which is corrupted, and then verifies all pages.
+        Assert.Contains("corrupt checkpoint", cluster.History, StringComparison.Ordinal);
+        Assert.True(victim.Disk.FileExists(Mark), "the marker must stay until a checkpoint is known to be intact");
         cluster.RunUntil(() => victim.Node!.IsReady, "the node is back");
         Assert.DoesNotContain("installed", cluster.History, StringComparison.Ordinal);
         cluster.AwaitSameState();
@@ -152,7 +154,7 @@ public sealed class StateDamageTests
         int tried = 0;
         for (int offset = 8192; offset < content.Length; offset += 4096)
         {
-            // Neither what is free nor the payloads.
+            // Skip free slots and payload pages.
             ReadOnlySpan<byte> slot = content.AsSpan(offset, 4096);
             if (slot.IndexOfAnyExcept((byte)0) < 0 || slot.IndexOf("xxxxxxxx"u8) >= 0) continue;
             tried++;
@@ -187,7 +189,10 @@ public sealed class StateDamageTests
         return cluster;
     }
 
-    /// <summary>Flips a bit in these slots, but not in the superblocks, and lets the next start read all pages.</summary>
+    /// <summary>
+    /// Flips a bit in each selected slot except the superblocks, and creates the marker that makes the next start verify all
+    /// pages.
+    /// </summary>
     private static void Spoil(SimulatedNode victim, Func<byte[], bool> isSpoilt)
     {
         byte[] content = victim.Disk.ReadAll(Checkpoint);
@@ -212,7 +217,9 @@ public sealed class StateDamageTests
         }
     }
 
-    /// <summary>Flips a bit in every slot that the newest checkpoint uses and the one before does not, but for the table's and the root page's.</summary>
+    /// <summary>
+    /// Flips a bit in every slot that only the newest checkpoint uses, except for the page table and the root page.
+    /// </summary>
     private static void DamageWhatOnlyTheNewestHas(FakeDisk disk)
     {
         var wanted = new List<long>();

@@ -6,7 +6,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Nodes that lack state fetch what differs, and only that, whatever happens on the way.</summary>
+/// <summary>A node that lacks state fetches only the pages that differ, regardless of failures during the transfer.</summary>
 public sealed class TransferTests
 {
     private const string CheckpointPath = "/data/shard-0/checkpoint";
@@ -24,7 +24,7 @@ public sealed class TransferTests
         Assert.Contains("installed", cluster.History, StringComparison.Ordinal);
         Assert.InRange(cluster.Network.TransferBytes, 8 * BigBytes, 25 * BigBytes);
 
-        // And it starts again from what it fetched, and goes on to write checkpoints of its own.
+        // The node can also restart from the fetched state and then writes its own checkpoints.
         cluster.Crash(behind, CrashMode.PowerLoss);
         Load(cluster, 8);
         cluster.Start(behind);
@@ -67,9 +67,9 @@ public sealed class TransferTests
         cluster.Crash(victim, CrashMode.PowerLoss);
         cluster.Wipe(victim);
         cluster.Start(victim);
-        cluster.RunUntil(() => victim.Node!.Status().Shards[0].Transfer is not null, "it fetches", 30_000, 1);
+        cluster.RunUntil(() => victim.Node!.Status().Shards[0].Transfer is not null, "the transfer starts", 30_000, 1);
         victim.Disk.CapacityBytes = victim.Disk.UsedBytes + (5 * BigBytes);
-        cluster.RunUntil(() => victim.Node!.Status().Shards[0].Transfer?.Phase == "noSpace", "it says that there is no room", 30_000, 1);
+        cluster.RunUntil(() => victim.Node!.Status().Shards[0].Transfer?.Phase == "noSpace", "the node reports that it has no space", 30_000, 1);
         cluster.RunFor(500);
         TransferStatus told = victim.Node!.Status().Shards[0].Transfer!;
         Assert.Equal("noSpace", told.Phase);
@@ -79,7 +79,10 @@ public sealed class TransferTests
         Assert.Null(victim.Node.Status().Shards[0].Transfer);
     }
 
-    /// <summary>What becomes of a request is read from the state: sent on without one, it would be applied and answered as unknown.</summary>
+    /// <summary>
+    /// The result of a request is read from the local state. If a node without state forwarded a request, it would be applied but
+    /// reported as unknown.
+    /// </summary>
     [Fact]
     public void WhoHasNoStateYetSaysThatNothingWasApplied()
     {
@@ -108,10 +111,10 @@ public sealed class TransferTests
         cluster.Crash(victim, CrashMode.ProcessDeath);
         long length = victim.Disk.ReadAll(CheckpointPath).Length;
         for (long offset = length / 4; offset < length; offset += length / 8) victim.Disk.FlipBit(CheckpointPath, offset, 3);
-        Mark(victim, "damaged"); // as the node did that read one of them
+        Mark(victim, "damaged"); // As a node does after it has read a corrupted page.
         cluster.Start(victim);
         AwaitCaughtUp(cluster, victim);
-        Assert.Contains("own pages were damaged", cluster.History, StringComparison.Ordinal);
+        Assert.Contains("local pages were corrupt", cluster.History, StringComparison.Ordinal);
         Assert.InRange(cluster.Network.TransferBytes, 1, 20 * BigBytes);
         Assert.False(victim.Disk.FileExists("/data/shard-0/damaged"));
     }
@@ -154,7 +157,7 @@ public sealed class TransferTests
         AwaitCaughtUp(cluster, victim);
         Assert.InRange(indexes.Count(index => index > LogIndex.Zero), 3, 20);
 
-        // What was fetched of the first one counts: everything once, and what came to it meanwhile.
+        // Pages fetched from the first checkpoint are kept, so the transfer covers the state once plus the later changes.
         Assert.InRange(cluster.Network.TransferBytes, 60 * BigBytes, 150 * BigBytes);
     }
 
@@ -175,7 +178,7 @@ public sealed class TransferTests
         };
         cluster.Start(victim);
         cluster.RunUntil(() => died.Count == 2, "two senders died");
-        cluster.RunUntil(() => victim.Node!.Status().Shards[0].AppliedIndex > LogIndex.Zero, "a third one had the rest");
+        cluster.RunUntil(() => victim.Node!.Status().Shards[0].AppliedIndex > LogIndex.Zero, "a third sender has sent the rest");
         Assert.InRange(cluster.Network.TransferBytes, 60 * BigBytes, 75 * BigBytes);
         foreach (NodeId id in died) cluster.Start(cluster[id.Value]);
         AwaitCaughtUp(cluster, victim);
@@ -194,14 +197,17 @@ public sealed class TransferTests
             if (++answers == 100) cluster.Network.Isolate(victim.Id);
         };
         cluster.Start(victim);
-        cluster.RunUntil(() => victim.Node!.Status().Shards[0].Transfer is { Phase: "waiting", PagesDone: > 100 }, "it waits", 180_000);
+        cluster.RunUntil(() => victim.Node!.Status().Shards[0].Transfer is { Phase: "waiting", PagesDone: > 100 }, "the transfer waits for a peer", 180_000);
         cluster.RunFor(3_000);
         cluster.Network.Heal();
         AwaitCaughtUp(cluster, victim);
         Assert.InRange(cluster.Network.TransferBytes, 60 * BigBytes, 75 * BigBytes);
     }
 
-    /// <summary>The second process opens the older checkpoint, applies the log behind it, and fetches only what the first had not yet.</summary>
+    /// <summary>
+    /// After the restart, the node opens its older checkpoint, replays the log, and fetches only the pages that it had not
+    /// fetched before.
+    /// </summary>
     [Fact]
     public void AReceiverWithAnOlderStateThatIsKilledGoesOnWhereItWas()
     {
@@ -214,7 +220,7 @@ public sealed class TransferTests
         TransferStatus? half = null;
         cluster.RunUntil(
             () => (half = behind.Node!.Status().Shards[0].Transfer) is { PagesNeeded: > 2_000 } status && status.PagesDone > status.PagesNeeded / 2,
-            "half of it is here");
+            "half of the pages are fetched");
         long first = cluster.Network.TransferBytes;
         cluster.Crash(behind, CrashMode.ProcessDeath);
         cluster.Start(behind);
@@ -222,11 +228,15 @@ public sealed class TransferTests
         AwaitCaughtUp(cluster, behind);
         long second = cluster.Network.TransferBytes - first;
 
-        // Besides the rest what was on its way or in the first one's buffer, and the table.
+        // In addition to the remaining pages, the node refetches the page table and the pages that were in flight or buffered at
+        // the crash.
         Assert.InRange(second, 1, (half!.PagesNeeded * 4096L) - first + (10 * BigBytes));
     }
 
-    /// <summary>What the first life fetched is read in steps: it shows how far it is, and a node that stops does not wait for the rest.</summary>
+    /// <summary>
+    /// Pages fetched before the restart are read in steps, so that progress is visible and a stopping node does not wait for the
+    /// rest.
+    /// </summary>
     [Fact]
     public void GoingOnReadsInStepsThatShowAndThatEndWhenTheNodeStops()
     {
@@ -235,20 +245,20 @@ public sealed class TransferTests
         cluster.Crash(behind, CrashMode.ProcessDeath);
         Load(cluster, 60);
         cluster.Start(behind);
-        cluster.RunUntil(() => Transfer() is { PagesNeeded: > 2_000 } status && status.PagesDone > status.PagesNeeded / 2, "half of it is here");
+        cluster.RunUntil(() => Transfer() is { PagesNeeded: > 2_000 } status && status.PagesDone > status.PagesNeeded / 2, "half of the pages are fetched");
         long first = cluster.Network.TransferBytes;
         cluster.Crash(behind, CrashMode.ProcessDeath);
         cluster.Start(behind);
         behind.Loops!.Slow("checkpoint", 1_000, long.MaxValue / 2);
         for (long done = 0; done < 500; done = Transfer()!.PagesDone)
         {
-            cluster.RunUntil(() => Transfer() is { Phase: "resuming" } status && status.PagesDone > done, "it reads what it has", 1_000);
+            cluster.RunUntil(() => Transfer() is { Phase: "resuming" } status && status.PagesDone > done, "the node reads the pages it already has", 1_000);
             Assert.InRange(Transfer()!.PagesDone - done, 1, 64);
         }
 
         Assert.InRange(Transfer()!.PagesNeeded, 1_000, 3_000);
         Assert.True(behind.Node!.Parts.Replica.Transfers.StopAsync().IsCompletedSuccessfully);
-        cluster.RunUntil(() => Transfer() is null, "it stops", 100);
+        cluster.RunUntil(() => Transfer() is null, "the transfer stops", 100);
         Assert.Equal(first, cluster.Network.TransferBytes);
 
         cluster.Crash(behind, CrashMode.ProcessDeath);
@@ -267,7 +277,7 @@ public sealed class TransferTests
         cluster.Crash(victim, CrashMode.PowerLoss);
         cluster.Wipe(victim);
         cluster.Start(victim);
-        cluster.RunUntil(() => victim.Node!.Status().Shards[0].Transfer is { Phase: "fetching" }, "it fetches");
+        cluster.RunUntil(() => victim.Node!.Status().Shards[0].Transfer is { Phase: "fetching" }, "the node is fetching");
         Assert.True(victim.Node!.Parts.Replica.Transfers.StopAsync().IsCompletedSuccessfully);
         Assert.Null(victim.Node.Status().Shards[0].Transfer);
     }
@@ -283,7 +293,7 @@ public sealed class TransferTests
         AwaitInstalling(cluster, behind);
         LogIndex before = behind.Node!.Status().Shards[0].AppliedIndex;
         behind.Loops!.Hold("replica", cluster.Clock.MonotonicMicroseconds + 200_000);
-        cluster.RunUntil(() => cluster.History.Contains(" installed, ", StringComparison.Ordinal), "it is in the file", 150);
+        cluster.RunUntil(() => cluster.History.Contains(" installed, ", StringComparison.Ordinal), "the checkpoint is installed in the file", 150);
         cluster.RunFor(20);
         Assert.Equal(before, behind.Node!.Status().Shards[0].AppliedIndex);
         AwaitCaughtUp(cluster, behind);
@@ -297,7 +307,7 @@ public sealed class TransferTests
         SimulatedNode behind = AFollower(cluster);
         SimulatedNode keeper = cluster.Nodes.Find(node => node != leader && node != behind)!;
 
-        // One node writes no checkpoint and so keeps the log that the follower lacks.
+        // One node writes no checkpoint and therefore retains the log that the follower lacks.
         keeper.Loops!.Hold("checkpoint", long.MaxValue);
         cluster.Crash(behind, CrashMode.ProcessDeath);
         Load(cluster, 14);
@@ -307,9 +317,9 @@ public sealed class TransferTests
         behind.Loops!.Hold("checkpoint", cluster.Clock.MonotonicMicroseconds + 10_000_000);
         leader.Node!.Parts.Replica.Post(new HandOver(new ShardId(0), keeper.Id));
         LogIndex before = LastIndex(behind);
-        cluster.RunUntil(() => LastIndex(behind) > before, "the keeper leads and sends its log");
+        cluster.RunUntil(() => LastIndex(behind) > before, "the node that retained the log leads and sends it");
 
-        // The rest of the log and the word that the checkpoint is installed are there in one round of the loop.
+        // The rest of the log and the notification that the checkpoint is installed arrive in the same iteration of the loop.
         Assert.True(LastIndex(behind) < installed);
         behind.Loops!.Hold("replica", cluster.Clock.MonotonicMicroseconds + 100_000);
         behind.Loops!.Hold("checkpoint", cluster.Clock.MonotonicMicroseconds + 50_000);
@@ -334,7 +344,7 @@ public sealed class TransferTests
         LogIndex installed = behind.Node!.Status().Shards[0].Transfer!.Index;
         behind.Loops!.Hold("checkpoint", cluster.Clock.MonotonicMicroseconds + 20_000_000);
         leader.Node!.Parts.Replica.Post(new HandOver(new ShardId(0), keeper.Id));
-        cluster.RunUntil(() => behind.Node.Parts.Replica.Shards[0].Raft.CommitIndex > installed, "it has all of the log", 15_000);
+        cluster.RunUntil(() => behind.Node.Parts.Replica.Shards[0].Raft.CommitIndex > installed, "the node has the complete log", 15_000);
         cluster.RunFor(500);
         Assert.Equal(installed.Previous, behind.Node.Parts.Applies[0].Store.AppliedIndex);
         behind.Loops.Hold("checkpoint", cluster.Clock.MonotonicMicroseconds);
@@ -342,7 +352,10 @@ public sealed class TransferTests
         Assert.Contains(" installed, ", cluster.History, StringComparison.Ordinal);
     }
 
-    /// <summary>Its pages fit together, and it would be the newest checkpoint at every start from then on.</summary>
+    /// <summary>
+    /// The pages are consistent with each other, so the wrong state would be loaded as the newest checkpoint at every later
+    /// start.
+    /// </summary>
     [Fact]
     public void AStateThatIsNotTheOneThatWasAnnouncedIsNotTakenOver()
     {
@@ -374,7 +387,7 @@ public sealed class TransferTests
         cluster.RunFor(100);
         cluster.Network.Isolate(behind.Id);
         cluster.Enqueue(leader, "other", "1");
-        cluster.RunUntil(() => leader.Node!.Parts.Applies[0].Store.LeasableCount("other"u8) == 0, "it is granted to who cannot hear of it", 1_000);
+        cluster.RunUntil(() => leader.Node!.Parts.Applies[0].Store.LeasableCount("other"u8) == 0, "the job is granted to the isolated node", 1_000);
         Load(cluster, 14);
         Assert.False(waiting.IsCompleted);
         cluster.Network.Heal();
@@ -384,7 +397,7 @@ public sealed class TransferTests
         AwaitCaughtUp(cluster, behind);
     }
 
-    /// <summary>Its ack is none of the entries that are applied here one by one.</summary>
+    /// <summary>The ack is covered by the checkpoint, so this node never applies it as an entry.</summary>
     [Fact]
     public void AReaderHearsThatItsJobFinishedInEntriesThatACheckpointCovers()
     {
@@ -402,13 +415,16 @@ public sealed class TransferTests
         cluster.Network.Heal();
         AwaitCaughtUp(cluster, behind);
         Assert.Contains(" installed, ", cluster.History, StringComparison.Ordinal);
-        cluster.RunUntil(() => held.IsCompleted, "the reader is told", 1_000);
+        cluster.RunUntil(() => held.IsCompleted, "the waiting read completes", 1_000);
         ReadOutcome read = cluster.Await(new ValueTask<ReadOutcome>(held), "it");
         Assert.Equal((true, true), (read.Decided, read.Found));
         Assert.Equal(JobState.Succeeded, JobSnapshot.Read(read.Result.Span, out _).State);
     }
 
-    /// <summary>Whoever has all of the log may lead, though its apply stays below the checkpoint that it is about to take over.</summary>
+    /// <summary>
+    /// A node with the complete log can lead, even while its applied index is held below the checkpoint that it is about to
+    /// install.
+    /// </summary>
     [Fact]
     public void ALeaseRequestHearsOfAJobInAnEntryThatTheLeadersCheckpointCovers()
     {
@@ -429,15 +445,15 @@ public sealed class TransferTests
         Assert.Equal(job, behind.Node!.Status().Shards[0].Transfer!.Index);
         behind.Loops!.Hold("checkpoint", cluster.Clock.MonotonicMicroseconds + 60_000_000);
         leader.Node.Parts.Replica.Post(new HandOver(new ShardId(0), keeper.Id));
-        cluster.RunUntil(() => behind.Node.Parts.Replica.Shards[0].Raft.CommitIndex > job, "it has all of the log", 15_000);
+        cluster.RunUntil(() => behind.Node.Parts.Replica.Shards[0].Raft.CommitIndex > job, "the node has the complete log", 15_000);
         keeper.Node!.Parts.Replica.Post(new HandOver(new ShardId(0), behind.Id));
-        cluster.RunUntil(() => cluster.Leader() == behind, "it leads", 5_000);
+        cluster.RunUntil(() => cluster.Leader() == behind, "the node leads", 5_000);
         Task<CommandOutcome> waiting = cluster.LeaseAsync(keeper, "other", 1, waitMs: 100_000).AsTask();
         cluster.RunFor(500);
         Assert.Equal(job.Previous, behind.Node.Parts.Applies[0].Store.AppliedIndex);
         Assert.False(waiting.IsCompleted);
         behind.Loops.Hold("checkpoint", cluster.Clock.MonotonicMicroseconds);
-        cluster.RunUntil(() => waiting.IsCompleted, "it is granted", 5_000);
+        cluster.RunUntil(() => waiting.IsCompleted, "the lease is granted", 5_000);
         Assert.Same(behind, cluster.Leader());
         Assert.Single(TestCommands.Grants(cluster.Await(new ValueTask<CommandOutcome>(waiting), "it")));
     }
@@ -452,7 +468,7 @@ public sealed class TransferTests
         Load(cluster, 40);
         cluster.Start(behind);
         behind.Loops!.Slow("apply", 1_000_000, cluster.Clock.MonotonicMicroseconds + 60_000_000);
-        cluster.RunUntil(() => behind.Node!.Parts.Replica.Shards[0].Raft.CommitIndex > new LogIndex(40), "it knows how far behind it is");
+        cluster.RunUntil(() => behind.Node!.Parts.Replica.Shards[0].Raft.CommitIndex > new LogIndex(40), "the node knows how far it lags");
         ShardApply apply = behind.Node!.Parts.Applies[0];
         Assert.True(apply.Store.AppliedIndex < new LogIndex(20));
         long begun = cluster.Clock.MonotonicMicroseconds;
@@ -462,7 +478,7 @@ public sealed class TransferTests
         Assert.False(behind.Node.IsReady);
         Assert.Equal(0, behind.Node.Parts.Shared.Reads.Count);
 
-        // What it has applied may be read at any time, and everything once it has caught up.
+        // A stale read works at any time, and a linearizable read works once the node has caught up.
         ReadOutcome stale = cluster.Await(behind.Node.ReadAsync(new ShardId(0), ReadConsistency.Stale, 0, static (_, _, _) => true), "a stale read");
         Assert.True(stale.Decided);
         AwaitCaughtUp(cluster, behind);
@@ -493,9 +509,9 @@ public sealed class TransferTests
                 return true;
             };
             cluster.Start(victim);
-            cluster.RunUntil(() => victim.Node!.Status().Shards[0].Transfer is not null, "it fetches");
+            cluster.RunUntil(() => victim.Node!.Status().Shards[0].Transfer is not null, "the transfer starts");
             victim.Disk.CrashAtOperation = victim.Disk.Operations + 1 + at;
-            cluster.RunUntil(() => crashed || victim.Node!.IsReady, "it died or was done before");
+            cluster.RunUntil(() => crashed || victim.Node!.IsReady, "the node has crashed or finished the transfer");
             victim.Disk.CrashAtOperation = null;
             if (crashed) cluster.Start(victim);
             AwaitCaughtUp(cluster, victim);
@@ -536,10 +552,10 @@ public sealed class TransferTests
         return cluster.Nodes.Find(node => node != leader)!;
     }
 
-    /// <summary>All is fetched, and apply is being told to stay below the checkpoint.</summary>
+    /// <summary>Waits until all pages are fetched and the apply loop is being instructed to stay below the checkpoint.</summary>
     private static void AwaitInstalling(SimulatedCluster cluster, SimulatedNode node)
     {
-        cluster.RunUntil(() => node.Node!.Status().Shards[0].Transfer is { Phase: "installing" }, "all is fetched");
+        cluster.RunUntil(() => node.Node!.Status().Shards[0].Transfer is { Phase: "installing" }, "all pages are fetched");
     }
 
     private static void AwaitCaughtUp(SimulatedCluster cluster, SimulatedNode node)

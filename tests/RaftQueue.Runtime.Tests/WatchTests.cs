@@ -8,7 +8,7 @@ using RaftQueue.Transport;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>What a node notices about itself: a state that is not the others', a disk that hangs.</summary>
+/// <summary>Tests a node's self-monitoring: detection of diverged state and of a stalled disk.</summary>
 public sealed class WatchTests
 {
     private const string RepairMark = "/data/shard-0/repair";
@@ -20,7 +20,7 @@ public sealed class WatchTests
         SimulatedNode victim = Started(cluster);
         Contradict(cluster, victim, [.. Others(cluster, victim).Select(node => (node, 1UL))]);
         StateDivergedException stopped = Assert.Throws<StateDivergedException>(() => cluster.RunFor(3_000));
-        Assert.Contains("a majority of the voters has another", stopped.Message, StringComparison.Ordinal);
+        Assert.Contains("a majority of the voters has a different one", stopped.Message, StringComparison.Ordinal);
         Assert.Same(stopped, await victim.Node!.Completion);
         Assert.True(victim.Disk.FileExists(RepairMark));
 
@@ -30,10 +30,10 @@ public sealed class WatchTests
         cluster.RunUntil(() => victim.Node!.IsReady, "it is back");
         cluster.AwaitSameState();
 
-        // Until there is a checkpoint again.
+        // Write enough data to trigger a new checkpoint.
         string big = $"\"{new string('x', 150_000)}\"";
         for (int i = 0; i < 12; i++) cluster.Enqueue(victim, "work", big);
-        cluster.RunUntil(() => !victim.Disk.FileExists(RepairMark), "the next checkpoint is its own");
+        cluster.RunUntil(() => !victim.Disk.FileExists(RepairMark), "the node writes its own checkpoint");
         cluster.AwaitSameState();
     }
 
@@ -69,13 +69,15 @@ public sealed class WatchTests
         hung.Loops!.Hold("log", cluster.Clock.MonotonicMicroseconds + 20_000_000);
         SimulatedNode other = Others(cluster, hung)[0];
         _ = cluster.EnqueueAsync(other, "work", "2").AsTask();
-        cluster.RunUntil(() => cluster.Leader() is { } leader && leader != hung, "another leads", 2_000);
+        cluster.RunUntil(() => cluster.Leader() is { } leader && leader != hung, "another node becomes the leader", 2_000);
         CommandOutcome outcome = cluster.Enqueue(other, "work", "3");
         Assert.Equal((OutcomeKind.Applied, ResultCode.Ok), (outcome.Kind, outcome.Code));
-        Assert.Equal("its log's disk hangs", hung.Node!.Parts.Replica.Shards[0].Raft.LastStepDownReason);
+        Assert.Equal("its log disk is stalled", hung.Node!.Parts.Replica.Shards[0].Raft.LastStepDownReason);
     }
 
-    /// <summary>As where all stand on one disk: nobody would lead better, and an election would only interrupt.</summary>
+    /// <summary>
+    /// Models nodes that share one disk. No other node would be a better leader, so an election would only interrupt service.
+    /// </summary>
     [Fact]
     public void ALeaderStaysWhileTheLogsOfAllHangAndGoesOnceOthersStoreAgain()
     {
@@ -90,11 +92,13 @@ public sealed class WatchTests
         _ = cluster.EnqueueAsync(leader, "work", "2").AsTask();
         cluster.RunFor(2_900);
         Assert.Equal((Role.Leader, term, null), (replica.Raft.Role, replica.Raft.Term, replica.Raft.LastStepDownReason));
-        cluster.RunUntil(() => cluster.Leader() is { } next && next != leader, "another leads", 2_000);
-        Assert.Equal("its log's disk hangs", replica.Raft.LastStepDownReason);
+        cluster.RunUntil(() => cluster.Leader() is { } next && next != leader, "another node becomes the leader", 2_000);
+        Assert.Equal("its log disk is stalled", replica.Raft.LastStepDownReason);
     }
 
-    /// <summary>Each of the others is no better in one respect: the log of one hangs too, and the other applies nothing.</summary>
+    /// <summary>
+    /// Each follower is unhealthy in one way: the log of the first is also stalled, and the apply loop of the second is stuck.
+    /// </summary>
     [Fact]
     public void ALeaderWhoseLogHangsStaysUntilAnotherDoesBetterInEveryRespect()
     {
@@ -112,7 +116,7 @@ public sealed class WatchTests
         _ = cluster.EnqueueAsync(leader, "work", "2").AsTask();
         cluster.RunFor(2_900);
         Assert.Equal((Role.Leader, term, null), (replica.Raft.Role, replica.Raft.Term, replica.Raft.LastStepDownReason));
-        cluster.RunUntil(() => cluster.Leader() == others[0], "the first one leads", 2_000);
+        cluster.RunUntil(() => cluster.Leader() == others[0], "the first follower becomes the leader", 2_000);
     }
 
     [Theory]
@@ -141,7 +145,10 @@ public sealed class WatchTests
         Assert.Equal(movesOn ? null : "its apply loop is stuck", replica.Raft.LastStepDownReason);
     }
 
-    /// <summary>A process that was stopped finds its apply loop where it was: nothing is known of a time in which nobody looked.</summary>
+    /// <summary>
+    /// After the process was suspended, the apply loop has made no progress. Time during which the watchdog did not run must not
+    /// count as a stall.
+    /// </summary>
     [Fact]
     public void ANodeThatGotNoTimeDoesNotTakeItsApplyForStuck()
     {
@@ -159,7 +166,7 @@ public sealed class WatchTests
         Assert.InRange(6_025_000 - watch.StuckSinceMicroseconds, 125_000, 175_000);
     }
 
-    /// <summary>All shards of a node share one apply loop: where it hangs in one of them, the others stand still as well.</summary>
+    /// <summary>All shards of a node share one apply loop, so a stall in one shard blocks the others too.</summary>
     [Fact]
     public void AnApplyThatHangsInOneShardEndsTheLeadOfAll()
     {
@@ -171,7 +178,7 @@ public sealed class WatchTests
         for (int shard = 0; shard < 3; shard++)
         {
             int present = shard;
-            cluster.RunUntil(() => cluster.Leader(present) is { } leader && leader != hung, $"another leads shard {present}", 2_000);
+            cluster.RunUntil(() => cluster.Leader(present) is { } leader && leader != hung, $"another node becomes the leader of shard {present}", 2_000);
         }
     }
 
@@ -189,7 +196,7 @@ public sealed class WatchTests
             others[which].Loops!.Hold("apply", cluster.Clock.MonotonicMicroseconds + 20_000_000);
             cluster.RunFor(400);
             cluster.Crash(leader, TestKit.CrashMode.ProcessDeath);
-            cluster.RunUntil(() => others[1 - which].Node!.Parts.Replica.Shards[0].Raft.Role == Role.Leader, "the other one leads", 2_000);
+            cluster.RunUntil(() => others[1 - which].Node!.Parts.Replica.Shards[0].Raft.Role == Role.Leader, "the healthy follower becomes the leader", 2_000);
             Assert.Equal(new Term(2), others[1 - which].Node!.Parts.Replica.Shards[0].Raft.Term);
         }
     }
@@ -206,8 +213,8 @@ public sealed class WatchTests
     private static List<SimulatedNode> Others(SimulatedCluster cluster, SimulatedNode node) => cluster.Nodes.FindAll(each => each != node);
 
     /// <summary>
-    /// When the victim asks what the state hash is at an index, the others say something else than it has, before their own answers
-    /// come. Gives how often that was done.
+    /// When the victim requests the state hash at an index, injects different hashes from the given nodes before their real
+    /// responses arrive. Returns a function that gets the number of injected responses.
     /// </summary>
     private static Func<int> Contradict(SimulatedCluster cluster, SimulatedNode victim, params (SimulatedNode Node, ulong Change)[] answers)
     {

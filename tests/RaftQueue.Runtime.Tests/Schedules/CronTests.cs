@@ -4,7 +4,9 @@ namespace RaftQueue.Runtime.Tests;
 
 public sealed class CronTests
 {
-    /// <summary>Local times of Berlin. On 29 March 2026 there is no 02:00 to 03:00, on 25 October it comes twice.</summary>
+    /// <summary>
+    /// Times are local to Berlin. The hour from 02:00 to 03:00 is skipped on 29 March 2026 and repeated on 25 October.
+    /// </summary>
     [Theory]
     [InlineData("30 2 * * *", "2026-03-29", "03:00")]
     [InlineData("30 2 * * *", "2026-10-25", "02:30+2")]
@@ -41,10 +43,10 @@ public sealed class CronTests
         }
 
         Assert.Equal(times, shown);
-        if (after.Length == 10) Assert.True(parsed.Next(time) >= new DateTimeOffset(local, default).AddDays(1).AddHours(-2).ToUnixTimeMilliseconds(), "there is none more that day");
+        if (after.Length == 10) Assert.True(parsed.Next(time) >= new DateTimeOffset(local, default).AddDays(1).AddHours(-2).ToUnixTimeMilliseconds(), "there is no further occurrence that day");
     }
 
-    /// <summary>In Havana the hour after midnight comes twice when clocks go back.</summary>
+    /// <summary>In Havana, the hour after midnight is repeated when the clocks go back.</summary>
     [Theory]
     [InlineData("30 */24 * * *")]
     [InlineData("30 */36 * * *")]
@@ -62,7 +64,8 @@ public sealed class CronTests
     [Theory]
     [InlineData("0 12 13 * 5", "2026-02-06 2026-02-13 2026-02-20", "2026-02-01")] // the 13th and every Friday
     [InlineData("0 12 13 * fri", "2026-04-10 2026-04-13 2026-04-17", "2026-04-05")]
-    [InlineData("0 12 */2 * 1", "2026-02-09 2026-02-23 2026-03-09", "2026-02-03")] // begins with a star: Mondays with an odd date
+    // starts with an asterisk: Mondays with an odd date
+    [InlineData("0 12 */2 * 1", "2026-02-09 2026-02-23 2026-03-09", "2026-02-03")]
     [InlineData("0 0 * * 7", "2026-02-08 2026-02-15", "2026-02-03")]
     [InlineData("0 0 * * 5-7", "2026-02-06 2026-02-07 2026-02-08 2026-02-13", "2026-02-03")]
     [InlineData("0 0 29 2 *", "2028-02-29 2032-02-29", "2026-02-03")]
@@ -80,7 +83,7 @@ public sealed class CronTests
         }
     }
 
-    /// <summary>A step beyond the field's end leaves its first value, however large it is, and may begin with zeros.</summary>
+    /// <summary>A step larger than the field's range selects only the first value. A step may have leading zeros.</summary>
     [Theory]
     [InlineData("1-5/2147483647 * * * *", "00:01 01:01 02:01")]
     [InlineData("*/2147483647 */2147483647 * * *", "00:00 00:00")]
@@ -106,17 +109,17 @@ public sealed class CronTests
     public void ADateThatNeverComesHasNoTime() => Assert.Null(Parse("0 0 31 2 *", TimeZoneInfo.Utc).Next(0));
 
     [Theory]
-    [InlineData("61 * * * *", "61 is no minute: 0 to 59.")]
-    [InlineData("* 1-24 * * *", "24 is no hour: 0 to 23.")]
-    [InlineData("* * 0 * *", "0 is no day of the month: 1 to 31.")]
-    [InlineData("* * * foo *", "foo is no month: 1 to 12, or jan to dec.")]
-    [InlineData("* * * * 8", "8 is no day of the week: 0 to 7, or sun to sat.")]
-    [InlineData("*/0 * * * *", "\"0\" in \"*/0\" is no step: a number from 1 on.")]
-    [InlineData("5/15 * * * *", "\"5/15\" is no minute: a step needs a range, such as 5-59/15.")]
-    [InlineData("* 22-2 * * *", "\"22-2\" is no hour: the range ends before it begins.")]
-    [InlineData("* * * *", "Has 4 fields; there are five: minute, hour, day of the month, month, day of the week; or six with the second first.")]
-    [InlineData("1,,2 * * * *", " is no minute: 0 to 59.")]
-    [InlineData("@reboot", "There are @yearly, @annually, @monthly, @weekly, @daily, @midnight, @hourly.")]
+    [InlineData("61 * * * *", "61 is not a valid minute: use 0 to 59.")]
+    [InlineData("* 1-24 * * *", "24 is not a valid hour: use 0 to 23.")]
+    [InlineData("* * 0 * *", "0 is not a valid day of the month: use 1 to 31.")]
+    [InlineData("* * * foo *", "foo is not a valid month: use 1 to 12, or jan to dec.")]
+    [InlineData("* * * * 8", "8 is not a valid day of the week: use 0 to 7, or sun to sat.")]
+    [InlineData("*/0 * * * *", "\"0\" in \"*/0\" is not a valid step: use a positive integer.")]
+    [InlineData("5/15 * * * *", "\"5/15\" is not a valid minute: a step needs a range, such as 5-59/15.")]
+    [InlineData("* 22-2 * * *", "\"22-2\" is not a valid hour: the range ends before it begins.")]
+    [InlineData("* * * *", "Has 4 fields, but must have five (minute, hour, day of the month, month, day of the week) or six with seconds first.")]
+    [InlineData("1,,2 * * * *", " is not a valid minute: use 0 to 59.")]
+    [InlineData("@reboot", "Unknown macro. The supported macros are @yearly, @annually, @monthly, @weekly, @daily, @midnight, @hourly.")]
     public void WhatIsWrongNamesTheFieldItsValueAndWhatItMayBe(string cron, string wrong)
     {
         Assert.False(Cron.TryParse(cron, TimeZoneInfo.Utc, out _, out string told));

@@ -7,7 +7,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Recurring schedules on whole clusters in virtual time.</summary>
+/// <summary>Tests recurring schedules on simulated clusters in virtual time.</summary>
 public sealed class ScheduleTests
 {
     private const long Minute = 60_000;
@@ -32,7 +32,7 @@ public sealed class ScheduleTests
         }
 
         List<long> fired = Fired();
-        Assert.True(fired.Count >= 40, "it went on");
+        Assert.True(fired.Count >= 40, "the schedule kept firing");
         Assert.Equal(Enumerable.Range(0, fired.Count).Select(i => fired[0] + (i * 1_000L)), fired);
     }
 
@@ -53,7 +53,7 @@ public sealed class ScheduleTests
         int gap = Enumerable.Range(1, fired.Count - 1).Select(i => (int)(fired[i] - fired[i - 1])).Max();
         if (missed == MissedChoice.All) Assert.Equal(1, gap);
         else Assert.InRange(gap, 95, 102);
-        // The last minute before the cluster is back is late by less than a minute, and so not missed.
+        // The last occurrence before the cluster restarts is less than a minute late, so it does not count as missed.
         Assert.Equal(missed switch { MissedChoice.All => 104, MissedChoice.One => 6, _ => 5 }, fired.Count);
     }
 
@@ -65,7 +65,7 @@ public sealed class ScheduleTests
         Assert.Equal(ResultCode.Ok, _cluster.Await(put, "a schedule").Code);
     }
 
-    /// <summary>The times for which there are jobs, in the order of delivery.</summary>
+    /// <summary>Returns the scheduled times of the created jobs, in delivery order.</summary>
     private List<long> Fired()
     {
         var times = new List<long>();

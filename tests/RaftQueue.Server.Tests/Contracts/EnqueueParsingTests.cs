@@ -179,7 +179,9 @@ public sealed class EnqueueParsingTests
         Assert.Equal([false, false, false, true, true, false], jobs.Select(job => job.RunsAfterFailure));
     }
 
-    /// <summary>As of a job that was forgotten: no text but an id that was given out names one.</summary>
+    /// <summary>
+    /// A malformed id gets the same error as an expired job, because only an id that the server issued identifies a job.
+    /// </summary>
     [Theory]
     [InlineData("")]
     [InlineData("nothing")]

@@ -6,7 +6,10 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Contracts;
 
-/// <summary>Garbage and near misses never do more than being refused, and what is taken can be read by apply.</summary>
+/// <summary>
+/// Checks that garbage and slightly corrupted bodies are at worst rejected, and that the apply loop can decode every accepted
+/// body.
+/// </summary>
 public sealed class FuzzTests
 {
     private const int Rounds = 20_000;

@@ -24,7 +24,9 @@ public sealed class MessagePackBodyTests
         Assert.Null(job.KeepMs);
     }
 
-    /// <summary>Libraries write JavaScript's undefined as an extension value, and its integers of more than 32 bits as floats.</summary>
+    /// <summary>
+    /// JavaScript libraries encode <c>undefined</c> as an extension value and integers wider than 32 bits as floats.
+    /// </summary>
     [Fact]
     public void ValuesOfJavaScriptArrive()
     {

@@ -5,7 +5,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Contracts;
 
-/// <summary>Bodies of lease requests, of the verbs on lease tokens and of queue settings.</summary>
+/// <summary>Tests parsing of lease requests, lease token operations and queue settings.</summary>
 public sealed class OtherBodyTests
 {
     private const string SixtyFour = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
@@ -91,7 +91,9 @@ public sealed class OtherBodyTests
         Assert.Null(request.Items[1].Refusal);
     }
 
-    /// <summary>Its name would be in the answer twice, each / as ~1.</summary>
+    /// <summary>
+    /// Without truncation, the name would appear twice in the response, with each <c>/</c> escaped as <c>~1</c>.
+    /// </summary>
     [Fact]
     public void AnErrorBelowALongNameHasAShortPointer()
     {

@@ -6,7 +6,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Contracts;
 
-/// <summary>The text of a payload is kept byte for byte, in whatever way it is written.</summary>
+/// <summary>Checks that the text of a payload is preserved byte for byte, regardless of its formatting.</summary>
 public sealed class PayloadTextTests
 {
     private static readonly Gen<string> Space = Gen.Elements("", " ", "\t", "\n", "\r\n ", "  ");

@@ -5,7 +5,7 @@ namespace RaftQueue.Server.Tests.Contracts;
 
 public sealed class ProblemTests
 {
-    /// <summary>Clients rely on them: none may change.</summary>
+    /// <summary>Clients depend on these codes and statuses, so they must not change.</summary>
     [Fact]
     public void CodesHaveTheirTextAndStatus()
     {

@@ -9,7 +9,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Endpoints;
 
-/// <summary>What became of commands, said without ever claiming more than is known.</summary>
+/// <summary>Checks that responses never claim more about a command's outcome than is known.</summary>
 public sealed class OutcomesTests
 {
     private static readonly ShardId First = new(0);
@@ -107,7 +107,7 @@ public sealed class OutcomesTests
 
     private static Problem? Refused(CommandOutcome[] outcomes) => Outcomes.Refused(new ShardOutcomes(outcomes));
 
-    /// <summary>Three tokens, of the first, the second and the first shard.</summary>
+    /// <summary>Returns the statuses of three tokens, which belong to the first, second and first shard respectively.</summary>
     private static string Statuses(params CommandOutcome[] outcomes)
     {
         using var scratch = new RequestScratch();

@@ -5,7 +5,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Hosting;
 
-/// <summary>Without a certificate that serves, a node with https does not start, and says in one line what is missing.</summary>
+/// <summary>Checks that an HTTPS node without a usable certificate fails to start and reports the cause in one line.</summary>
 public sealed class CertificateTests : IDisposable
 {
     private const string Default = "Kestrel:Certificates:Default";
@@ -33,7 +33,7 @@ public sealed class CertificateTests : IDisposable
     [InlineData("other.key", $"{Default}:Path=node.pem", $"{Default}:KeyPath=other.key")]
     [InlineData("password", $"{Default}:Path=node.pfx", $"{Default}:Password=wr0ng")]
     [InlineData("other.key", $"{Default}:Path=other.key", $"{Default}:KeyPath=other.key")]
-    [InlineData("may have AllowInvalid, KeyPath", $"{Default}:Path=node.pem", $"{Default}:KeyFile=other.key")]
+    [InlineData("are AllowInvalid, KeyPath", $"{Default}:Path=node.pem", $"{Default}:KeyFile=other.key")]
     [InlineData("Kestrel:Endpoints is not a setting", "Kestrel:Endpoints:More:Url=http://127.0.0.1:0")]
     [InlineData("Kestrel:Password is not a setting", "Kestrel:Password=wr0ng")]
     public async Task WhatIsMissingIsSaidInOneLine(string says, params string[] settings)

@@ -6,7 +6,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Hosting;
 
-/// <summary>A start that fails gives back all that it had opened.</summary>
+/// <summary>Checks that a failed start releases every resource that it opened.</summary>
 public sealed class FailedStartTests : IDisposable
 {
     private readonly string _directory = Path.Combine(Path.GetTempPath(), $"raftqueue-{Guid.NewGuid():N}");

@@ -94,7 +94,8 @@ public sealed class LoopTests
             }
         });
         Assert.True(done.Wait(Patience));
-        RunHereUntil(loop, () => Volatile.Read(ref byCallers) > 0); // the loop's own thread may have had all turns so far
+        // the loop's own thread may have run every iteration so far
+        RunHereUntil(loop, () => Volatile.Read(ref byCallers) > 0);
         loop.Stop();
         Assert.Equal(0, overlaps);
     }
@@ -175,7 +176,7 @@ public sealed class LoopTests
         }));
         Assert.True(await turns.WaitAsync(Patience));
 
-        // A call at the end of a turn wakes it all the same.
+        // A call that races with the end of an iteration wakes the loop anyway, so repeat until the loop stays asleep.
         using var patience = new CancellationTokenSource(Patience);
         do loop.WakeBy(inAMinute);
         while (await turns.WaitAsync(100, patience.Token));
@@ -185,7 +186,10 @@ public sealed class LoopTests
         loop.Stop();
     }
 
-    /// <summary>A call that meets a turn of the loop's own thread only wakes that.</summary>
+    /// <summary>
+    /// Calls <c>RunHere</c> until the condition holds. A call made while the loop's own thread is running an iteration only wakes
+    /// that thread.
+    /// </summary>
     private static void RunHereUntil(ILoopHandle loop, Func<bool> condition) => Assert.True(SpinWait.SpinUntil(
         () =>
         {
@@ -195,7 +199,7 @@ public sealed class LoopTests
         },
         Patience));
 
-    /// <summary>Field 19 of a thread's stat is its "nice" value (proc(5)).</summary>
+    /// <summary>Field 19 of a thread's stat file is its nice value (proc(5)).</summary>
     [Theory]
     [InlineData(true, 5)]
     [InlineData(false, 0)]

@@ -54,14 +54,14 @@ public sealed class OpenConnectionsTests
         Assert.True(_connections.MayBeginWork(_made[0].Connection));
         Assert.Empty(Closed());
 
-        // The extra ones make way for each other when they rest.
+        // An idle extra connection is evicted in favor of a new one.
         extra.Begin();
         Wait();
         Make(1);
         Assert.Equal([Most], Closed());
         Assert.False(_connections.MayBeginWork(extra));
 
-        // And one of the others for work.
+        // An idle regular connection is evicted so that an extra one can start work.
         _made[7].Connection.End(_clock.MonotonicMicroseconds);
         Assert.False(_connections.MayBeginWork(extra));
         Wait();

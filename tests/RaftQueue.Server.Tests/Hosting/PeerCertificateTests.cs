@@ -5,7 +5,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Hosting;
 
-/// <summary>The files of the setting PeerTls while the node runs.</summary>
+/// <summary>Tests changes to the <c>PeerTls</c> files while the node is running.</summary>
 public sealed class PeerCertificateTests : IAsyncLifetime
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("raftqueue-certificates-").FullName;
@@ -41,13 +41,13 @@ public sealed class PeerCertificateTests : IAsyncLifetime
         Assert.Equal(180, await DaysLeftAsync());
         await File.WriteAllTextAsync(FileOf("node.key"), "half a f");
         Assert.Contains("RaftQueue:PeerTls:Key", Assert.Throws<SettingsException>(() => certificate.TryRenew()).Message, StringComparison.Ordinal);
-        Assert.False(certificate.TryRenew()); // told once
+        Assert.False(certificate.TryRenew()); // the error is reported only once
         Assert.Equal(180, await DaysLeftAsync());
         string metrics = (await _node.Http.GetReplyAsync("/metrics")).Text;
         Assert.Contains($"\nraftqueue_peer_certificate_expires_timestamp_seconds{{}} {certificate.Tls.ExpiresAt.ToUnixTimeSeconds()}\n", metrics, StringComparison.Ordinal);
     }
 
-    /// <summary>As the page learns it.</summary>
+    /// <summary>Returns the certificate's remaining validity in days, from the endpoint that the dashboard uses.</summary>
     private async Task<int> DaysLeftAsync()
     {
         DateTimeOffset end = (await _node.Http.GetReplyAsync("/v1/cluster")).Json["peerCertificateExpiresAt"]!.GetValue<DateTimeOffset>();

@@ -29,7 +29,7 @@ public sealed class SettingsTests
         Assert.Equal((1 << 20, 8 << 20, 60_000L), (options.Limits.PayloadBytes, options.Limits.BodyBytes, options.Limits.WaitMs));
     }
 
-    /// <summary>There may be 10,000 queues, not as many in each shard.</summary>
+    /// <summary>The limit of 10,000 queues applies to the whole cluster, not to each shard.</summary>
     [Theory]
     [InlineData(10_000, 1, 10_000)]
     [InlineData(10_000, 8, 1_541)]
@@ -76,7 +76,7 @@ public sealed class SettingsTests
     [InlineData("Members", "x", "a list")]
     [InlineData("Join", "true", "must name the nodes of the cluster")]
     [InlineData("PeerTls:Key", "k", "a PEM file")]
-    [InlineData("AllowedHosts", "a b", "names with commas")]
+    [InlineData("AllowedHosts", "a b", "comma-separated host names")]
     [InlineData("PeerTls", "k", "a section")]
     [InlineData("TrustedProxies", "proxy1", "IP addresses or networks")]
     [InlineData("TrustedProxies", "10.0.0.1;10.0.0.2", "IP addresses or networks")]

@@ -4,7 +4,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>A node with the setting AdminToken.</summary>
+/// <summary>Tests a node that has the <c>AdminToken</c> setting.</summary>
 public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassFixture<AdminTokenTests.LockedNode>
 {
     private const string Token = "correct-horse.battery_staple~1+/=";
@@ -12,7 +12,7 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
 
     private readonly HttpClient _http = locked.Node.Http;
 
-    /// <summary>The routes are asked of the server, so that none can be forgotten here.</summary>
+    /// <summary>The routes are enumerated from the server so that the test cannot miss any.</summary>
     [Fact]
     public async Task EveryRouteButTheOpenOnesNeedsTheToken()
     {
@@ -32,7 +32,8 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
             }
         }
 
-        open.RemoveWhere(route => route.StartsWith("/assets/", StringComparison.Ordinal)); // the page asks for the token
+        // the dashboard must load before it can prompt for the token
+        open.RemoveWhere(route => route.StartsWith("/assets/", StringComparison.Ordinal));
         Assert.Equal(OpenRoutes, open);
     }
 
@@ -50,10 +51,10 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
     {
         Reply wrong = await _http.SendAsync(HttpMethod.Get, "/v1/queues", null, null, ("Authorization", "Bearer wrong-horse.battery_staple"));
         Assert.Equal((401, "unauthorized"), (wrong.Status, wrong.Code));
-        Assert.Contains("is not the one of this node", wrong.Json["detail"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.Contains("does not match this node's AdminToken", wrong.Json["detail"]!.GetValue<string>(), StringComparison.Ordinal);
     }
 
-    /// <summary>The page gives the token away for it.</summary>
+    /// <summary>The dashboard exchanges the token for this cookie.</summary>
     [Fact]
     public async Task ABrowserGetsACookieThatDoesForTheToken()
     {
@@ -64,10 +65,11 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
         Assert.Equal(["httponly", "path=/", "samesite=strict"], cookie[1..].Order(StringComparer.Ordinal));
         Assert.Equal(200, await AskWithCookieAsync(cookie[0]));
         Assert.Equal(200, await AskWithCookieAsync($"other=1; {cookie[0]}"));
-        Assert.Equal(401, (await _http.SendAsync(HttpMethod.Post, "/v1/session", null, null, ("Cookie", cookie[0]))).Status); // it does not prolong itself
+        // a session cannot renew itself
+        Assert.Equal(401, (await _http.SendAsync(HttpMethod.Post, "/v1/session", null, null, ("Cookie", cookie[0]))).Status);
         Assert.Equal(401, await AskWithCookieAsync(cookie[0][..^1] + (cookie[0][^1] == '0' ? '1' : '0')));
         string[] parts = cookie[0].Split('=', '.');
-        Assert.Equal(401, await AskWithCookieAsync($"{parts[0]}={parts[1]}0.{parts[2]}")); // a later end
+        Assert.Equal(401, await AskWithCookieAsync($"{parts[0]}={parts[1]}0.{parts[2]}")); // a forged later expiry
         Assert.Equal(401, await AskWithCookieAsync($"{parts[0]}={parts[1]}"));
         Reply foreign = await _http.PostAsync("/v1/queues/q/jobs", "{}", ("Cookie", cookie[0]), ("Origin", "http://127.0.0.1:3000"));
         Assert.Equal((403, "forbidden"), (foreign.Status, foreign.Code));
@@ -105,7 +107,7 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
         Assert.StartsWith("HTTP/1.1 401", await connection.ReceiveAsync(), StringComparison.Ordinal);
     }
 
-    /// <summary>Tools send one wherever they go.</summary>
+    /// <summary>Some tools send a token with every request.</summary>
     [Fact]
     public async Task ANodeWithoutTheSettingTakesAnyToken()
     {
@@ -116,7 +118,7 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
         Assert.Equal(200, reply.Status);
     }
 
-    /// <summary>The status alone: an answer may be a stream without an end.</summary>
+    /// <summary>Sends a request and returns only its status code, because the response may be an endless stream.</summary>
     private async Task<int> AskAsync(string method, string path, string? authorization)
     {
         using var request = new HttpRequestMessage(new HttpMethod(method), path);

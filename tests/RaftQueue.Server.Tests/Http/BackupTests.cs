@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary><c>GET /v1/cluster/backup</c> and <c>POST /v1/cluster/checkpoint</c>.</summary>
+/// <summary>Tests <c>GET /v1/cluster/backup</c> and <c>POST /v1/cluster/checkpoint</c>.</summary>
 public sealed class BackupTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]

@@ -2,7 +2,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>What operators change, in a cluster of one node.</summary>
+/// <summary>Tests leadership and membership changes on a single-node cluster.</summary>
 public sealed class ClusterChangesTests(TestNode node) : IClassFixture<TestNode>
 {
     [Theory]
@@ -34,9 +34,9 @@ public sealed class ClusterChangesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Theory]
-    [InlineData("1", 409, "wrong_state", "the only one that votes")]
-    [InlineData("7", 404, "not_found", "there are 1")]
-    [InlineData("x", 404, "not_found", "there are 1")]
+    [InlineData("1", 409, "wrong_state", "the only voter")]
+    [InlineData("7", 404, "not_found", "The members are 1")]
+    [InlineData("x", 404, "not_found", "The members are 1")]
     public async Task WhoCannotBeRemovedStays(string id, int status, string code, string says)
     {
         Reply reply = await node.Http.SendAsync(HttpMethod.Delete, $"/v1/cluster/members/{id}", null, null);
@@ -44,7 +44,7 @@ public sealed class ClusterChangesTests(TestNode node) : IClassFixture<TestNode>
         Assert.Contains(says, reply.Json["detail"]!.GetValue<string>(), StringComparison.Ordinal);
     }
 
-    /// <summary>It need not be there yet.</summary>
+    /// <summary>The added node does not need to be running yet.</summary>
     [Fact]
     public async Task ANodeIsAddedAsALearnerAndRemovedAgain()
     {

@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>More connections than there may be.</summary>
+/// <summary>Tests the behavior at the connection limit.</summary>
 public sealed class ConnectionsTests : IAsyncLifetime
 {
     private const int Most = 4;
@@ -15,7 +15,7 @@ public sealed class ConnectionsTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await _node.InitializeAsync();
-        _node.Http.DefaultRequestHeaders.ConnectionClose = true; // each request has a connection of its own
+        _node.Http.DefaultRequestHeaders.ConnectionClose = true; // use a new connection for each request
         await _node.Http.GetReplyAsync("/healthz/live");
         await AwaitAsync(() => Task.FromResult(_node.Host.Connections.Count == 0));
     }
@@ -31,7 +31,8 @@ public sealed class ConnectionsTests : IAsyncLifetime
         }
 
         Assert.Equal(200, (await _node.Http.GetReplyAsync("/healthz/live")).Status);
-        await AwaitAsync(async () => (await EnqueueAsync("q")).Status == 201); // once some have rested for a while
+        // succeeds once some connections have been idle long enough
+        await AwaitAsync(async () => (await EnqueueAsync("q")).Status == 201);
         Assert.DoesNotContain("HTTP/1.1 200", await AskAsync(_held[0]), StringComparison.Ordinal);
         Assert.Contains("HTTP/1.1 200", await AskAsync(_held[^1]), StringComparison.Ordinal);
     }
@@ -58,7 +59,7 @@ public sealed class ConnectionsTests : IAsyncLifetime
         Reply acked = await _node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{token}}"}]}""");
         Assert.Equal("ok", acked.Json["results"]![0]!["status"]!.GetValue<string>());
 
-        // The connection says that it stays open, and is closed with the refusal.
+        // The client requests keep-alive, but the server closes the connection after the rejection.
         using RawConnection added = await RawConnection.OpenAsync(_node.Host.Address);
         await added.SendAsync(Encoding.ASCII.GetBytes(
             "POST /v1/queues/awaited/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n{}"));
@@ -72,7 +73,7 @@ public sealed class ConnectionsTests : IAsyncLifetime
         await AwaitAsync(async () => (await EnqueueAsync("awaited")).Status == 201);
     }
 
-    /// <summary>Without the token one may ask for the description of the interface, and not read it.</summary>
+    /// <summary>An unauthenticated client can request the OpenAPI document and never read the response.</summary>
     [Fact]
     public async Task ThoseWithoutTheTokenLockNobodyOut()
     {
@@ -88,7 +89,8 @@ public sealed class ConnectionsTests : IAsyncLifetime
 
         locked.Http.DefaultRequestHeaders.ConnectionClose = true;
         int alive = 0, enqueued = 0;
-        await AwaitAsync(async () => (alive = await StatusAsync(HttpMethod.Get, "/healthz/live")) == 200); // once they have been there for a second
+        // succeeds once those connections are a second old
+        await AwaitAsync(async () => (alive = await StatusAsync(HttpMethod.Get, "/healthz/live")) == 200);
         await AwaitAsync(async () => (enqueued = await StatusAsync(HttpMethod.Post, "/v1/queues/q/jobs")) == 201);
         await locked.DisposeAsync();
         Assert.Equal((200, 201), (alive, enqueued));
@@ -122,7 +124,7 @@ public sealed class ConnectionsTests : IAsyncLifetime
     {
         for (int i = 0; !await isSo(); i++)
         {
-            Assert.True(i < 600, "it does not come to it");
+            Assert.True(i < 600, "Timed out waiting for the condition.");
             await Task.Delay(50);
         }
     }

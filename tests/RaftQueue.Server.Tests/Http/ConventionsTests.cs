@@ -4,7 +4,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>What holds for all addresses.</summary>
+/// <summary>Tests the conventions that apply to all endpoints.</summary>
 public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
@@ -70,7 +70,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     public async Task HeadIsGetWithoutTheBody(string path)
     {
         Reply got = await node.Http.GetReplyAsync(path);
-        Assert.True(got.Message.Headers.CacheControl!.NoStore, "a proxy keeps no state of jobs");
+        Assert.True(got.Message.Headers.CacheControl!.NoStore, "a proxy must not cache job state");
         using RawConnection connection = await RawConnection.OpenAsync(node.Host.Address);
         await connection.SendAsync(Encoding.ASCII.GetBytes(
             $"HEAD {path} HTTP/1.1\r\nHost: localhost\r\n\r\nGET /healthz/live HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"));
@@ -192,7 +192,10 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(status, reply.Status);
     }
 
-    /// <summary>A page on the web can make its name lead to this node (DNS rebinding), and its scripts then ask under that name, as their own origin.</summary>
+    /// <summary>
+    /// A web page can point its own host name at this node (DNS rebinding). Its scripts then send same-origin requests under that
+    /// name.
+    /// </summary>
     [Theory]
     [InlineData("127.0.0.1:8080", 200)]
     [InlineData("192.168.1.20", 200)]
@@ -262,7 +265,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal("true", again.Header("Idempotency-Replayed"));
     }
 
-    /// <summary>A worker that stops repeats its last request, and does not want to wait any more.</summary>
+    /// <summary>A stopping worker repeats its last request without waiting.</summary>
     [Fact]
     public async Task HowLongAKeyedLeaseWaitsIsNoPartOfItsBody()
     {
@@ -361,7 +364,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
         {
             foreach (string method in route.Metadata.GetRequiredMetadata<IHttpMethodMetadata>().HttpMethods.Where(method => method != "HEAD"))
             {
-                if ((method, route.RoutePattern.RawText) == ("POST", "/")) continue; // speaks SQS's protocol
+                if ((method, route.RoutePattern.RawText) == ("POST", "/")) continue; // the SQS endpoint
                 string address = route.RoutePattern.RawText!.Replace("{", "", StringComparison.Ordinal).Replace("}", "", StringComparison.Ordinal);
                 using HttpResponseMessage answer = await node.Http.SendAsync(
                     new HttpRequestMessage(new HttpMethod(method), address), HttpCompletionOption.ResponseHeadersRead);
@@ -372,7 +375,9 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(served.Order(StringComparer.Ordinal), described.Order(StringComparer.Ordinal));
     }
 
-    /// <summary>Generators of clients take a field of a request with a default for one that is always there, and then ask each caller for it.</summary>
+    /// <summary>
+    /// Client generators treat a request field that has a default as always present, and then require every caller to supply it.
+    /// </summary>
     [Fact]
     public async Task NoFieldIsDescribedWithADefault()
     {

@@ -3,7 +3,9 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>How the node serves the files of the dashboard; what they do in a browser is tried in tests/integration/dashboard.</summary>
+/// <summary>
+/// Tests how the node serves the dashboard's files. Their behavior in a browser is tested in tests/integration/dashboard.
+/// </summary>
 public sealed partial class DashboardTests(TestNode node) : IClassFixture<TestNode>
 {
     [Theory]
@@ -34,7 +36,7 @@ public sealed partial class DashboardTests(TestNode node) : IClassFixture<TestNo
         Assert.Equal((200, 0), (head.Status, head.Body.Length));
     }
 
-    /// <summary>A file that is renamed, or left out of the assembly, would leave a white page.</summary>
+    /// <summary>A file that was renamed or omitted from the assembly would cause a blank page.</summary>
     [Fact]
     public async Task AllThatTheFilesNameIsThere()
     {
@@ -48,7 +50,8 @@ public sealed partial class DashboardTests(TestNode node) : IClassFixture<TestNo
             foreach (Match named in Named().Matches(reply.Text))
             {
                 string file = named.Groups["file"].Value;
-                string from = file.StartsWith('.') ? path : "/"; // an import stands for a file beside its own, an address of the markup for one below the page
+                // imports are relative to the importing file, URLs in markup to the root
+                string from = file.StartsWith('.') ? path : "/";
                 open.Enqueue(new Uri(new Uri(node.Host.Address, from), file).AbsolutePath);
             }
         }

@@ -3,7 +3,10 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>The queue setting <c>deadLetterQueue</c> (dead jobs move there), and <c>origin</c> and <c>movedTo</c> of a moved job.</summary>
+/// <summary>
+/// Tests the queue setting <c>deadLetterQueue</c>, which names the queue that dead jobs move to, and the <c>origin</c> and
+/// <c>movedTo</c> fields of a moved job.
+/// </summary>
 public sealed class DeadLettersTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]

@@ -4,7 +4,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary><c>GET /v1/queues/{queue}/dead/reasons</c> and <c>GET /v1/dead/reasons</c>.</summary>
+/// <summary>Tests <c>GET /v1/queues/{queue}/dead/reasons</c> and <c>GET /v1/dead/reasons</c>.</summary>
 public sealed class DeadReasonsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
@@ -62,7 +62,7 @@ public sealed class DeadReasonsTests(TestNode node) : IClassFixture<TestNode>
         return [.. lines.OrderByDescending(line => line[0]).ThenBy(line => line, StringComparer.Ordinal)];
     }
 
-    /// <summary>One job for each error; an empty one is none.</summary>
+    /// <summary>Creates one dead job per error. An empty string creates a dead job without an error.</summary>
     private async Task DieAsync(string queue, string type, params string[] errors)
     {
         foreach (string error in errors)

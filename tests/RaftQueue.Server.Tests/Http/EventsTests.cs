@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary><c>GET /v1/events</c>, read line by line.</summary>
+/// <summary>Tests <c>GET /v1/events</c> by reading the stream line by line.</summary>
 public sealed class EventsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
@@ -11,7 +11,8 @@ public sealed class EventsTests(TestNode node) : IClassFixture<TestNode>
     {
         using Stream events = await OpenAsync("?queue=watched", null);
         using var reader = new StreamReader(events);
-        Assert.StartsWith(":", await reader.ReadLineAsync(), StringComparison.Ordinal); // before anything has happened
+        // a comment line arrives before any event
+        Assert.StartsWith(":", await reader.ReadLineAsync(), StringComparison.Ordinal);
         await node.Http.PostAsync("/v1/queues/other/jobs", "{}");
         string id = (await node.Http.PostAsync("/v1/queues/watched/jobs", "{}")).Json["id"]!.GetValue<string>();
         Reply lease = await node.Http.PostAsync("/v1/leases", """{"queues":["watched"]}""");
@@ -33,7 +34,7 @@ public sealed class EventsTests(TestNode node) : IClassFixture<TestNode>
         }
     }
 
-    /// <summary>Who was connected before anything happened does not begin anew.</summary>
+    /// <summary>A client that disconnects before the first event must be able to resume without missing events.</summary>
     [Fact]
     public async Task TheStreamBeginsWithWhereItIs()
     {
@@ -64,7 +65,7 @@ public sealed class EventsTests(TestNode node) : IClassFixture<TestNode>
         using Stream events = await OpenAsync("", "0");
         using var reader = new StreamReader(events);
         await node.Http.PostAsync("/v1/queues/any/jobs", "{}");
-        Assert.NotNull((await NextAsync(reader)).Data["job"]); // this node has known all since its first entry
+        Assert.NotNull((await NextAsync(reader)).Data["job"]); // this node retains all events since its first log entry
 
         Reply wrong = await node.Http.SendAsync(HttpMethod.Get, "/v1/events", null, null, ("Last-Event-ID", "yesterday"));
         Assert.Equal((400, "invalid_request"), (wrong.Status, wrong.Code));

@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Lease requests that finish jobs first.</summary>
+/// <summary>Tests lease requests that finish jobs before leasing new ones.</summary>
 public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
@@ -25,7 +25,7 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
         int Count(string state) => counts[state]!.GetValue<int>();
     }
 
-    /// <summary>The client that leaves does not take back what it has finished.</summary>
+    /// <summary>A client disconnect does not undo the finished jobs.</summary>
     [Fact]
     public async Task JobsAreFinishedWhileTheRequestStillWaits()
     {
@@ -62,7 +62,9 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
         Assert.Single(reply.Json["jobs"]!.AsArray());
     }
 
-    /// <summary>The job is leased again by then, so that without the key its token would be worth nothing.</summary>
+    /// <summary>
+    /// The job has been leased again by the time of the repeat, so without the idempotency key the old token would be invalid.
+    /// </summary>
     [Fact]
     public async Task ARepeatIsToldTheFirstOutcome()
     {
@@ -137,7 +139,7 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
         await full.DisposeAsync();
     }
 
-    /// <summary>Leases jobs of a queue and then puts one more.</summary>
+    /// <summary>Enqueues and leases jobs, optionally enqueues one more job, and returns the lease tokens.</summary>
     private async Task<string[]> TokensAsync(string queue, int jobs, string? then = null, TestNode? other = null)
     {
         HttpClient http = (other ?? node).Http;

@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Jobs that run one at a time, as the interface is described.</summary>
+/// <summary>Tests job groups against the API specification.</summary>
 public sealed class GroupsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]

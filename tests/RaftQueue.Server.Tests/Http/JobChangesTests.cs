@@ -4,7 +4,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>PATCH of a job, as the interface is described.</summary>
+/// <summary>Tests <c>PATCH</c> on a job against the API specification.</summary>
 public sealed class JobChangesTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]

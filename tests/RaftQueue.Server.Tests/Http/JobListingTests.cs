@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary><c>GET /v1/jobs</c>, as the interface is described.</summary>
+/// <summary>Tests <c>GET /v1/jobs</c> against the API specification.</summary>
 public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
@@ -82,7 +82,9 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
         }
     }
 
-    /// <summary>A page ends with a megabyte, so a list without what is large has more jobs a page.</summary>
+    /// <summary>
+    /// A page ends once it reaches a megabyte, so a listing that omits large fields fits more jobs on each page.
+    /// </summary>
     [Fact]
     public async Task WhatIsNotNamedCostsNoRoomInAPage()
     {
@@ -91,7 +93,8 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(3, (await node.Http.GetReplyAsync("/v1/jobs?queue=large")).Json["jobs"]!.AsArray().Count);
         JsonArray jobs = (await node.Http.GetReplyAsync("/v1/jobs?queue=large&fields=payloadPreview")).Json["jobs"]!.AsArray();
         Assert.Equal(5, jobs.Count);
-        Assert.Equal("\"" + text[..149], jobs[0]!["payloadPreview"]!.GetValue<string>()); // 300 bytes, whole characters
+        // at most 300 bytes, cut at a character boundary
+        Assert.Equal("\"" + text[..149], jobs[0]!["payloadPreview"]!.GetValue<string>());
     }
 
     [Theory]
@@ -113,7 +116,7 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
         Assert.Contains(rule, error["detail"]!.GetValue<string>(), StringComparison.Ordinal);
     }
 
-    /// <summary>Records are used again, so that a later job may stand before an older one.</summary>
+    /// <summary>Job records are reused, so a newer job may be stored before an older one.</summary>
     [Fact]
     public async Task PagesGiveEachJobOnceAndInOrderWhileOthersComeAndGo()
     {
@@ -153,7 +156,7 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal("0, 1, 2, 3, 4, 5, 6, 7", await FoundAsync("queue=newest&order=oldest"));
     }
 
-    /// <summary>More than one search finds: the list goes on with another.</summary>
+    /// <summary>There are more jobs than a single search returns, so the listing must continue with another search.</summary>
     [Theory]
     [InlineData("oldest")]
     [InlineData("newest")]

@@ -4,7 +4,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Enqueue, look and cancel, as the interface is described.</summary>
+/// <summary>Tests enqueuing, reading and cancelling jobs against the API specification.</summary>
 public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
 {
     private const string NoSuchId = "00000000000000000000000000";

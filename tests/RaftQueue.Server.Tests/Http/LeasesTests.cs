@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Leases and what workers do with them, as the interface is described.</summary>
+/// <summary>Tests leases and the operations on them against the API specification.</summary>
 public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
@@ -82,7 +82,7 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
         }
 
-        // With a key nobody could give back what it were granted now.
+        // Wait until the server has dropped the request. A job granted to a keyed request could not be released again.
         await Eventually.TrueAsync(() => node.Host.RequestsUnderWay <= 0);
         await PutAsync($"leave{key}", """{"payload":1}""");
         Reply reply = await LeaseAsync($$"""{"queues":["leave{{key}}"],"waitMs":10000}""");
@@ -128,7 +128,7 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
         }
         while (leased.Count < 80);
         Assert.InRange(leased.Take(40).Count(queue => queue == "share-a"), 26, 34);
-        Assert.Equal(40, leased.Count(queue => queue == "share-b")); // has all when the other is empty
+        Assert.Equal(40, leased.Count(queue => queue == "share-b")); // gets every request once the other queue is empty
     }
 
     [Fact]

@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>What keeps jobs of a queue from being leased, as the interface is described.</summary>
+/// <summary>Tests pausing and queue limits against the API specification.</summary>
 public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
@@ -101,7 +101,7 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
             Assert.NotNull(refused.Header("RaftQueue-Index"));
         }
 
-        // What never fits, or makes no new job, waits for nothing.
+        // A batch that can never fit and a request that creates no new job both return without waiting.
         Assert.Equal(429, (await node.Http.PostAsync("/v1/queues/patient/jobs?waitMs=60000", """{"jobs":[{},{},{}]}""")).Status);
         Assert.Equal(200, (await node.Http.PostAsync("/v1/queues/patient/jobs?waitMs=60000", """{"unique":{"key":"k"}}""")).Status);
         Assert.Equal(["?waitMs"], (await node.Http.PostAsync("/v1/queues/patient/jobs?waitMs=60001", "{}")).Pointers);
@@ -135,7 +135,10 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(2, (await node.Http.GetReplyAsync("/v1/queues/left")).Json["enqueuedTotal"]!.GetValue<int>());
     }
 
-    /// <summary>Large bodies may wait in half of the room. Beyond it a request that would have to wait is refused at once, and other queues are served.</summary>
+    /// <summary>
+    /// Waiting requests with large bodies may use half of the body budget. Beyond that, a request that would have to wait is
+    /// rejected immediately, and other queues are still served.
+    /// </summary>
     [Fact]
     public async Task LargeBodiesThatWaitLeaveRoomToOthers()
     {
@@ -147,7 +150,7 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal((429, "queue_full"), (refused.Status, refused.Code));
         Assert.Equal(201, (await node.Http.PostAsync("/v1/queues/other/jobs", body)).Status);
         Assert.Equal(200, (await node.Http.SendAsync(HttpMethod.Patch, "/v1/queues/large", "{\"onFull\":null}"u8.ToArray(), "application/json")).Status);
-        // All at once they may be too many.
+        // Resuming all of them concurrently may overload the node, so 503 is also acceptable.
         Assert.All(await Task.WhenAll(waiting), reply => Assert.True(reply.Status is 429 or 503, reply.Text));
     }
 

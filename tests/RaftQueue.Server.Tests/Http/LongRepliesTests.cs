@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Replies of some MB arrive whole.</summary>
+/// <summary>Checks that responses of several megabytes arrive intact.</summary>
 public sealed class LongRepliesTests : IAsyncLifetime
 {
     private readonly TestNode _node = new();

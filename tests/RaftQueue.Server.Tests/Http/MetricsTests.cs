@@ -5,10 +5,12 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary><c>GET /metrics</c>.</summary>
+/// <summary>Tests <c>GET /metrics</c>.</summary>
 public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
 {
-    /// <summary>Text format 0.0.4: each family once, its type before its values, an LF at the end.</summary>
+    /// <summary>
+    /// Text format 0.0.4 requires each family to appear once, its type to precede its values, and the output to end with LF.
+    /// </summary>
     [Fact]
     public async Task APageOfMetricsIsWhatPrometheusReads()
     {
@@ -56,7 +58,8 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
         await Task.Delay(60);
         string[] tokens = [.. jobs.Select(job => job!["lease"]!["token"]!.GetValue<string>())];
         await node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{tokens[0]}}"}]}""");
-        await node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{tokens[0]}}"}]}"""); // a repeat
+        // a repeated ack must not be counted
+        await node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{tokens[0]}}"}]}""");
         await node.Http.PostAsync("/v1/leases/nack", $$"""{"nacks":[{"token":"{{tokens[1]}}"}]}""");
         await node.Http.PostAsync("/v1/leases/release", $$"""{"releases":[{"token":"{{tokens[2]}}"}]}""");
         string page = (await node.Http.GetReplyAsync("/metrics")).Text;
@@ -67,7 +70,9 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Contains("raftqueue_job_run_duration_seconds_bucket{queue=\"timed\",le=\"0.05\"} 0\n", page, StringComparison.Ordinal);
     }
 
-    /// <summary>OpenTelemetry keeps a place for each name for ever.</summary>
+    /// <summary>
+    /// OpenTelemetry keeps a time series for every queue name forever, so old queues could exhaust its cardinality limit.
+    /// </summary>
     [Fact]
     public async Task QueuesAreToldOfHoweverManyWereThereBefore()
     {
@@ -78,7 +83,8 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
             var together = new ParallelOptions { MaxDegreeOfParallelism = 100 };
             for (int round = 1; round <= 3; round++)
             {
-                string jobs = $$"""{"jobs":[{{string.Join(',', Enumerable.Repeat("{}", round))}}]}"""; // busier than those before
+                // busier than the queues of earlier rounds
+                string jobs = $$"""{"jobs":[{{string.Join(',', Enumerable.Repeat("{}", round))}}]}""";
                 await Parallel.ForAsync(0, QueueMetrics.MostQueues, together, async (i, _) => await other.Http.PostAsync($"/v1/queues/{round}-{i}/jobs", jobs));
                 string page = (await other.Http.GetContainingAsync("/metrics", $"raftqueue_queue_jobs{{queue=\"{round}-")).Text;
                 int told = page.Split('\n').Count(line => line.StartsWith($"raftqueue_queue_jobs{{queue=\"{round}-", StringComparison.Ordinal));

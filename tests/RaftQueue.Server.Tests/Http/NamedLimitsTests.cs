@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Named limits, as the interface is described.</summary>
+/// <summary>Tests named limits against the API specification.</summary>
 public sealed class NamedLimitsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
@@ -58,7 +58,7 @@ public sealed class NamedLimitsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal([pointer], reply.Pointers);
     }
 
-    /// <summary>A queue whose jobs all call the same provider says it once.</summary>
+    /// <summary>If all jobs of a queue call the same provider, the limit can be set once in the queue's defaults.</summary>
     [Fact]
     public async Task AQueueNamesThemForItsJobs()
     {

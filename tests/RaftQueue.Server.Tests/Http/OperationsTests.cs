@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Purge, redrive, retry and bulk changes, as the interface is described.</summary>
+/// <summary>Tests purge, redrive, retry and bulk changes against the API specification.</summary>
 public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
@@ -175,7 +175,7 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
         return [.. reply.Json["jobs"]!.AsArray().Select(job => job!["id"]!.GetValue<string>())];
     }
 
-    /// <summary>Leases all ready jobs of a queue and ends them as dead.</summary>
+    /// <summary>Leases all ready jobs of a queue and nacks them as dead.</summary>
     private async Task KillAsync(string queue)
     {
         Reply leased = await node.Http.PostAsync("/v1/leases", $"{{\"queues\":[\"{queue}\"],\"maxJobs\":100}}");

@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Queues, cluster and health, as the interface is described.</summary>
+/// <summary>Tests the queue, cluster and health endpoints against the API specification.</summary>
 public sealed class QueuesTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
@@ -33,7 +33,7 @@ public sealed class QueuesTests(TestNode node) : IClassFixture<TestNode>
         Assert.Contains("\"backoff\":\"linear\"", reply.Text, StringComparison.Ordinal);
     }
 
-    /// <summary>Headers of jobs have any names, those of settings too.</summary>
+    /// <summary>Job headers can have any name, including the name of a setting.</summary>
     [Fact]
     public async Task AHeaderMayHaveTheNameOfASetting()
     {
@@ -88,7 +88,10 @@ public sealed class QueuesTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(names.Order(StringComparer.Ordinal), names);
     }
 
-    /// <summary>The settings of a queue can be long, and a page of a thousand is made and sent as a whole.</summary>
+    /// <summary>
+    /// Queue settings can be large and a page is built in memory before it is sent, so a page may hold fewer queues than
+    /// requested.
+    /// </summary>
     [Fact]
     public async Task APageOfQueuesWithLongSettingsIsShorterAndGoesOn()
     {

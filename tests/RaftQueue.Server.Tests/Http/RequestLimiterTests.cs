@@ -3,7 +3,7 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Large bodies wait for their turn, and finishing work has a lane of its own.</summary>
+/// <summary>Checks that large bodies wait for capacity and that requests that finish jobs have their own lane.</summary>
 public sealed class RequestLimiterTests : IDisposable
 {
     private const int MiB = 1 << 20;

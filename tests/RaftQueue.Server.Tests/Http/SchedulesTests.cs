@@ -41,7 +41,7 @@ public sealed class SchedulesTests(TestNode node) : IClassFixture<TestNode>
             times.Add(job["scheduledFor"]!.GetValue<DateTimeOffset>());
         }
 
-        Assert.True(times[0] - before >= TimeSpan.FromMilliseconds(900), "the first comes a period after the PUT");
+        Assert.True(times[0] - before >= TimeSpan.FromMilliseconds(900), "the first occurrence is one period after the PUT");
         Assert.Equal([TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1)], [times[1] - times[0], times[2] - times[1]]);
         await node.Http.SendAsync(HttpMethod.Delete, "/v1/schedules/ticks", null, null);
     }
@@ -79,10 +79,10 @@ public sealed class SchedulesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Theory]
-    [InlineData("""{"cron":"61 * * * *","queue":"q"}""", "/cron", "61 is no minute: 0 to 59.")]
-    [InlineData("""{"cron":"0 0 31 2 *","queue":"q"}""", "/cron", "Such a date never comes.")]
-    [InlineData("""{"cron":"@daily","timeZone":"Europe/Atlantis","queue":"q"}""", "/timeZone", "There is no time zone Europe/Atlantis; use a name of the IANA database, such as Europe/Berlin.")]
-    [InlineData("""{"cron":"@daily","timeZone":"../../../etc/passwd","queue":"q"}""", "/timeZone", "There is no time zone ../../../etc/passwd; use a name of the IANA database, such as Europe/Berlin.")]
+    [InlineData("""{"cron":"61 * * * *","queue":"q"}""", "/cron", "61 is not a valid minute: use 0 to 59.")]
+    [InlineData("""{"cron":"0 0 31 2 *","queue":"q"}""", "/cron", "This expression never matches a date.")]
+    [InlineData("""{"cron":"@daily","timeZone":"Europe/Atlantis","queue":"q"}""", "/timeZone", "Unknown time zone Europe/Atlantis. Use an IANA name, such as Europe/Berlin.")]
+    [InlineData("""{"cron":"@daily","timeZone":"../../../etc/passwd","queue":"q"}""", "/timeZone", "Unknown time zone ../../../etc/passwd. Use an IANA name, such as Europe/Berlin.")]
     [InlineData("""{"everyMs":999,"queue":"q"}""", "/everyMs", null)]
     [InlineData("""{"everyMs":1000,"timeZone":"UTC","queue":"q"}""", "/timeZone", null)]
     [InlineData("""{"everyMs":1000,"cron":"@daily","queue":"q"}""", "/everyMs", null)]

@@ -5,7 +5,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Requests that go to several shards.</summary>
+/// <summary>Tests requests that span several shards.</summary>
 public sealed class ShardsTests : IAsyncLifetime
 {
     private const int Shards = 4;
@@ -92,7 +92,7 @@ public sealed class ShardsTests : IAsyncLifetime
         }));
     }
 
-    /// <summary>As one of the same shard does: not where nothing new would wait for it.</summary>
+    /// <summary>Like an expired job in the same shard, it rejects the request only if a new job would depend on it.</summary>
     [Fact]
     public async Task AForgottenJobOfAnotherShardRefusesTheRequest()
     {
@@ -195,7 +195,7 @@ public sealed class ShardsTests : IAsyncLifetime
             Assert.Equal("operation_not_found", (await _node.Http.GetReplyAsync($"/v1/operations/{wrong}")).Code);
     }
 
-    /// <summary>Nobody chooses the shard of a queue, so its dead letter queue may be in any.</summary>
+    /// <summary>Users cannot choose the shard of a queue, so its dead letter queue may be in any shard.</summary>
     [Fact]
     public async Task ADeadJobGoesOnInAnotherShard()
     {

@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Clients that stall, bodies beyond the budget, and the end of a node.</summary>
+/// <summary>Tests stalled clients and node shutdown.</summary>
 public sealed class StallsAndStopsTests
 {
     [Fact]
@@ -35,7 +35,7 @@ public sealed class StallsAndStopsTests
     [Fact]
     public async Task AStopAnswersWhatWaits()
     {
-        // Shorter than the waits, so a request that the stop does not answer is aborted.
+        // The drain timeout is shorter than the requests' waits, so any request that the shutdown fails to complete is aborted.
         var node = new TestNode(new Dictionary<string, string?> { ["RaftQueue:DrainMs"] = "45000" });
         await node.InitializeAsync();
         Reply put = await node.Http.PostAsync("/v1/queues/other/jobs", "{}");
@@ -73,7 +73,7 @@ public sealed class StallsAndStopsTests
         node.Host.Server.BeginStop();
         Reply lease = await node.Http.PostAsync("/v1/leases", body, key);
 
-        // A repeat is told the leases of the first; whoever comes anew is sent to another node, as there is a job.
+        // A repeated request gets the original leases. A new request is sent to another node because a job is available.
         Assert.Equal(keyed ? 200 : 503, lease.Status);
         if (keyed) Assert.Equal(token, Assert.Single(lease.Json["jobs"]!.AsArray())!["lease"]!["token"]!.GetValue<string>());
         Reply acked = await node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{token}}"}]}""");

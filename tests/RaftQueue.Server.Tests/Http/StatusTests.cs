@@ -9,7 +9,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>What a node tells of repair and doubt, in <c>GET /v1/cluster</c> and <c>/metrics</c>.</summary>
+/// <summary>Tests how a node reports repairs and in-doubt state in <c>GET /v1/cluster</c> and <c>/metrics</c>.</summary>
 public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
@@ -51,7 +51,7 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
         Reply reply;
         do
         {
-            await Task.Delay(100); // until the step is over
+            await Task.Delay(100); // poll until the current interval has ended
             reply = await node.Http.GetReplyAsync("/v1/throughput");
         }
         while (Counts("enqueued").Sum() < 7);

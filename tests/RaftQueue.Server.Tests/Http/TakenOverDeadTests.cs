@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Jobs that died elsewhere, as the interface is described.</summary>
+/// <summary>Tests importing jobs that died in another system against the API specification.</summary>
 public sealed class TakenOverDeadTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]

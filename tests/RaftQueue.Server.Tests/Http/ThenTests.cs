@@ -3,7 +3,9 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Jobs that are enqueued with the end of another one, as the interface is described.</summary>
+/// <summary>
+/// Tests follow-up jobs (<c>then</c>), which are enqueued when another job finishes, against the API specification.
+/// </summary>
 public sealed class ThenTests(TestNode node) : IClassFixture<TestNode>
 {
     [Theory]
@@ -22,7 +24,9 @@ public sealed class ThenTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal("AP8=", (await node.Http.GetReplyAsync($"/v1/jobs/{ids[1]}")).Json["payloadBase64"]!.GetValue<string>());
     }
 
-    /// <summary>A repeat under the same key is answered as the first, and one without a key has no second effect either.</summary>
+    /// <summary>
+    /// A repeat with the same key gets the original response. A repeat without a key also has no further effect.
+    /// </summary>
     [Fact]
     public async Task ARepeatEnqueuesNothing()
     {

@@ -2,7 +2,7 @@ using RaftQueue.JobService;
 
 namespace RaftQueue.Server.Tests.JobServices;
 
-/// <summary>Shares of queues that have weights.</summary>
+/// <summary>Tests how requests are shared among weighted queues.</summary>
 public sealed class QueueTurnsTests
 {
     private static readonly byte[][] Queues = ["a"u8.ToArray(), "b"u8.ToArray(), "c"u8.ToArray()];
@@ -26,7 +26,7 @@ public sealed class QueueTurnsTests
         }
     }
 
-    /// <summary>As when the first one is empty.</summary>
+    /// <summary>Models the case in which the first queue is empty.</summary>
     [Fact]
     public void TheOthersShareWhatOneLeaves()
     {

@@ -2,10 +2,10 @@ using System.Runtime.CompilerServices;
 
 namespace RaftQueue.Server.Tests.Support;
 
-/// <summary>Waits for a state instead of for a time, so that a slow machine delays a test and does not fail it.</summary>
+/// <summary>Waits for a condition instead of a fixed time, so that a slow machine delays a test without failing it.</summary>
 internal static class Eventually
 {
-    /// <summary>Only keeps a broken build from hanging.</summary>
+    /// <summary>A generous timeout whose only purpose is to keep a broken build from hanging.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
     public static Task TrueAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string text = "") =>

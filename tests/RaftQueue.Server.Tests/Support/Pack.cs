@@ -3,7 +3,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Tests.Support;
 
-/// <summary>MessagePack values by hand.</summary>
+/// <summary>Builds MessagePack values for tests.</summary>
 internal static class Pack
 {
     public static byte[] Nil => [0xc0];

@@ -4,7 +4,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Tests.Support;
 
-/// <summary>A job as it stands in a command, off its buffer.</summary>
+/// <summary>A job decoded from a command and copied out of the command's buffer.</summary>
 internal sealed class ParsedJob
 {
     public ParsedJob(JobSpec job)

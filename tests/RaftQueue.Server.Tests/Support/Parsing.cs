@@ -5,7 +5,7 @@ using RaftQueue.Server.Contracts;
 
 namespace RaftQueue.Server.Tests.Support;
 
-/// <summary>Runs the parsers of bodies without a server.</summary>
+/// <summary>Runs the request body parsers without a server.</summary>
 internal static class Parsing
 {
     public static Problem? Enqueue(string json, out RequestScratch scratch, RequestLimits? limits = null, string? traceParent = null) =>
@@ -51,7 +51,10 @@ internal static class Parsing
         return BodyParsing.Run(new QueueSettingsRequest(new RequestLimits(), scratch, "q"u8.ToArray(), replaceAll: true), scratch, BodyFormat.Json);
     }
 
-    /// <summary>The jobs of the command that a request was turned into; apply itself must be able to read them.</summary>
+    /// <summary>
+    /// Returns the jobs of the command that was built from a request. Uses the apply loop's decoder to verify that the command is
+    /// readable.
+    /// </summary>
     public static List<ParsedJob> Jobs(RequestScratch scratch)
     {
         Assert.True(EnqueueCommand.TryRead(scratch.Command.WrittenSpan, out EnqueueCommand command), "apply can read the command");

@@ -2,7 +2,7 @@ using System.Net.Sockets;
 
 namespace RaftQueue.Server.Tests.Support;
 
-/// <summary>A connection on which the test says every byte itself.</summary>
+/// <summary>A TCP connection on which the test controls every byte that is sent.</summary>
 internal sealed class RawConnection : IDisposable
 {
     private readonly TcpClient _client;
@@ -31,14 +31,14 @@ internal sealed class RawConnection : IDisposable
         }
         catch (IOException)
         {
-            // The server has answered and closed already; what it said is still to be read.
+            // The server has already responded and closed the connection. The response can still be read.
             Assert.True(bytes.Length > 0);
         }
     }
 
     public void EndSending() => _client.Client.Shutdown(SocketShutdown.Send);
 
-    /// <summary>Until the head of a reply is here: the server knows this connection.</summary>
+    /// <summary>Waits for the headers of a response, which proves that the server has accepted this connection.</summary>
     public async Task AwaitHeadAsync()
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
@@ -47,7 +47,7 @@ internal sealed class RawConnection : IDisposable
             Assert.Equal(1, await _stream.ReadAsync(next, timeout.Token));
     }
 
-    /// <summary>All that comes until the server closes, or what came until it resets or is silent for 30 s.</summary>
+    /// <summary>Returns everything received until the server closes or resets the connection. Times out after 30 s.</summary>
     public async Task<string> ReceiveAsync()
     {
         var text = new StringBuilder();
@@ -64,7 +64,7 @@ internal sealed class RawConnection : IDisposable
         }
         catch (IOException)
         {
-            // A reset is an end as well.
+            // Treat a reset as the end of the stream.
             return text.ToString();
         }
     }

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 
 namespace RaftQueue.Server.Tests.Support;
 
-/// <summary>A reply as it came.</summary>
+/// <summary>A buffered HTTP response.</summary>
 public sealed record Reply(int Status, HttpResponseMessage Message, byte[] Body)
 {
     public string Text => Encoding.UTF8.GetString(Body);
@@ -19,7 +19,7 @@ public sealed record Reply(int Status, HttpResponseMessage Message, byte[] Body)
     public IEnumerable<string> Pointers => Json["errors"]?.AsArray().Select(error => error!["pointer"]!.GetValue<string>()) ?? [];
 }
 
-/// <summary>Short ways to say requests.</summary>
+/// <summary>Helpers for sending HTTP requests.</summary>
 public static class Requests
 {
     public static Task<Reply> PostAsync(this HttpClient http, string path, string json, params (string Name, string Value)[] headers) =>
@@ -42,6 +42,6 @@ public static class Requests
         return new Reply((int)reply.StatusCode, reply, await reply.Content.ReadAsByteArrayAsync());
     }
 
-    /// <summary>Text as a JSON string.</summary>
+    /// <summary>Encodes text as a JSON string.</summary>
     public static string Quoted(string text) => JsonSerializer.Serialize(text);
 }

@@ -5,7 +5,7 @@ using RaftQueue.Cli.Tests;
 
 namespace RaftQueue.Server.Tests.Support;
 
-/// <summary>A cluster of one node on free loopback ports with a data directory of its own, removed afterwards.</summary>
+/// <summary>A single-node cluster on free loopback ports, with a temporary data directory that is deleted on disposal.</summary>
 public sealed class TestNode : IAsyncLifetime
 {
     private readonly string _directory = Path.Combine(Path.GetTempPath(), $"raftqueue-{Guid.NewGuid():N}");
@@ -19,7 +19,7 @@ public sealed class TestNode : IAsyncLifetime
 
     internal TestNode(Dictionary<string, string?> extra) => _extra = extra;
 
-    /// <summary>Where its peers would reach it.</summary>
+    /// <summary>Gets the node's peer address.</summary>
     public string Peer { get; private set; } = "";
 
     public RaftQueueHost Host => _host!;
@@ -43,7 +43,7 @@ public sealed class TestNode : IAsyncLifetime
             ["RaftQueue:Members:0:Peer"] = peer,
             ["RaftQueue:Members:0:Http"] = "http://127.0.0.1:80",
             ["RaftQueue:DrainMs"] = "2000",
-            // A single node needs no election. With these values it does not take a slow disk or a busy machine for a fault.
+            // A single node needs no election. Long timeouts keep it from mistaking a slow disk or a busy machine for a fault.
             ["RaftQueue:ElectionTimeoutMs"] = "30000",
             ["RaftQueue:RequestTimeoutMs"] = "30000",
             ["Logging:LogLevel:Default"] = "Warning",

@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Tests.Support;
 
-/// <summary>MessagePack into plain objects.</summary>
+/// <summary>Decodes MessagePack into lists, dictionaries and primitive values.</summary>
 internal static class Unpack
 {
     public static object? Read(byte[] body)

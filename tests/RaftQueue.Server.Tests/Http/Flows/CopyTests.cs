@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Dead letters and moved jobs, with the second queue in the same shard and in the other one.</summary>
+/// <summary>Tests dead letters and moved jobs, with the target queue in the same shard and in a different shard.</summary>
 public sealed class CopyTests(TwoShardNode node) : IClassFixture<TwoShardNode>
 {
     private readonly string _orders = node.NewQueue(0);

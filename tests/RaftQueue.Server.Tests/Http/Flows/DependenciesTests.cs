@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Jobs that wait for others, as the interface is described.</summary>
+/// <summary>Tests job dependencies against the API specification.</summary>
 public sealed class DependenciesTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]

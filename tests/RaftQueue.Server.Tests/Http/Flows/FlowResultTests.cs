@@ -3,7 +3,9 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>What a joining job learns about its parts, with the parts in its own shard and in the other one.</summary>
+/// <summary>
+/// Tests the results that a join job receives from its dependencies, in the same shard and in a different shard.
+/// </summary>
 public sealed class FlowResultTests(TwoShardNode node) : IClassFixture<TwoShardNode>
 {
     private readonly string _joins = node.NewQueue(0);

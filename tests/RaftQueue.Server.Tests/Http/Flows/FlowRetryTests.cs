@@ -4,8 +4,8 @@ using RaftQueue.Server.Tests.Support;
 namespace RaftQueue.Server.Tests.Http;
 
 /// <summary>
-/// Failing and retrying the steps of a flow. Payments are in shard 0; each test runs with the shipments in the same shard and in
-/// the other one.
+/// Tests failing and retrying the steps of a flow. Payments are in shard 0. Each test runs with the shipments in the same shard
+/// and in a different shard.
 /// </summary>
 public sealed class FlowRetryTests(TwoShardNode node) : IClassFixture<TwoShardNode>
 {

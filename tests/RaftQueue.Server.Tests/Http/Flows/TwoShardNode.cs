@@ -4,7 +4,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>A node with two shards, and the requests that tests of flows are made of.</summary>
+/// <summary>A node with two shards, with helpers for the requests that flow tests use.</summary>
 public sealed class TwoShardNode : IAsyncLifetime
 {
     private readonly TestNode _node = new(new Dictionary<string, string?> { ["RaftQueue:Shards"] = "2" });
@@ -32,9 +32,9 @@ public sealed class TwoShardNode : IAsyncLifetime
         Assert.True(reply.Status < 300, reply.Text);
     }
 
-    /// <param name="queue">The queue's name.</param>
+    /// <summary>Enqueues a job and returns its id.</summary>
     /// <param name="job">The job as a JSON object.</param>
-    /// <param name="dependsOn">Added to the job unless empty.</param>
+    /// <param name="dependsOn">The ids of the job's dependencies, if any.</param>
     public async Task<string> EnqueueAsync(string queue, string job = "{}", params string[] dependsOn)
     {
         JsonNode body = JsonNode.Parse(job)!;
@@ -50,7 +50,7 @@ public sealed class TwoShardNode : IAsyncLifetime
 
     public Task<Reply> CancelAsync(string id) => Http.SendAsync(HttpMethod.Delete, $"/v1/jobs/{id}", null, null);
 
-    /// <summary>Waits for a job of the queue.</summary>
+    /// <summary>Leases one job from the queue, waiting if none is ready.</summary>
     public async Task<JsonNode> LeaseAsync(string queue) =>
         Assert.Single((await Http.PostAsync("/v1/leases", $$"""{"queues":["{{queue}}"],"waitMs":30000}""")).Json["jobs"]!.AsArray())!;
 
@@ -69,7 +69,7 @@ public sealed class TwoShardNode : IAsyncLifetime
         await AwaitStateAsync($"/v1/operations/{accepted.Json["operation"]}", "done");
     }
 
-    /// <summary>Waits until the job is in this state: changes in other shards arrive asynchronously.</summary>
+    /// <summary>Polls until the job is in the given state, because changes from other shards arrive asynchronously.</summary>
     public Task<JsonNode> AwaitAsync(string id, string state) => AwaitStateAsync($"/v1/jobs/{id}", state);
 
     private async Task<JsonNode> AwaitStateAsync(string path, string state)
@@ -83,7 +83,7 @@ public sealed class TwoShardNode : IAsyncLifetime
         }
     }
 
-    /// <summary>Leases a job and acks or nacks it, with these JSON members beside the token.</summary>
+    /// <summary>Leases a job and acks or nacks it, sending the given JSON members in addition to the token.</summary>
     public async Task FinishAsync(string queue, string verb, string fields)
     {
         JsonNode job = await LeaseAsync(queue);

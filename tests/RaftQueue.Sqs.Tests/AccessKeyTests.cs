@@ -4,7 +4,7 @@ using RaftQueue.Sqs.Tests.Support;
 
 namespace RaftQueue.Sqs.Tests;
 
-/// <summary>A node with the setting AdminToken: it is the access key id of SQS clients.</summary>
+/// <summary>Tests a node that has the <c>AdminToken</c> setting. SQS clients send the token as their access key id.</summary>
 public sealed class AccessKeyTests : IAsyncLifetime
 {
     private const string Token = "correct/horse.battery+staple==";

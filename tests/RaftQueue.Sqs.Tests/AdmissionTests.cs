@@ -4,7 +4,7 @@ using RaftQueue.Sqs.Tests.Support;
 
 namespace RaftQueue.Sqs.Tests;
 
-/// <summary>A node that has all the connections it may: work is finished and none added.</summary>
+/// <summary>Checks that a node at its connection limit lets clients finish work but rejects new work.</summary>
 public sealed class AdmissionTests : IAsyncLifetime
 {
     private const int Most = 4;
@@ -18,7 +18,7 @@ public sealed class AdmissionTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await _node.InitializeAsync();
-        _node.Http.DefaultRequestHeaders.ConnectionClose = true; // each request has a connection of its own
+        _node.Http.DefaultRequestHeaders.ConnectionClose = true; // use a new connection for each request
     }
 
     public Task DisposeAsync() => _node.DisposeAsync();
@@ -45,7 +45,7 @@ public sealed class AdmissionTests : IAsyncLifetime
 
         Assert.Equal(200, (await http.JsonAsync("DeleteMessage", $$"""{"QueueUrl":"begun","ReceiptHandle":"{{handles[0]}}"}""")).Status);
         string delete = $"Action=DeleteMessage&QueueUrl=begun&ReceiptHandle={handles[1]}";
-        // What a long form is for is not looked at before there is room for it.
+        // A large form is not parsed until there is capacity for it, so it is not recognized as a delete.
         Assert.Equal(503, (await http.FormAsync($"{delete}&Long={new string('x', 16 * 1024)}")).Status);
         Assert.Equal(200, (await http.FormAsync(delete)).Status);
         Assert.Equal(200, (await http.JsonAsync("ChangeMessageVisibility", $$"""{"QueueUrl":"begun","ReceiptHandle":"{{handles[2]}}","VisibilityTimeout":60,"Long":"{{new string('x', 16 * 1024)}}"}""")).Status);

@@ -5,7 +5,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Sqs.Tests;
 
-/// <summary>Amazon's own package for .NET, as it is. It checks all sums itself.</summary>
+/// <summary>Tests with the unmodified AWS SDK for .NET, which verifies all checksums itself.</summary>
 public sealed class AwsSdkTests(TestNode node) : IClassFixture<TestNode>, IDisposable
 {
     private readonly AmazonSQSClient _sqs = new(

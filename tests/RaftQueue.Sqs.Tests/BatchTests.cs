@@ -5,7 +5,7 @@ using RaftQueue.Sqs.Tests.Support;
 
 namespace RaftQueue.Sqs.Tests;
 
-/// <summary>Several messages in one request, each with its own outcome.</summary>
+/// <summary>Tests batch requests, in which each message has its own outcome.</summary>
 public sealed class BatchTests(TestNode node) : IClassFixture<TestNode>
 {
     private readonly HttpClient _http = node.Http;

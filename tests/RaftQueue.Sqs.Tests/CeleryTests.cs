@@ -5,7 +5,7 @@ using RaftQueue.Sqs.Tests.Support;
 
 namespace RaftQueue.Sqs.Tests;
 
-/// <summary>What messages of Celery say of their tasks counts for their jobs.</summary>
+/// <summary>Checks that the task metadata in a Celery message is applied to its job.</summary>
 public sealed class CeleryTests(TestNode node) : IClassFixture<TestNode>
 {
     private readonly HttpClient _http = node.Http;

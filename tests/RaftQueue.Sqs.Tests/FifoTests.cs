@@ -4,7 +4,7 @@ using RaftQueue.Sqs.Tests.Support;
 
 namespace RaftQueue.Sqs.Tests;
 
-/// <summary>Queues whose messages come in order and once.</summary>
+/// <summary>Tests FIFO queues, which order and deduplicate messages.</summary>
 public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
 {
     private readonly HttpClient _http = node.Http;
@@ -54,7 +54,10 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(["x", "x", "y"], (await ReceiveAllAsync("content.fifo")).Select(Body));
     }
 
-    /// <summary>What takes longer than a message is hidden would run again and again, and hold up all behind it.</summary>
+    /// <summary>
+    /// Otherwise a message whose processing exceeds the visibility timeout would be redelivered forever and block the rest of its
+    /// group.
+    /// </summary>
     [Fact]
     public async Task ALateDeleteEndsTheMessage()
     {

@@ -4,7 +4,7 @@ using RaftQueue.Sqs.Tests.Support;
 
 namespace RaftQueue.Sqs.Tests;
 
-/// <summary>What is wrong with a request its client is told in the way that it knows.</summary>
+/// <summary>Checks that invalid requests get the SQS errors that clients expect.</summary>
 public sealed class HostileRequestsTests(TestNode node) : IClassFixture<TestNode>
 {
     private readonly HttpClient _http = node.Http;
@@ -65,7 +65,7 @@ public sealed class HostileRequestsTests(TestNode node) : IClassFixture<TestNode
         Assert.Equal((400, "com.amazonaws.sqs#InvalidParameterValue"), (reply.Status, reply.Json["__type"]!.GetValue<string>()));
         reply = await _http.JsonAsync("SendMessage", $$"""{"QueueUrl":"q","MessageBody":"{{new string('x', 9 << 20)}}"}""");
         Assert.Equal((400, "com.amazonaws.sqs#InvalidParameterValue"), (reply.Status, reply.Json["__type"]!.GetValue<string>()));
-        // Escaped it is longer than that, and still one message.
+        // A message at the size limit is accepted even if escaping makes the request larger.
         string quotes = new('"', 1 << 20);
         await _http.SendTextAsync("quotes", quotes);
         Assert.Equal(quotes, (await _http.ReceiveAsync("quotes"))!["Body"]!.GetValue<string>());
@@ -87,7 +87,7 @@ public sealed class HostileRequestsTests(TestNode node) : IClassFixture<TestNode
     [InlineData("/123456789012/q/r", 400)]
     public async Task NoOtherAddressIsTaken(string path, int status) => Assert.Equal(status, (await _http.FormAsync("Action=ReceiveMessage", path)).Status);
 
-    /// <summary>What others have written into a job may be anything.</summary>
+    /// <summary>A job enqueued through the HTTP API may contain arbitrary headers and payloads.</summary>
     [Fact]
     public async Task AJobOfTheHttpApiThatLooksLikeAMessage()
     {

@@ -4,7 +4,7 @@ using RaftQueue.Sqs.Tests.Support;
 
 namespace RaftQueue.Sqs.Tests;
 
-/// <summary>AWS JSON 1.0, which the SDKs of today speak.</summary>
+/// <summary>Tests AWS JSON 1.0, the protocol that current SDKs use.</summary>
 public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
 {
     private readonly HttpClient _http = node.Http;
@@ -64,7 +64,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(body, (await _http.ReceiveAsync("others"))!["Body"]!.GetValue<string>());
     }
 
-    /// <summary>Those of the second message are longer than a job's headers may be.</summary>
+    /// <summary>In the second case, the attributes exceed the size limit of job headers.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(200_000)]
@@ -89,7 +89,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
         JsonNode again = (await _http.ReceiveAsync(queue, ""","MessageAttributeNames":["co.*"],"WaitTimeSeconds":5"""))!;
         Assert.Equal(["count"], again["MessageAttributes"]!.AsObject().Select(attribute => attribute.Key));
 
-        // The HTTP API shows them beside the body.
+        // The HTTP API returns the attributes in addition to the body.
         JsonNode job = (await _http.GetReplyAsync($"/v1/jobs/{message["MessageId"]}")).Json;
         foreach (JsonNode shown in new[] { job, await ListedAsync("payload,attributes") })
         {
@@ -102,7 +102,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
         async Task<JsonNode> ListedAsync(string fields) => (await _http.GetReplyAsync($"/v1/jobs?queue={queue}&fields={fields}")).Json["jobs"]![0]!;
     }
 
-    /// <summary>Spring Cloud AWS takes no other.</summary>
+    /// <summary>Spring Cloud AWS accepts only UUIDs as message ids.</summary>
     [Fact]
     public async Task TheIdOfAMessageIsAUuidAndNamesItsJob()
     {
@@ -114,7 +114,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(200, (await _http.GetReplyAsync($"/v1/jobs/{job["id"]}")).Status);
     }
 
-    /// <summary>Some clients refuse a <c>DelaySeconds</c> of more than 15 minutes.</summary>
+    /// <summary>Some clients reject a <c>DelaySeconds</c> of more than 15 minutes.</summary>
     [Fact]
     public async Task AnAttributeCanSayTheDelay()
     {
@@ -184,7 +184,8 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(
             ("1", "1", "1", "45", "1", "arn:aws:sqs:us-east-1:000000000000:told"),
             (Of("ApproximateNumberOfMessages"), Of("ApproximateNumberOfMessagesNotVisible"), Of("ApproximateNumberOfMessagesDelayed"), Of("VisibilityTimeout"), Of("ReceiveMessageWaitTimeSeconds"), Of("QueueArn")));
-        // Clients read these as 32-bit numbers, and fail where they are missing. A message is kept until somebody says for how long.
+        // Clients parse these as 32-bit integers and fail if they are missing. Messages are kept indefinitely unless a retention
+        // period is set.
         Assert.Equal(("1048576", "2147483647"), (Of("MaximumMessageSize"), Of("MessageRetentionPeriod")));
         Assert.Null((await _http.GetReplyAsync("/v1/queues/told")).Json["settings"]!["defaults"]!["expireAfterMs"]);
 

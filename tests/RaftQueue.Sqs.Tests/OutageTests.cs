@@ -4,10 +4,12 @@ using RaftQueue.Sqs.Tests.Support;
 
 namespace RaftQueue.Sqs.Tests;
 
-/// <summary>Clients of SQS give up soon when they are refused, so they wait instead.</summary>
+/// <summary>SQS clients give up quickly when they are rejected, so the server holds their requests during an outage.</summary>
 public sealed class OutageTests
 {
-    /// <summary>Sits out the 20 seconds for which a node holds requests, and needs an election within the next 20.</summary>
+    /// <summary>
+    /// Waits out the 20 seconds for which a node holds requests, and then needs an election within another 20 seconds.
+    /// </summary>
     [Fact]
     [Trait("Category", "Long")]
     public async Task WithoutALeaderRequestsWait()
@@ -21,12 +23,12 @@ public sealed class OutageTests
         Task<Reply> refused = http.JsonAsync("SendMessage", """{"QueueUrl":"early","MessageBody":"it may still be sent"}""");
         Task<Reply> inForm = http.FormAsync("Action=DeleteMessage&QueueUrl=q&ReceiptHandle=0000000000000g000000000001.1");
 
-        // These tell what the node has.
+        // These actions are served from the node's local state.
         Assert.Contains("/before", (await http.JsonAsync("ListQueues", "{}")).Text, StringComparison.Ordinal);
         Assert.Equal(200, (await http.JsonAsync("GetQueueUrl", """{"QueueName":"q"}""")).Status);
         Assert.Equal(200, (await http.JsonAsync("GetQueueAttributes", """{"QueueUrl":"q","AttributeNames":["All"]}""")).Status);
 
-        // And there is no message, which is no reason to ask again at once.
+        // A receive returns no messages, but only after a delay, so that the client does not poll in a tight loop.
         var time = Stopwatch.StartNew();
         Reply received = await http.JsonAsync("ReceiveMessage", """{"QueueUrl":"q","WaitTimeSeconds":1}""");
         Assert.Equal((200, "{}"), (received.Status, received.Text));

@@ -4,7 +4,7 @@ using RaftQueue.Sqs.Tests.Support;
 
 namespace RaftQueue.Sqs.Tests;
 
-/// <summary>Forms and XML, which older SDKs, Symfony and Celery speak.</summary>
+/// <summary>Tests the query protocol (form requests and XML responses), which older SDKs, Symfony and Celery use.</summary>
 public sealed class QueryProtocolTests(TestNode node) : IClassFixture<TestNode>
 {
     private readonly HttpClient _http = node.Http;
@@ -20,7 +20,7 @@ public sealed class QueryProtocolTests(TestNode node) : IClassFixture<TestNode>
             + "&MessageAttribute.1.Name=s&MessageAttribute.1.Value.DataType=String&MessageAttribute.1.Value.StringValue=x%26y");
         Assert.Equal(200, sent.Status);
 
-        // Celery polls at the queue's own address, and names the queue nowhere else.
+        // Celery identifies the queue only by posting to the queue's URL.
         Reply received = await _http.FormAsync(
             "Action=ReceiveMessage&MaxNumberOfMessages=10&WaitTimeSeconds=10&AttributeName.1=ApproximateReceiveCount&MessageAttributeName.1=All", "/000000000000/way");
         Assert.Equal(("a b\r\n<c>ü", sent.Xml("MD5OfMessageBody"), sent.Xml("MessageId")), (received.Xml("Body"), received.Xml("MD5OfBody"), received.Xml("MessageId")));

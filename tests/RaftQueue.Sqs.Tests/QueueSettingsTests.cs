@@ -4,7 +4,7 @@ using RaftQueue.Sqs.Tests.Support;
 
 namespace RaftQueue.Sqs.Tests;
 
-/// <summary>What clients do with queues once these exist.</summary>
+/// <summary>Tests the SQS actions that manage existing queues.</summary>
 public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
 {
     private readonly HttpClient _http = node.Http;
@@ -39,7 +39,8 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
 
         JsonNode dead = (await _http.ReceiveAsync("work-dead", ""","WaitTimeSeconds":10,"AttributeNames":["DeadLetterQueueSourceArn"]"""))!;
         Assert.Equal(("bad", "arn:aws:sqs:us-east-1:000000000000:work"), (dead["Body"]!.GetValue<string>(), dead["Attributes"]!["DeadLetterQueueSourceArn"]!.GetValue<string>()));
-        Assert.Equal(id, dead["MessageId"]!.GetValue<string>()); // by which it is found in logs
+        // the id is preserved so that the message can be traced in logs
+        Assert.Equal(id, dead["MessageId"]!.GetValue<string>());
         Assert.Null(await _http.ReceiveAsync("work"));
 
         await _http.FormAsync("Action=SetQueueAttributes&Attribute.1.Name=RedrivePolicy&Attribute.1.Value=", "/000000000000/work");
@@ -74,7 +75,7 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(200, (await _http.GetReplyAsync($"/v1/operations/{task.Json["TaskHandle"]}")).Status);
     }
 
-    /// <summary>Those of the HTTP API may have such names.</summary>
+    /// <summary>Queues created through the HTTP API may have such names.</summary>
     [Fact]
     public async Task ADeadLetterQueueWithAColonInItsName()
     {
@@ -97,12 +98,12 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
         Assert.NotNull(await _http.ReceiveAsync("gone"));
         Assert.Equal(200, (await _http.FormAsync("Action=DeleteQueue", "/000000000000/gone")).Status);
         Assert.Equal(404, (await _http.GetReplyAsync("/v1/queues/gone")).Status);
-        // Twice, or one that never was: it is gone.
+        // Deleting or purging a queue that does not exist succeeds.
         Assert.Equal(200, (await _http.FormAsync("Action=DeleteQueue", "/000000000000/gone")).Status);
         Assert.Equal(200, (await _http.FormAsync("Action=PurgeQueue", "/000000000000/gone")).Status);
     }
 
-    /// <summary>Tests of programs purge a queue between them.</summary>
+    /// <summary>Application test suites purge a queue between tests.</summary>
     [Fact]
     public async Task AMessageThatIsWorkedOnDuringAPurgeDoesNotComeAgain()
     {
@@ -126,7 +127,7 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
         Reply invalid = await _http.JsonAsync("TagQueue", $$"""{"QueueUrl":"{{_http.AddressOf("tagged")}}","Tags":{"":"x"} }""");
         Assert.Equal(400, invalid.Status);
 
-        // They are the queue's, not those of its messages.
+        // Tags belong to the queue and are not copied to its messages.
         string id = await _http.SendTextAsync("tagged", "m");
         Assert.Empty((await _http.GetReplyAsync($"/v1/jobs/{id}")).Json["headers"]!.AsObject());
     }

@@ -3,7 +3,7 @@ using RaftQueue.Sqs.Tests.Support;
 
 namespace RaftQueue.Sqs.Tests;
 
-/// <summary>SDKs repeat a call under the id that they gave it.</summary>
+/// <summary>Checks that retries are idempotent. SDKs retry a call with its original invocation id.</summary>
 public sealed class RepeatTests(TestNode node) : IClassFixture<TestNode>
 {
     private readonly HttpClient _http = node.Http;
@@ -24,7 +24,7 @@ public sealed class RepeatTests(TestNode node) : IClassFixture<TestNode>
         Assert.NotEqual(first.Text, other.Text);
     }
 
-    /// <summary>Amazon's SDK for PHP names the header otherwise.</summary>
+    /// <summary>The AWS SDK for PHP uses a different header name.</summary>
     [Fact]
     public async Task ACallFromPhpIsRepeated()
     {

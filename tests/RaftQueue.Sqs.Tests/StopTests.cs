@@ -8,7 +8,7 @@ public sealed class StopTests
     [Fact]
     public async Task ANodeThatStopsAnswersWhatWaits()
     {
-        // Shorter than the wait, so a request that the stop does not answer is aborted.
+        // The drain timeout is shorter than the request's wait, so the request is aborted if the shutdown fails to complete it.
         var node = new TestNode(new Dictionary<string, string?> { ["RaftQueue:DrainMs"] = "45000" });
         await node.InitializeAsync();
         Task<Reply> waiting = node.Http.JsonAsync("ReceiveMessage", """{"QueueUrl":"q","WaitTimeSeconds":60}""");

@@ -5,7 +5,9 @@ namespace RaftQueue.Sqs.Tests;
 
 public sealed class TwoNodesTests
 {
-    /// <summary>Behind a load balancer the next request comes to a node that has not heard of the queue yet.</summary>
+    /// <summary>
+    /// Behind a load balancer, the next request may reach a node that has not yet applied the creation of the queue.
+    /// </summary>
     [Fact]
     public async Task AQueueIsKnownToAllNodesOnceItIsMade()
     {

@@ -5,20 +5,20 @@ using RaftQueue.Cli.Tests;
 
 namespace RaftQueue.Sqs.Tests.Support;
 
-/// <summary>A cluster of two, which has no leader while only one of them runs.</summary>
+/// <summary>A two-node cluster, which has no leader while only one node is running.</summary>
 internal sealed class PairOfNodes : IAsyncDisposable
 {
     private readonly string _directory = Path.Combine(Path.GetTempPath(), $"raftqueue-{Guid.NewGuid():N}");
     private readonly string[] _peers = [FreeAddress(), FreeAddress()];
     private readonly RaftQueueHost?[] _hosts = new RaftQueueHost?[2];
 
-    /// <summary>Asks the first.</summary>
+    /// <summary>Gets a client for node 1.</summary>
     public HttpClient Http { get; } = new() { Timeout = TimeSpan.FromSeconds(60) };
 
-    /// <param name="id">Of a node that runs.</param>
+    /// <summary>Returns the HTTP address of a running node.</summary>
     public Uri AddressOf(int id) => _hosts[id - 1]!.Address;
 
-    /// <param name="id">1 or 2.</param>
+    /// <summary>Starts node 1 or node 2.</summary>
     public async Task StartAsync(int id)
     {
         var settings = new Dictionary<string, string?>

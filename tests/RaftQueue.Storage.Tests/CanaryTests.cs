@@ -3,7 +3,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Storage.Tests;
 
-/// <summary>An error of a sync must be seen, stop the log, and never be tried again.</summary>
+/// <summary>Checks that a sync error is detected, stops the log, and is never retried.</summary>
 public sealed class CanaryTests
 {
     private static readonly ShardId Shard0 = new(0);

@@ -4,13 +4,13 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Storage.Tests;
 
 /// <summary>
-/// A scripted life of a log (appends, hard states, supersession, rotation, release and recycling, a restart) is ended at
-/// every single operation of the disk, by process death or power loss; then the recovery is ended at every one of its
-/// operations too. What was reported must be there, and nothing that was never appended.
+/// Crashes a scripted log workload (appends, hard states, overwrites, rotation, release, recycling and a restart) at every disk
+/// operation, by process death or power loss. Recovery is also crashed at each of its operations. Everything that was reported as
+/// persisted must survive, and no entry may appear that was never appended.
 /// </summary>
 public sealed class CrashEverywhereTests
 {
-    private const int StartOperations = 16; // some more than a start has
+    private const int StartOperations = 16; // slightly more disk operations than a startup performs
 
     private static readonly WalOptions Options = new() { SegmentBytes = 64 * 1024, ReserveSegments = 1, Shards = 2 };
 
@@ -78,7 +78,7 @@ public sealed class CrashEverywhereTests
             if (failure is null) continue;
             Assert.Equal(5, failure.Errno);
 
-            // The process stops; the page cache still shows what the medium never got.
+            // The process stops, but the page cache still contains data that never reached the medium.
             life.CrashAndCheck(CrashMode.ProcessDeath, $"failed sync {nth}");
             life.CrashAndCheck(CrashMode.PowerLoss, $"failed sync {nth}, then power loss");
         }
@@ -111,8 +111,8 @@ public sealed class CrashEverywhereTests
     }
 
     /// <summary>
-    /// The first start dies anywhere, and what it wrote is still read by the second, which loses power anywhere. The segment is so large that a start
-    /// copies it whole and puts the copy in its place.
+    /// The first startup crashes at an arbitrary operation. The second still sees its unsynced writes and loses power at an
+    /// arbitrary operation. The segment is large enough that a startup copies it entirely and replaces it with the copy.
     /// </summary>
     [Fact]
     public void TwoStartsThatDieOneAfterTheOtherLoseNothing()
@@ -144,7 +144,7 @@ public sealed class CrashEverywhereTests
         }
         catch (SimulatedCrashException)
         {
-            // As it should, unless there were fewer operations.
+            // Expected, unless the startup needed fewer operations.
         }
         finally
         {

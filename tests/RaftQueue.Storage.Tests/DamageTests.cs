@@ -28,7 +28,7 @@ public sealed class DamageTests
             Assert.Contains("000000000001.seg", hit.DamageReport, StringComparison.Ordinal);
             Assert.Equal([1, 2, 3], TestEntries.ReadAll(wal, 0).Select(entry => entry.Index.Value));
 
-            // The other shard had nothing in that batch.
+            // The other shard had no entries in that batch.
             Assert.Null(wal.Recovered(Shard1).VoteFloor);
             Assert.Equal(4, TestEntries.ReadAll(wal, 1).Count);
         }
@@ -138,7 +138,7 @@ public sealed class DamageTests
     [Fact]
     public void EntriesBehindADamageDoNotJoinOnToOlderOnesOfTheSameIndex()
     {
-        // 1 to 9 of term 1; then 5 to 6 of term 2 in a batch that will be unreadable; then 7 of term 2.
+        // Writes entries 1 to 9 in term 1, then 5 and 6 in term 2 in a batch that will be corrupted, then 7 in term 2.
         var fixture = new WalFixture(TwoShards);
         WriteAheadLog wal = fixture.Open();
         wal.Append(Shard0, TestEntries.Range(0, 1, 1, 9));
@@ -209,7 +209,10 @@ public sealed class DamageTests
         Assert.Contains("entry 1 of shard 0", thrown.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>Shard 0 has 1 to 3, 4 to 6 (alone in its batch) and 7 to 9; shard 1 has entries in the first and third batch.</summary>
+    /// <summary>
+    /// Writes three batches. Shard 0 has entries 1 to 3, 4 to 6 and 7 to 9. Shard 1 has entries only in the first and third
+    /// batches.
+    /// </summary>
     private static WalFixture ThreeBatches(bool mark = true)
     {
         var fixture = new WalFixture(TwoShards);

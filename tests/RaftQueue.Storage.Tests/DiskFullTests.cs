@@ -19,10 +19,10 @@ public sealed class DiskFullTests
         long index = AppendUntil(fixture, 1, _ => wal.IsFull);
         Assert.Equal([true], fixture.Listener.Full);
 
-        // At least one whole segment is left to finish with.
+        // At least one full segment remains for finishing work in progress.
         long before = index;
         index = AppendUntil(fixture, index, last => fixture.Listener.Entries[^1].Index.Value < last);
-        Assert.True(index - before > 15, $"only {index - before} entries fitted in the reserve");
+        Assert.True(index - before > 15, $"only {index - before} entries fit in the reserve");
         Assert.NotEqual(0, wal.OldestUnsyncedMicroseconds);
         long stuck = fixture.Listener.Entries[^1].Index.Value;
 
@@ -87,7 +87,7 @@ public sealed class DiskFullTests
         }
     }
 
-    /// <summary>The log has used up all that it may, and each start finds room all the same, however often there is one.</summary>
+    /// <summary>The log has used all the space that it may use, yet any number of restarts must succeed.</summary>
     [Fact]
     public void AStuckLogStartsAgainAndAgain()
     {
@@ -106,7 +106,7 @@ public sealed class DiskFullTests
             fixture.Run();
         }
 
-        // And what is released then makes room for more.
+        // Releasing entries frees space for new ones.
         wal.Append(Shard0, TestEntries.Range(0, 1, last + 1, last + 20, 2000));
         fixture.Run();
         wal.Release(Shard0, new LogIndex(last));

@@ -7,7 +7,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Storage.Tests;
 
-/// <summary>What both disks promise, against the real kernel, in a temporary directory.</summary>
+/// <summary>Tests the contract of both disk implementations against the real kernel, in a temporary directory.</summary>
 [SupportedOSPlatform("linux")]
 public abstract class DiskTests(IDisk disk) : IDisposable
 {
@@ -66,7 +66,7 @@ public abstract class DiskTests(IDisk disk) : IDisposable
         Assert.Equal(10, file.Length);
     }
 
-    /// <summary>Whatever the page cache was told: what is allocated reads as zeros, and what is written as it was written.</summary>
+    /// <summary>Regardless of page cache advice, allocated space reads as zeros and written data reads back unchanged.</summary>
     [Fact]
     public void AdviceChangesNothing()
     {
@@ -86,7 +86,7 @@ public abstract class DiskTests(IDisk disk) : IDisposable
         Assert.Equal(expected, read);
     }
 
-    /// <summary>Whether the system has it in memory is its own affair; what it gives is what stands there.</summary>
+    /// <summary>The operating system decides whether the data is cached, but any data that is returned must be correct.</summary>
     [Fact]
     public void WhatIsReadWithoutWaitingIsWhatStandsThere()
     {
@@ -100,7 +100,7 @@ public abstract class DiskTests(IDisk disk) : IDisposable
             if (file.TryReadNow(at, read)) Assert.True(read.AsSpan().SequenceEqual(expected.AsSpan(at, read.Length)));
         }
 
-        Assert.False(file.TryReadNow(expected.Length - 100, read), "the file ends before");
+        Assert.False(file.TryReadNow(expected.Length - 100, read), "the read extends past the end of the file");
     }
 
     [Fact]
@@ -137,11 +137,13 @@ public abstract class DiskTests(IDisk disk) : IDisposable
         Assert.Equal("mkdir", Assert.Throws<DiskException>(() => disk.CreateDirectory(Path.Combine(file, "x"))).Call);
     }
 
-    /// <summary>The canary without root: calls that this kernel is sure to refuse must not come back as if all were well.</summary>
+    /// <summary>
+    /// A canary test that needs no root privileges: calls that the kernel is certain to reject must not appear to succeed.
+    /// </summary>
     [Fact]
     public void TheKernelsRefusalsAreSeen()
     {
-        // A pipe cannot be synced: EINVAL from the call itself.
+        // A pipe cannot be synced, so the call returns EINVAL.
         int[] ends = new int[2];
         Assert.Equal(0, Pipe(ends));
         using var reading = new SafeFileHandle(ends[0], ownsHandle: true);
@@ -149,20 +151,20 @@ public abstract class DiskTests(IDisk disk) : IDisposable
         DiskException sync = Assert.Throws<DiskException>(pipe.DataSync);
         Assert.Equal((true, InvalidArgument), (sync.IsSync, sync.Errno));
 
-        // A descriptor that is closed behind the file's back.
+        // A descriptor that is closed without the file object's knowledge.
         int descriptor = Open("/dev/null", 2);
         using IDiskFile gone = Over(new SafeFileHandle(descriptor, ownsHandle: false));
         Assert.Equal(0, Close(descriptor));
         Assert.Equal(BadDescriptor, Assert.Throws<DiskException>(gone.DataSync).Errno);
 
-        // Descriptors that were opened for the other direction.
+        // A write to a read-only descriptor and a read from a write-only one.
         using IDiskFile readOnly = Over(new SafeFileHandle(Open("/dev/null", 0), ownsHandle: true));
         using IDiskFile writeOnly = Over(new SafeFileHandle(Open("/dev/null", 1), ownsHandle: true));
         Assert.Equal(BadDescriptor, Assert.Throws<DiskException>(() => readOnly.WriteAt(0, [1])).Errno);
         Assert.Equal(BadDescriptor, Assert.Throws<DiskException>(() => readOnly.WriteGatherAt(0, [new byte[1]])).Errno);
         Assert.Equal(BadDescriptor, Assert.Throws<DiskException>(() => writeOnly.ReadAt(0, new byte[1])).Errno);
 
-        // A device without space.
+        // A device that is always full.
         using IDiskFile full = disk.Open("/dev/full", create: false);
         DiskException write = Assert.Throws<DiskException>(() => full.WriteAt(0, [1]));
         Assert.Equal(NoSpace, write.Errno);
@@ -206,7 +208,7 @@ public abstract class DiskTests(IDisk disk) : IDisposable
         Assert.Contains(report.Notes, note => note == "shard 0: entries 1 to 700 of term 1");
     }
 
-    /// <summary>A file of this disk over what the test opened.</summary>
+    /// <summary>Wraps a handle that the test opened in this disk's file implementation.</summary>
     protected abstract IDiskFile Over(SafeFileHandle handle);
 
     private IDisposable LockDirectory(string directory) => ((SystemDisk)disk).LockDirectory(directory);

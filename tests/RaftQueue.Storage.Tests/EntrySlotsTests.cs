@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Storage.Tests;
 
-/// <summary>The ring against a plain list, while it grows to thousands of entries and shrinks again.</summary>
+/// <summary>Compares the ring buffer with a list while it grows to thousands of entries and shrinks again.</summary>
 public sealed class EntrySlotsTests
 {
     [Theory]
@@ -13,11 +13,11 @@ public sealed class EntrySlotsTests
     {
         var random = new Random(seed);
         var slots = new EntrySlots();
-        var terms = new List<long>(); // of the entries from the base on
+        var terms = new List<long>(); // the terms of the retained entries
         long first = 1;
         for (int round = 0; round < 400; round++)
         {
-            // By turns mostly more and mostly fewer.
+            // Alternate between phases of growth and phases of shrinkage.
             int added = random.Next(round / 50 % 2 == 0 ? 200 : 20);
             for (int i = 0; i < added; i++)
             {

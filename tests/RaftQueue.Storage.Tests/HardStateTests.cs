@@ -20,14 +20,16 @@ public sealed class HardStateTests
             fixture.Disk.FlipBit(Path.Combine(WalFixture.Directory, name), at, at % 8);
             Assert.Equal(Voted, fixture.CrashAndOpen(CrashMode.PowerLoss).Recovered(Shard0).HardState);
 
-            // The bad copy was written again: now the other one may go bad.
+            // The corrupt copy was rewritten, so corruption of the other copy must now be tolerated.
             string other = name == "hardstate-a" ? "hardstate-b" : "hardstate-a";
             fixture.Disk.FlipBit(Path.Combine(WalFixture.Directory, other), 30, 1);
             Assert.Equal(Voted, fixture.CrashAndOpen(CrashMode.PowerLoss).Recovered(Shard0).HardState);
         }
     }
 
-    /// <summary>What was reported is never forgotten, though one file holds what it held before and the other one is just being written.</summary>
+    /// <summary>
+    /// A reported hard state must survive even if one file has reverted to older content while the other is being written.
+    /// </summary>
     [Theory]
     [InlineData("hardstate-a")]
     [InlineData("hardstate-b")]
@@ -52,7 +54,7 @@ public sealed class HardStateTests
         }
     }
 
-    /// <summary>Though those of the other place are whole: they may be older.</summary>
+    /// <summary>This holds even though the copies in the other slot are intact, because they may be older.</summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]

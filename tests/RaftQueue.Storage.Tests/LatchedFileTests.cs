@@ -3,7 +3,9 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Storage.Tests;
 
-/// <summary>After a sync that failed none of the file returns any more, whoever asks; a full disk is no such failure.</summary>
+/// <summary>
+/// Checks that after a failed sync, every later sync of the file fails too. A full disk does not count as a failed sync.
+/// </summary>
 public sealed class LatchedFileTests
 {
     private const string Path = "/data/file";
@@ -43,7 +45,7 @@ public sealed class LatchedFileTests
         Assert.Equal(1 << 20, file.Length);
     }
 
-    /// <summary>Taking space writes and syncs: when that is what failed, what others wrote may be lost too.</summary>
+    /// <summary>Allocation writes and syncs the file. If that fails, other writes to the file may have been lost too.</summary>
     [Theory]
     [InlineData("fdatasync", NoSpace)]
     [InlineData("pwritev", 5)]

@@ -6,7 +6,10 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Storage.Tests;
 
-/// <summary>Any order of appends, supersessions, releases, checkpoint restarts and starts against a plain dictionary.</summary>
+/// <summary>
+/// Compares the log with a dictionary under random sequences of appends, overwrites, releases, restarts at a checkpoint and
+/// reopens.
+/// </summary>
 public sealed class ModelTests
 {
     private const int Shards = 3;
@@ -102,7 +105,7 @@ public sealed class ModelTests
                     break;
                 case Step.Die:
                 case Step.PowerOff:
-                    // Only what is durable counts after an end; so all is written first. The crash tests do the rest.
+                    // Only durable data survives a crash, so flush everything first. The crash tests cover unflushed data.
                     _fixture.RunToMark();
                     _fixture.CrashAndOpen(kind == Step.Die ? CrashMode.ProcessDeath : CrashMode.PowerLoss);
                     break;

@@ -5,8 +5,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Storage.Tests;
 
 /// <summary>
-/// Drives a log through everything it can do and keeps two books: what was handed to it, and what it has reported.
-/// In quorum-memory what was reported counts only once it is said to be durable.
+/// Drives a log through all of its operations and tracks both what was submitted to it and what it reported as persisted. In
+/// quorum-memory mode, a reported write counts only once the log marks it as durable.
 /// </summary>
 internal sealed class ScriptedLife(WalOptions options, ulong seed) : IWalListener
 {
@@ -15,7 +15,7 @@ internal sealed class ScriptedLife(WalOptions options, ulong seed) : IWalListene
     private readonly FakeClock _clock = new();
     private readonly HashSet<(int Shard, long Index, long Term)> _everAppended = [];
 
-    // The log as it would be after each call, in order of the calls; reported ones can never be fallen back behind.
+    // The expected log after each call, in call order. Recovery must never return a version older than the last reported one.
     private readonly List<Dictionary<long, long>>[] _versions = [[[]], [[]]];
     private readonly int[] _reportedVersion = new int[Shards];
     private readonly List<HardState>[] _hardStates = [[default], [default]];
@@ -64,7 +64,7 @@ internal sealed class ScriptedLife(WalOptions options, ulong seed) : IWalListene
         Idle();
     }
 
-    /// <summary>More life after a recovery: whatever was recovered must take new entries.</summary>
+    /// <summary>Continues the workload after a recovery, to check that the recovered log accepts new entries.</summary>
     public void GoOn()
     {
         for (int shard = 0; shard < Shards; shard++)
@@ -84,7 +84,10 @@ internal sealed class ScriptedLife(WalOptions options, ulong seed) : IWalListene
         Check(situation);
     }
 
-    /// <summary>True when the recovery was long enough to be ended at that operation.</summary>
+    /// <summary>
+    /// Crashes, and then crashes again at the given operation of the recovery. Returns false if the recovery finished before that
+    /// operation.
+    /// </summary>
     public bool CrashDuringRecovery(CrashMode mode, long operation)
     {
         Disk.Crash(mode);
@@ -111,13 +114,13 @@ internal sealed class ScriptedLife(WalOptions options, ulong seed) : IWalListene
     public void HardStatePersisted(ShardId shard, HardState state) =>
         _reportedHardState[shard.Value] = _hardStates[shard.Value].LastIndexOf(state);
 
-    public void DiskFullChanged(bool full) => Assert.False(full, "nothing limits this disk");
+    public void DiskFullChanged(bool full) => Assert.False(full, "the disk has no capacity limit");
 
     private void NoteReported(int shard, long index, long term)
     {
-        // The newest version of the log that ends so: by the order of the calls nothing later has been written.
+        // Find the newest version that ends with this entry. Calls are processed in order, so nothing later has been written.
         int version = _versions[shard].FindLastIndex(log => log.Count > 0 && log.Keys.Max() == index && log[index] == term);
-        Assert.True(version >= 0, $"shard {shard}: reported {index} of term {term}, which never was the end of the log");
+        Assert.True(version >= 0, $"shard {shard}: reported index {index} in term {term}, which was never the end of the log");
         _reportedVersion[shard] = Math.Max(_reportedVersion[shard], version);
     }
 
@@ -141,11 +144,11 @@ internal sealed class ScriptedLife(WalOptions options, ulong seed) : IWalListene
 
     private void CheckHardState(int shard, RecoveredShard recovered, string situation)
     {
-        Assert.True(recovered.HardState is not null, $"{situation}: votes lost");
+        Assert.True(recovered.HardState is not null, $"{situation}: the hard state was lost");
         int found = _hardStates[shard].LastIndexOf(recovered.HardState.Value);
-        Assert.True(found >= _reportedHardState[shard], $"{situation}: shard {shard} went back to {recovered.HardState}");
+        Assert.True(found >= _reportedHardState[shard], $"{situation}: shard {shard} regressed to {recovered.HardState}");
 
-        // Whatever is shown to the node is durable: from now on there is no way back behind it.
+        // Recovered state is durable, so later recoveries must not return anything older.
         _reportedHardState[shard] = found;
     }
 
@@ -163,15 +166,18 @@ internal sealed class ScriptedLife(WalOptions options, ulong seed) : IWalListene
         int version = FindVersion(shard, found, recovered);
         Assert.True(
             version >= 0,
-            $"{situation}: shard {shard}: {recovered.FirstIndex} to {recovered.LastIndex} of term {recovered.LastTerm} is no log "
-            + $"that was reported or came after; reported was {Describe(_versions[shard][_reportedVersion[shard]])}");
+            $"{situation}: shard {shard}: {recovered.FirstIndex} to {recovered.LastIndex} in term {recovered.LastTerm} matches neither "
+            + $"the reported log nor a later one; the reported log was {Describe(_versions[shard][_reportedVersion[shard]])}");
 
-        // As above; and the versions that were not reached are gone for good.
+        // The recovered version is now durable, and the later versions are lost permanently.
         _versions[shard].RemoveRange(version + 1, _versions[shard].Count - version - 1);
         _reportedVersion[shard] = version;
     }
 
-    /// <summary>A version from the reported one on, of which what is found is a front part (a batch may be cut), released entries aside.</summary>
+    /// <summary>
+    /// Returns the index of a version, no older than the reported one, that matches the recovered log apart from released
+    /// entries, or -1. Recovery may keep only a prefix of a batch.
+    /// </summary>
     private int FindVersion(int shard, Dictionary<long, long> found, RecoveredShard recovered)
     {
         List<Dictionary<long, long>> versions = _versions[shard];
@@ -198,7 +204,7 @@ internal sealed class ScriptedLife(WalOptions options, ulong seed) : IWalListene
         List<LogEntry> entries = TestEntries.Range(shard, term, first, last, bodyBytes);
         foreach (LogEntry entry in entries)
         {
-            // Each entry may be the last one written, when a batch ends there.
+            // A batch may end at any entry, so each entry creates a version.
             _everAppended.Add((shard, entry.Index.Value, term));
             Dictionary<long, long> version = new(_versions[shard][^1].Where(pair => pair.Key < entry.Index.Value))
             {
@@ -218,7 +224,7 @@ internal sealed class ScriptedLife(WalOptions options, ulong seed) : IWalListene
 
     private void Release(int shard, long index)
     {
-        // Only what is durable is ever covered by a checkpoint.
+        // A checkpoint covers only durable entries.
         while (_wal!.DurableIndex(new ShardId((ushort)shard)).Value < index)
         {
             _clock.AdvanceMs(20);

@@ -3,7 +3,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Storage.Tests;
 
-/// <summary>Segments are made ready on a loop of their own, and by the log's loop only when it has none left.</summary>
+/// <summary>Checks that segments are prepared on a separate loop, and by the log loop only if it runs out of spares.</summary>
 public sealed class SegmentPreparationTests
 {
     private const string WalDirectory = WalFixture.Directory + "/wal";
@@ -20,11 +20,12 @@ public sealed class SegmentPreparationTests
         long before = fixture.Disk.CountOf(DiskOperation.Allocate);
         Assert.Equal(2, Spares(fixture).Count());
 
-        // Two spares and what is left of the present segment: nothing has to be made, though one is missing soon.
+        // The two spares and the rest of the current segment suffice, so the log loop allocates nothing even as the spares run
+        // out.
         long index = Append(fixture, 1, until: () => !Spares(fixture).Any());
         Assert.Equal(before, fixture.Disk.CountOf(DiskOperation.Allocate));
 
-        // The other loop makes up for it, a slice at a time.
+        // The preparation loop replenishes the spares, one slice at a time.
         Assert.True(fixture.Wal.Preparation.RunOnce() <= fixture.Clock.MonotonicMicroseconds);
         Assert.Equal(before + 1, fixture.Disk.CountOf(DiskOperation.Allocate));
         Assert.InRange(fixture.Disk.LengthOf(Assert.Single(Spares(fixture)))!.Value, 1, Options.SegmentBytes - 1);
@@ -68,7 +69,7 @@ public sealed class SegmentPreparationTests
             string half = Assert.Single(Spares(fixture));
             wal = fixture.CrashAndOpen(mode);
             Assert.Equal((index - 1, null), (wal.Recovered(Shard0).LastIndex.Value, wal.Recovered(Shard0).DamageReport));
-            Assert.True(slices == 4 || !fixture.Disk.FileExists(half), "what was left of it is deleted");
+            Assert.True(slices == 4 || !fixture.Disk.FileExists(half), "the partially prepared segment is deleted");
             Assert.All(
                 fixture.Disk.ListFiles(WalDirectory),
                 name => Assert.Equal(Options.SegmentBytes, fixture.Disk.LengthOf($"{WalDirectory}/{name}")));
@@ -104,7 +105,7 @@ public sealed class SegmentPreparationTests
         Assert.Equal([true, false], fixture.Listener.Full);
     }
 
-    /// <summary>Space may also end while a slice is written: what another file took meanwhile.</summary>
+    /// <summary>The disk can also fill up during preparation, if another file takes the space.</summary>
     [Fact]
     public void WhatWasBegunIsGivenUpWhenTheDiskIsFull()
     {
@@ -137,7 +138,7 @@ public sealed class SegmentPreparationTests
     private static IEnumerable<string> Spares(WalFixture fixture) => fixture.Disk.ListFiles(WalDirectory)
         .Where(name => name.EndsWith(".spare", StringComparison.Ordinal)).Select(name => $"{WalDirectory}/{name}");
 
-    /// <summary>Entries through the log's loop alone.</summary>
+    /// <summary>Appends entries until the condition holds, running only the log loop.</summary>
     private static long Append(WalFixture fixture, long index, Func<bool> until)
     {
         for (int count = 0; count < 500; count++)
@@ -148,7 +149,7 @@ public sealed class SegmentPreparationTests
             if (until()) return index;
         }
 
-        Assert.Fail("that never happened");
+        Assert.Fail("the condition was never met");
         return index;
     }
 }

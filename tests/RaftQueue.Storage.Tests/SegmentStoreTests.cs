@@ -4,7 +4,7 @@ namespace RaftQueue.Storage.Tests;
 
 public sealed class SegmentStoreTests
 {
-    /// <summary>Entries are read from it outside of any lock, while the log's loop trims.</summary>
+    /// <summary>Readers access a segment without a lock, concurrently with trimming by the log loop.</summary>
     [Fact]
     public void ASegmentThatIsBeingReadServesNothingElse()
     {

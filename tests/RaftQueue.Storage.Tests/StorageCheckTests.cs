@@ -36,7 +36,7 @@ public sealed class StorageCheckTests
             report.Problems,
             text => text.Contains($"'{fixture.SegmentPath(1)}' offset {batch} to", StringComparison.Ordinal)
                 && text.Contains("shard 0, entries 4 to 6", StringComparison.Ordinal));
-        Assert.Contains(report.Problems, text => text == "shard 0: whole entries end at 3 of term 1, the log ended at 9 of term 1");
+        Assert.Contains(report.Problems, text => text == "shard 0: intact entries end at 3 of term 1, but the log ended at 9 of term 1");
     }
 
     [Fact]

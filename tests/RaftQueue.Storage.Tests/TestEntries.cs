@@ -3,7 +3,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Storage.Tests;
 
-/// <summary>Entries with a body of a given size, whose bytes follow from shard, term, index and salt.</summary>
+/// <summary>
+/// Creates log entries with a body of a given size, derived deterministically from the shard, term, index and salt.
+/// </summary>
 internal static class TestEntries
 {
     public static LogEntry Make(int shard, long term, long index, int bodyBytes = 20, ulong salt = 0)
@@ -42,7 +44,7 @@ internal static class TestEntries
         return entries;
     }
 
-    /// <summary>All entries of a shard that can be read.</summary>
+    /// <summary>Returns all readable entries of a shard.</summary>
     public static List<LogEntry> ReadAll(WriteAheadLog wal, int shard)
     {
         IStoredLog log = wal.Log(new ShardId((ushort)shard));

@@ -39,7 +39,7 @@ internal sealed class WalFixture
         return Open();
     }
 
-    /// <summary>Runs the log's loop and the one that prepares segments while they want to run at the present time.</summary>
+    /// <summary>Runs the log loop and the segment preparation loop until neither is due at the current time.</summary>
     public void Run()
     {
         bool again = true;
@@ -60,7 +60,7 @@ internal sealed class WalFixture
         }
     }
 
-    /// <summary>Runs, and lets enough time pass for the idle mark.</summary>
+    /// <summary>Runs the loops and advances the clock far enough for the log to write its idle sync mark.</summary>
     public void RunToMark()
     {
         Run();

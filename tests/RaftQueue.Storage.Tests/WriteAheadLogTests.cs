@@ -79,7 +79,7 @@ public sealed class WriteAheadLogTests
         Assert.Equal([1, 1, 1, 1, 2, 2], TestEntries.ReadAll(wal, 0).Select(entry => entry.Term.Value));
     }
 
-    /// <summary>For other nodes: the loop that asks sends the heartbeats.</summary>
+    /// <summary>Reads for replication run on the loop that also sends heartbeats, so they must not block.</summary>
     [Fact]
     public void WhatIsReadForOthersIsNotWaitedForUntilTheDiskHadAllTheTimeItNeeds()
     {
@@ -94,7 +94,7 @@ public sealed class WriteAheadLogTests
         for (int i = 0; i < 100; i++) Assert.Equal(0, log.ReadNow(new LogIndex(1), new LogIndex(20), long.MaxValue, entries));
         Assert.Equal(reads, fixture.Disk.CountOf(DiskOperation.Read));
 
-        // An error of the disk would never be seen otherwise.
+        // The read is eventually performed in blocking mode, because a disk error would otherwise never surface.
         fixture.Disk.FailNext(DiskOperation.Read);
         Assert.Throws<DiskException>(() => log.ReadNow(new LogIndex(1), new LogIndex(20), long.MaxValue, entries));
 
@@ -127,7 +127,7 @@ public sealed class WriteAheadLogTests
         Assert.Null(wal.Recovered(Shard0).DamageReport);
     }
 
-    /// <summary>A checkpoint gives many segments up at once, and the next ones are soon needed again.</summary>
+    /// <summary>A checkpoint releases many segments at once, and new segments are needed soon afterwards.</summary>
     [Fact]
     public void SegmentsThatAreGivenUpTogetherServeAgainWithoutBeingDeletedOrMade()
     {
@@ -155,7 +155,7 @@ public sealed class WriteAheadLogTests
         Assert.Contains(DiskOperation.Rename, operations);
         Assert.InRange(fixture.Disk.ListFiles(Path.Combine(WalFixture.Directory, "wal")).Count, 3, 9);
 
-        // Beyond that they are deleted.
+        // Segments in excess of KeepSegments are deleted.
         wal = fixture.CrashAndOpen(CrashMode.PowerLoss);
         wal.Append(Shard0, TestEntries.Range(0, 1, index + 1, index + 400, 2000));
         fixture.Run();
@@ -224,7 +224,9 @@ public sealed class WriteAheadLogTests
         Assert.Equal(0, wal.OldestUnsyncedMicroseconds);
     }
 
-    /// <summary>A checkpoint waits for that index, and must not lead to entries that the medium has in an older form.</summary>
+    /// <summary>
+    /// A checkpoint waits for the durable index, and must not cover entries that the medium still holds in an older version.
+    /// </summary>
     [Fact]
     public void WhatTakesThePlaceOfSyncedEntriesIsNotDurableBeforeItIsSynced()
     {

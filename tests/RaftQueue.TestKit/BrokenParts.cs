@@ -1,13 +1,13 @@
 namespace RaftQueue.TestKit;
 
-/// <summary>What of a device does not work any more.</summary>
+/// <summary>Specifies which operations of a simulated device fail.</summary>
 public enum BrokenParts
 {
     None,
 
-    /// <summary>Everything that changes or syncs something.</summary>
+    /// <summary>All operations that modify or sync data fail.</summary>
     Writes,
 
-    /// <summary>Reads as well.</summary>
+    /// <summary>All operations fail, including reads.</summary>
     All,
 }

@@ -2,7 +2,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.TestKit;
 
-/// <summary>A disk that counts what is read, and on which reading can be made to fail (EIO), everywhere or where it touches one slot.</summary>
+/// <summary>
+/// A disk that records reads and can make them fail with EIO, either everywhere or only if they touch a given slot.
+/// </summary>
 public sealed class CountingDisk(FakeDisk disk) : IDisk
 {
     private const int SlotBytes = 4096;
@@ -11,20 +13,22 @@ public sealed class CountingDisk(FakeDisk disk) : IDisk
 
     public long Writes { get; private set; }
 
-    /// <summary>Reads and what was told about reads to come, in order.</summary>
+    /// <summary>Gets the reads and the advice calls, in order. Reads have no advice.</summary>
     public List<(DiskAdvice? Advice, long Offset, long Length)> Calls { get; } = [];
 
-    /// <summary>Half of what is read is in memory: <see cref="FakeDisk"/> says which.</summary>
+    /// <summary>
+    /// Gets or sets whether non-blocking reads can succeed. <see cref="FakeDisk"/> lets every second one succeed.
+    /// </summary>
     public bool IsCached { get; set; }
 
-    /// <summary>What was read from memory.</summary>
+    /// <summary>Gets the offsets of the successful non-blocking reads.</summary>
     public List<long> ReadNow { get; } = [];
 
     public bool FailReads { get; set; }
 
     public uint? UnreadableSlot { get; init; }
 
-    /// <summary>Called on the thread that reads, before it does.</summary>
+    /// <summary>Gets or sets a callback that runs on the reading thread before each read.</summary>
     public Action? BeforeRead { get; set; }
 
     public IDiskFile Open(string path, bool create) => new CountingFile(this, disk.Open(path, create));

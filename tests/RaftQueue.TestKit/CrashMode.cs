@@ -1,11 +1,13 @@
 namespace RaftQueue.TestKit;
 
-/// <summary>How a machine goes away.</summary>
+/// <summary>Specifies how a simulated machine fails.</summary>
 public enum CrashMode
 {
-    /// <summary>Only the process died: what it wrote can still be read, but is not durable before it is synced again.</summary>
+    /// <summary>Only the process dies. Its writes remain readable, but are not durable until they are synced.</summary>
     ProcessDeath,
 
-    /// <summary>The machine lost power: each unsynced sector and directory operation is kept, lost or torn on its own.</summary>
+    /// <summary>
+    /// The machine loses power. Each unsynced sector and directory operation is independently kept, lost or torn.
+    /// </summary>
     PowerLoss,
 }

@@ -1,6 +1,6 @@
 namespace RaftQueue.TestKit;
 
-/// <summary>The calls of <see cref="FakeDisk"/> that faults can be planned for.</summary>
+/// <summary>The <see cref="FakeDisk"/> calls into which faults can be injected.</summary>
 public enum DiskOperation
 {
     Create,
@@ -13,6 +13,8 @@ public enum DiskOperation
     SyncDirectory,
     CreateDirectory,
 
-    /// <summary>Changes nothing, so it has no number among the operations; errors can be planned for it.</summary>
+    /// <summary>
+    /// A read. It changes nothing, so it is not counted in the operation numbers, but errors can be injected into it.
+    /// </summary>
     Read,
 }

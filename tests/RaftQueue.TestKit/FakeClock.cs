@@ -2,7 +2,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.TestKit;
 
-/// <summary>Clocks that stand still until they are moved. The two move apart only when a test jumps the wall clock.</summary>
+/// <summary>
+/// A clock that advances only when a test moves it. Monotonic time and wall time diverge only if the test jumps the wall clock.
+/// </summary>
 public sealed class FakeClock : IClock
 {
     private long _monotonicMicroseconds;
@@ -18,19 +20,19 @@ public sealed class FakeClock : IClock
 
     public long WallUnixMs => (MonotonicMicroseconds / 1000) + Volatile.Read(ref _wallOffsetMs);
 
-    /// <summary>Moves both clocks on.</summary>
+    /// <summary>Advances both monotonic time and wall time.</summary>
     public void AdvanceMs(long milliseconds) => AdvanceMicroseconds(milliseconds * 1000);
 
-    /// <summary>Moves both clocks on.</summary>
+    /// <summary>Advances both monotonic time and wall time.</summary>
     public void AdvanceMicroseconds(long microseconds)
     {
-        Invariant.That(microseconds >= 0, "the monotonic clock never goes back");
+        Invariant.That(microseconds >= 0, "the monotonic clock never moves backward");
         Interlocked.Add(ref _monotonicMicroseconds, microseconds);
     }
 
-    /// <summary>Moves both clocks to a monotonic time that is not before now.</summary>
+    /// <summary>Advances both clocks to the given monotonic time, which must not be in the past.</summary>
     public void AdvanceTo(long monotonicMicroseconds) => AdvanceMicroseconds(monotonicMicroseconds - MonotonicMicroseconds);
 
-    /// <summary>Moves only the wall clock, either way.</summary>
+    /// <summary>Moves only the wall clock, forward or backward.</summary>
     public void JumpWallMs(long milliseconds) => Interlocked.Add(ref _wallOffsetMs, milliseconds);
 }

@@ -2,7 +2,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.TestKit;
 
-/// <summary>The names in one directory, as seen and as on the medium, with the operations that lie between the two.</summary>
+/// <summary>
+/// The entries of one directory, both as currently visible and as stored on the medium, with the unsynced operations between the
+/// two.
+/// </summary>
 internal sealed class FakeDirectory
 {
     private readonly SortedDictionary<string, FakeInode> _durable = new(StringComparer.Ordinal);
@@ -16,7 +19,7 @@ internal sealed class FakeDirectory
 
     public void Rename(string from, string to) => Do(new Change(from, to, Names[from]));
 
-    /// <summary>The medium has the name, for this file.</summary>
+    /// <summary>Returns whether the medium has a directory entry with this name for this file.</summary>
     public bool IsDurable(string name, FakeInode inode) => _durable.TryGetValue(name, out FakeInode? held) && ReferenceEquals(held, inode);
 
     public void Sync()
@@ -26,8 +29,8 @@ internal sealed class FakeDirectory
     }
 
     /// <summary>
-    /// Half of the time a prefix of the unsynced operations is kept (a journal), else any of them (no order promised).
-    /// A rename happens whole or not at all.
+    /// Simulates a power loss. Half of the time a prefix of the unsynced operations survives, as with a journal. Otherwise an
+    /// arbitrary subset survives. Renames are atomic.
     /// </summary>
     public void LosePower(SplitMix64 random)
     {
@@ -54,13 +57,13 @@ internal sealed class FakeDirectory
 
     private static void Apply(SortedDictionary<string, FakeInode> names, Change change)
     {
-        // A removal of a name whose making was lost, or that another file has taken meanwhile, does nothing.
+        // A removal has no effect if the creation of the name was lost or if the name now belongs to another file.
         bool sameFile = change.Removed is not null && names.TryGetValue(change.Removed, out FakeInode? held)
             && (change.Inode is null || ReferenceEquals(held, change.Inode));
         if (sameFile) names.Remove(change.Removed!);
         if (change.Added is null) return;
 
-        // A file keeps one name, also when an earlier rename of it was lost.
+        // A file has only one name, even if an earlier rename was lost.
         foreach (string other in names.Where(pair => ReferenceEquals(pair.Value, change.Inode)).Select(pair => pair.Key).ToArray())
         {
             names.Remove(other);

@@ -5,8 +5,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.TestKit;
 
 /// <summary>
-/// A disk in memory that knows what is synced. Every call that changes something is an operation with a number, at
-/// which a crash or an error can be planned. Safe from any thread (one lock); deterministic for a seed on one thread.
+/// An in-memory disk that tracks which data is synced. Every modifying call is a numbered operation at which a crash or an error
+/// can be injected. The class is thread-safe (one lock), and deterministic for a given seed if used from one thread.
 /// </summary>
 public sealed class FakeDisk(ulong seed = 1) : IDisk
 {
@@ -24,46 +24,58 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     private int _readsNow;
     private bool _crashed;
 
-    /// <summary>Operations of all kinds since the disk was made.</summary>
+    /// <summary>Gets the number of operations since the disk was created.</summary>
     public long Operations { get; private set; }
 
-    /// <summary>Over every operation with its file, place and data. Equal for two runs that did the same.</summary>
+    /// <summary>Gets a hash of every operation's file, offset and data. Identical runs have equal digests.</summary>
     public ulong Digest { get; private set; }
 
-    /// <summary>The operation with this number (from 1, as counted by <see cref="Operations"/>) throws <see cref="SimulatedCrashException"/>; a write may be done in part first.</summary>
+    /// <summary>
+    /// Gets or sets the number of the operation that throws <see cref="SimulatedCrashException"/>, counted from 1 as in
+    /// <see cref="Operations"/>. A write may be partially applied first.
+    /// </summary>
     public long? CrashAtOperation { get; set; }
 
-    /// <summary>While a test reads for itself: errors that are planned for reads wait.</summary>
+    /// <summary>
+    /// Gets or sets whether the test itself is inspecting the disk. While this is set, injected read errors are deferred.
+    /// </summary>
     public bool IsWatched { get; set; }
 
-    /// <summary>Every read has to wait for the disk.</summary>
+    /// <summary>Gets or sets whether all non-blocking reads fail, as with a cold page cache.</summary>
     public bool HasNothingInMemory { get; set; }
 
-    /// <summary>From now on operations fail (EIO), until this is <see cref="BrokenParts.None"/> again: a device that stays broken.</summary>
+    /// <summary>
+    /// Gets or sets which operations fail with EIO. The failure persists until this is reset to <see cref="BrokenParts.None"/>.
+    /// </summary>
     public BrokenParts Broken { get; set; }
 
-    /// <summary>How many operations failed as planned, or because the device was broken.</summary>
+    /// <summary>Gets the number of operations that failed because of an injected error or a broken device.</summary>
     public long Errors { get; private set; }
 
-    /// <summary>How many reads were among these.</summary>
+    /// <summary>Gets the number of failed reads.</summary>
     public long ReadErrors { get; private set; }
 
-    /// <summary>How many syncs of files and directories were among these: what was to be durable may never be.</summary>
+    /// <summary>Gets the number of failed file and directory syncs. The affected data may never become durable.</summary>
     public long SyncErrors { get; private set; }
 
-    /// <summary>Bytes that files may take in all; null is no limit.</summary>
+    /// <summary>Gets or sets the maximum total size of all files in bytes, or null for no limit.</summary>
     public long? CapacityBytes { get; set; }
 
-    /// <summary>Called before every operation with its kind and path; for traces and for delays of a simulator.</summary>
+    /// <summary>
+    /// Gets or sets a callback that receives the kind and path before every operation. Used for tracing and simulated delays.
+    /// </summary>
     public Action<DiskOperation, string>? OnOperation { get; set; }
 
-    /// <summary>Called before every write with its path and offset.</summary>
+    /// <summary>Gets or sets a callback that receives the path and offset before every write.</summary>
     public Action<string, long>? OnWrite { get; set; }
 
-    /// <summary>How many operations of a kind there were.</summary>
+    /// <summary>Returns the number of operations of the given kind so far.</summary>
     public long CountOf(DiskOperation kind) => Volatile.Read(ref _counts[(int)kind]);
 
-    /// <summary>The <paramref name="nth"/> operation of this kind from now on (1 is the next) fails with <paramref name="errno"/>.</summary>
+    /// <summary>
+    /// Makes the <paramref name="nth"/> future operation of this kind fail with <paramref name="errno"/>. The next operation is
+    /// number 1.
+    /// </summary>
     public void FailNext(DiskOperation kind, int nth = 1, int errno = InputOutputError)
     {
         lock (_gate)
@@ -73,9 +85,9 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     }
 
     /// <summary>
-    /// Ends the life of all who hold files: their handles throw from now on. Under <see cref="CrashMode.PowerLoss"/> the
-    /// seeded generator (the disk's own, when none is given) decides for each unsynced sector and directory operation. The disk
-    /// can be used again at once.
+    /// Simulates a crash, after which all open handles throw. For <see cref="CrashMode.PowerLoss"/>, the given generator (by
+    /// default the disk's own) decides the fate of each unsynced sector and directory operation. The disk can be used again
+    /// immediately.
     /// </summary>
     public void Crash(CrashMode mode, SplitMix64? random = null)
     {
@@ -89,7 +101,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
             random ??= _random;
             foreach (FakeDirectory directory in _directories.Values)
             {
-                // Names first: a file whose making is lost takes its sectors with it.
+                // Process directories first, because a file whose creation is lost loses its sectors too.
                 directory.LosePower(random);
             }
 
@@ -101,7 +113,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         }
     }
 
-    /// <summary>Flips one bit on the medium: damage, not a write.</summary>
+    /// <summary>Corrupts the medium by flipping one bit. This does not count as a write.</summary>
     public void FlipBit(string path, long offset, int bit)
     {
         lock (_gate)
@@ -110,10 +122,10 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         }
     }
 
-    /// <summary>What stands at one place of a file stands at another as well, on the medium and for readers: a write that went astray.</summary>
+    /// <summary>Simulates a misdirected write by copying a block within a file, both on the medium and for readers.</summary>
     public void CopyBlock(string path, long from, long to, int length) => CopyBlock(path, from, path, to, length);
 
-    /// <summary>The same from one file to another.</summary>
+    /// <summary>Simulates a misdirected write by copying a block from one file to another.</summary>
     public void CopyBlock(string source, long from, string path, long to, int length)
     {
         lock (_gate)
@@ -124,7 +136,9 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         }
     }
 
-    /// <summary>Zeros on the medium and for readers: a write that never happened, on ground that was blank before.</summary>
+    /// <summary>
+    /// Simulates a lost write to previously blank space by zeroing a range, both on the medium and for readers.
+    /// </summary>
     public void Blank(string path, long offset, int length)
     {
         lock (_gate)
@@ -133,7 +147,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         }
     }
 
-    /// <summary>What the medium held before it was last written and synced stands there again: a write that never reached it.</summary>
+    /// <summary>Simulates a lost write by reverting a range to its content before the last synced write.</summary>
     public void MakeStale(string path, long offset, int length)
     {
         lock (_gate)
@@ -142,7 +156,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         }
     }
 
-    /// <summary>Paths of the files in which damage stands that nobody has written over.</summary>
+    /// <summary>Returns the paths of the files that contain corruption that has not been overwritten.</summary>
     public IReadOnlyList<string> DamagedFiles()
     {
         lock (_gate)
@@ -156,7 +170,9 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         }
     }
 
-    /// <summary>Whether a power loss would leave these bytes, and the file's name, as they are read now; damage does not count.</summary>
+    /// <summary>
+    /// Returns whether these bytes and the file's name would survive a power loss unchanged. Corruption is ignored.
+    /// </summary>
     public bool IsDurable(string path, long offset, int length)
     {
         lock (_gate)
@@ -166,7 +182,9 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         }
     }
 
-    /// <summary>The numbers of the 4 KiB pages of a file of which the medium does not have all that is read; none without a file.</summary>
+    /// <summary>
+    /// Returns the numbers of the file's 4 KiB pages that are not fully durable. The set is empty if the file does not exist.
+    /// </summary>
     public IReadOnlySet<long> UnsyncedPages(string path)
     {
         lock (_gate)
@@ -175,7 +193,10 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         }
     }
 
-    /// <summary>What the medium has of the front of a file: less when it is shorter there, nothing when there is no file.</summary>
+    /// <summary>
+    /// Returns up to <paramref name="length"/> durable bytes from the start of a file, or an empty array if the file does not
+    /// exist.
+    /// </summary>
     public byte[] ReadMedium(string path, int length)
     {
         lock (_gate)
@@ -184,7 +205,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         }
     }
 
-    /// <summary>Size of a file in bytes; null when there is none.</summary>
+    /// <summary>Returns the size of a file in bytes, or null if it does not exist.</summary>
     public long? LengthOf(string path)
     {
         lock (_gate)
@@ -193,7 +214,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         }
     }
 
-    /// <summary>Size of a file without the zeros at its end: segments are made longer than what stands in them.</summary>
+    /// <summary>Returns the size of a file without its trailing zeros. Segments are preallocated beyond their content.</summary>
     public long UsedLengthOf(string path)
     {
         lock (_gate)
@@ -202,7 +223,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         }
     }
 
-    /// <summary>Bytes that all files take at present.</summary>
+    /// <summary>Gets the total size of all files in bytes.</summary>
     public long UsedBytes
     {
         get
@@ -214,7 +235,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         }
     }
 
-    /// <summary>Errors that were planned and have not happened do not happen any more.</summary>
+    /// <summary>Cancels the injected errors that have not occurred yet.</summary>
     public void ForgetErrors()
     {
         lock (_gate)
@@ -223,7 +244,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         }
     }
 
-    /// <summary>The whole content of a file as a reader sees it.</summary>
+    /// <summary>Returns the entire content of a file as a reader sees it.</summary>
     public byte[] ReadAll(string path)
     {
         lock (_gate)
@@ -275,7 +296,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
             if (_directories.ContainsKey(Key(path))) return;
             Begin(DiskOperation.CreateDirectory, path);
 
-            // Durable at once, as the contract says: each parent is synced.
+            // A new directory is durable immediately, because the contract requires each parent to be synced.
             for (string? at = Key(path); !string.IsNullOrEmpty(at); at = Path.GetDirectoryName(at))
             {
                 _directories.TryAdd(at, new FakeDirectory());
@@ -322,7 +343,9 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         }
     }
 
-    /// <summary>Nobody uses the disk any more: its memory goes to the next one. What was counted of it stays.</summary>
+    /// <summary>
+    /// Returns the disk's memory to the pool for reuse. The disk must not be used afterwards, but its counters remain valid.
+    /// </summary>
     public void Release()
     {
         lock (_gate)
@@ -353,7 +376,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     private FakeInode Find(string path) =>
         TryFind(path, out FakeInode? inode) ? inode : throw new DiskException("open", path, NoEntry);
 
-    /// <summary>Counts an operation and throws what is planned for it. Under the lock.</summary>
+    /// <summary>Counts an operation and throws any fault injected for it. The caller must hold the lock.</summary>
     private void Begin(DiskOperation kind, string path, FakeInode? syncing = null)
     {
         if (_crashed) throw new SimulatedCrashException($"the process died before this {kind} of {path}");
@@ -423,7 +446,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
             }
         }
 
-        /// <summary>Every second time what is asked for stands in memory, whatever the disk does meanwhile.</summary>
+        /// <summary>Every second call finds the data cached, regardless of the state of the device.</summary>
         public bool TryReadNow(long offset, Span<byte> buffer)
         {
             lock (disk._gate)
@@ -499,12 +522,12 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
 
         public void Advise(DiskAdvice advice, long offset, long length)
         {
-            // It reads and writes without a page cache in front.
+            // The fake disk has no page cache to advise.
         }
 
         public void Dispose()
         {
-            // Nothing to give back: the content belongs to the disk.
+            // There is nothing to release, because the disk owns the content.
         }
 
         private void BeginWrite(long offset, ReadOnlySpan<byte> data)
@@ -515,7 +538,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
             }
             catch (SimulatedCrashException) when (disk.Operations == disk.CrashAtOperation)
             {
-                // A process can die in the middle of a write: any front part of it may have happened.
+                // A process can die in the middle of a write, so any prefix of the data may have been written.
                 inode.Write(offset, data[..(int)disk._random.NextBelow(data.Length + 1)]);
                 throw;
             }

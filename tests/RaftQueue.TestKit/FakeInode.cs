@@ -3,9 +3,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.TestKit;
 
 /// <summary>
-/// The bytes of one file as readers see them and as the medium has them. Sparse: pages never written are zero.
-/// A sector is clean, dirty (unsynced) or a ghost (readable after a failed fsync, but never to be written out, as on
-/// Linux since "Can applications recover from fsync failures?").
+/// The content of one file, both as readers see it and as stored on the medium. The file is sparse: unwritten pages are zero. A
+/// sector is clean, dirty (unsynced) or a ghost. A ghost is readable after a failed fsync but is never written out, as on Linux
+/// (see "Can applications recover from fsync failures?").
 /// </summary>
 internal sealed class FakeInode
 {
@@ -14,16 +14,16 @@ internal sealed class FakeInode
 
     private readonly Dictionary<long, FakePage> _pages = [];
     private readonly List<FakePage> _dirty = [];
-    private bool _wasDamaged; // once, anywhere
+    private bool _wasDamaged; // set once any part of the file has been corrupted
 
     public long Length { get; private set; }
 
     public long DurableLength { get; private set; }
 
-    /// <summary>Bytes are not what was written there, and nobody has written them anew since.</summary>
+    /// <summary>Gets whether the file contains corrupted bytes that have not been overwritten since.</summary>
     public bool IsDamaged => _wasDamaged && _pages.Any(pair => pair.Key * PageBytes < Math.Max(Length, DurableLength) && pair.Value.IsDamaged);
 
-    /// <summary>Bytes of real blocks, for a free-space limit.</summary>
+    /// <summary>Gets the number of allocated bytes, which count toward the disk's capacity.</summary>
     public long AllocatedBytes { get; private set; }
 
     public int Read(long offset, Span<byte> buffer)
@@ -69,7 +69,7 @@ internal sealed class FakeInode
         AllocatedBytes = Math.Min(AllocatedBytes, length);
     }
 
-    /// <summary>Grows with zeros that count as blocks.</summary>
+    /// <summary>Extends the file with zeros that count as allocated.</summary>
     public void Extend(long length)
     {
         Length = Math.Max(Length, length);
@@ -87,7 +87,9 @@ internal sealed class FakeInode
         DurableLength = Length;
     }
 
-    /// <summary>What the kernel does when the device refuses: the pages count as clean, their content is nowhere.</summary>
+    /// <summary>
+    /// Simulates a failed fsync: the kernel marks the dirty pages as clean although their content was not written.
+    /// </summary>
     public void FailSync()
     {
         foreach (FakePage page in _dirty)
@@ -112,14 +114,14 @@ internal sealed class FakeInode
         AllocatedBytes = Length;
     }
 
-    /// <summary>Changes a bit on the medium and in what is read.</summary>
+    /// <summary>Flips a bit, both on the medium and for readers.</summary>
     public void FlipBit(long offset, int bit)
     {
         _wasDamaged = true;
         PageToWrite(offset / PageBytes).FlipBit((int)(offset % PageBytes), bit);
     }
 
-    /// <summary>Other bytes on the medium and in what is read.</summary>
+    /// <summary>Corrupts a range with the given bytes, both on the medium and for readers.</summary>
     public void Damage(long offset, ReadOnlySpan<byte> data)
     {
         _wasDamaged = true;
@@ -132,7 +134,7 @@ internal sealed class FakeInode
         }
     }
 
-    /// <summary>What the medium held before the last sync of what was written there.</summary>
+    /// <summary>Reverts a range to the content that the medium held before the range was last synced.</summary>
     public void MakeStale(long offset, int length)
     {
         _wasDamaged = true;
@@ -145,7 +147,7 @@ internal sealed class FakeInode
         }
     }
 
-    /// <summary>Whether the medium has these bytes as they are read, damage aside.</summary>
+    /// <summary>Returns whether the medium holds these bytes as readers see them. Corruption is ignored.</summary>
     public bool IsDurable(long offset, int length)
     {
         if (offset + length > DurableLength) return false;
@@ -160,10 +162,10 @@ internal sealed class FakeInode
         return true;
     }
 
-    /// <summary>The pages of which the medium does not have all that is read, in any order.</summary>
+    /// <summary>Returns the numbers of the pages that are not fully durable, in no particular order.</summary>
     public IEnumerable<long> UnsyncedPages() => _pages.Where(pair => !pair.Value.IsDurable(0, PageBytes)).Select(pair => pair.Key);
 
-    /// <summary>What the medium has of the front of the file.</summary>
+    /// <summary>Returns up to <paramref name="length"/> durable bytes from the start of the file.</summary>
     public byte[] ReadMedium(int length)
     {
         byte[] content = new byte[(int)Math.Min(length, DurableLength)];
@@ -176,7 +178,7 @@ internal sealed class FakeInode
         return content;
     }
 
-    /// <summary>Up to the last byte that is not zero.</summary>
+    /// <summary>Returns the length of the file without its trailing zeros.</summary>
     public long UsedLength()
     {
         for (long page = (Length - 1) / PageBytes; page >= 0; page--)
@@ -190,7 +192,7 @@ internal sealed class FakeInode
         return 0;
     }
 
-    /// <summary>The file is not used any more, by anybody.</summary>
+    /// <summary>Returns the file's pages to the pool. The file must not be used afterwards.</summary>
     public void Release()
     {
         foreach (FakePage page in _pages.Values) page.Release();

@@ -2,7 +2,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.TestKit;
 
-/// <summary>4 KiB of a <see cref="FakeInode"/>, with what the medium holds beside it while the two differ.</summary>
+/// <summary>
+/// A 4 KiB page of a <see cref="FakeInode"/>. It also stores the medium's content while that differs from the current content.
+/// </summary>
 internal sealed class FakePage
 {
     private byte[]? _durable;
@@ -10,14 +12,15 @@ internal sealed class FakePage
     private byte _dirty;
     private byte _ghost;
     private List<(int From, int To)>? _damage;
-    private List<(int From, int To)>? _damageBeneath; // of what the medium has, while the two differ
+    // corrupted ranges on the medium, while it differs from the current content
+    private List<(int From, int To)>? _damageBeneath;
 
-    /// <summary>Not changed but through this class; zeros are one array for all who hold nothing else.</summary>
+    /// <summary>Gets the content that readers see. Callers must not modify it. Blank pages share one array of zeros.</summary>
     public byte[] Current { get; private set; } = PageArrays.Zeros;
 
     public bool IsDirty => _dirty != 0;
 
-    /// <summary>Whether the medium has these bytes as they are read, damage aside.</summary>
+    /// <summary>Returns whether the medium holds these bytes as readers see them. Corruption is ignored.</summary>
     public bool IsDurable(int offset, int length)
     {
         int unsynced = _dirty | _ghost;
@@ -29,20 +32,23 @@ internal sealed class FakePage
         return true;
     }
 
-    /// <summary>What the medium has; not to be changed.</summary>
+    /// <summary>Gets the content on the medium. Callers must not modify it.</summary>
     public byte[] Medium => _durable ?? Current;
 
-    /// <summary>Dirty, or a ghost.</summary>
+    /// <summary>Gets whether any sector is dirty or a ghost.</summary>
     public bool DiffersFromMedium => _durable is not null;
 
-    /// <summary>Bytes are not what was written there, for readers or on the medium, and nobody has written them anew since.</summary>
+    /// <summary>
+    /// Gets whether the current content or the medium has corrupted bytes that have not been overwritten since.
+    /// </summary>
     public bool IsDamaged => _damage is { Count: > 0 } || _damageBeneath is { Count: > 0 };
 
     public void Write(int offset, ReadOnlySpan<byte> data)
     {
         if (_durable is null)
         {
-            // What is there stays as the medium's, and a new array begins with what is not overwritten.
+            // The existing array becomes the medium's content. The new array starts with the bytes that this write does not
+            // cover.
             _durable = Current;
             Current = PageArrays.Rent();
             int end = offset + data.Length;
@@ -88,7 +94,10 @@ internal sealed class FakePage
         _dirty = 0;
     }
 
-    /// <summary>The whole page kept or lost in half of the cases, else each sector kept, lost or torn on its own.</summary>
+    /// <summary>
+    /// Simulates a power loss. Half of the time the whole page is kept or lost. Otherwise each sector is independently kept, lost
+    /// or torn.
+    /// </summary>
     public void LosePower(SplitMix64 random)
     {
         if (_durable is null) return;
@@ -106,7 +115,7 @@ internal sealed class FakePage
         _durable = null;
         _dirty = 0;
         _ghost = 0;
-        // Of each sector either may have stayed: both count.
+        // Either version of each sector may have survived, so keep the corrupted ranges of both.
         if (_damageBeneath is { } beneath) (_damage, _damageBeneath) = ([.. beneath, .. _damage ?? []], null);
     }
 
@@ -118,7 +127,9 @@ internal sealed class FakePage
         if (_durable is not null) data.CopyTo(Durable().AsSpan(offset));
     }
 
-    /// <summary>What the medium held before the last sync of this page; zeros when there was none.</summary>
+    /// <summary>
+    /// Reverts a range to its content before the last sync of this page, or to zeros if the page was never synced.
+    /// </summary>
     public void MakeStale(int offset, int length) =>
         Damage(offset, _previous is null ? new byte[length] : _previous.AsSpan(offset, length).ToArray());
 
@@ -130,7 +141,7 @@ internal sealed class FakePage
         NoteDamage(offset, offset + 1);
     }
 
-    /// <summary>The page is not used any more.</summary>
+    /// <summary>Returns the page's arrays to the pool.</summary>
     public void Release()
     {
         PageArrays.Return(Current);
@@ -141,7 +152,7 @@ internal sealed class FakePage
         _damage = _damageBeneath = null;
     }
 
-    /// <summary>Of these bytes only those that change are damaged.</summary>
+    /// <summary>Records a range as corrupted, excluding the prefix that the new bytes leave unchanged.</summary>
     private void NoteDamage(int offset, ReadOnlySpan<byte> data)
     {
         int same = Math.Min(data.CommonPrefixLength(Current.AsSpan(offset)), _durable is null ? int.MaxValue : data.CommonPrefixLength(_durable.AsSpan(offset)));
@@ -154,7 +165,7 @@ internal sealed class FakePage
         if (_durable is not null) (_damageBeneath ??= []).Add((from, to));
     }
 
-    /// <summary>What the medium holds, to be changed.</summary>
+    /// <summary>Returns a writable array with the medium's content.</summary>
     private byte[] Durable() => _durable = PageArrays.Owned(_durable!);
 
     private void Keep(int sector, int from, int to)

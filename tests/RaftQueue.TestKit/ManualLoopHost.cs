@@ -3,18 +3,18 @@ using RaftQueue.Primitives;
 namespace RaftQueue.TestKit;
 
 /// <summary>
-/// Runs all loops on the caller's thread, one slice at a time, the next one drawn by a seeded generator from those
-/// that are due. Exceptions leave <see cref="RunSlice"/>; nothing is hidden in a handler.
+/// Runs all loops on the caller's thread, one slice at a time. A seeded generator picks the next loop from those that are due.
+/// Exceptions propagate from <see cref="RunSlice"/> instead of going to a handler.
 /// </summary>
 public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
 {
-    /// <summary>No virtual time comes to it.</summary>
+    /// <summary>A time that the virtual clock never reaches.</summary>
     public const long Forever = long.MaxValue / 4;
 
     private readonly SplitMix64 _random = new(seed);
     private readonly List<Loop> _loops = [];
 
-    /// <summary>The earliest time at which a loop wants to run; <see cref="ILoopBody.Never"/> when none does.</summary>
+    /// <summary>Gets the earliest time at which a loop is due, or <see cref="ILoopBody.Never"/> if none is scheduled.</summary>
     public long NextDueMicroseconds
     {
         get
@@ -32,10 +32,10 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
     /// <summary>The name of the loop that ran last.</summary>
     public string? LastLoop { get; private set; }
 
-    /// <summary>Slices that ran.</summary>
+    /// <summary>Gets the number of slices that have run.</summary>
     public long Slices { get; private set; }
 
-    /// <summary>How many slices the loops of a name ran.</summary>
+    /// <summary>Returns the number of slices that the loops with this name have run.</summary>
     public long SlicesOf(string name)
     {
         long slices = 0;
@@ -47,7 +47,7 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
         return slices;
     }
 
-    /// <summary>Over every slice: when it ran and whose it was. Equal for two runs that did the same.</summary>
+    /// <summary>Gets a hash of the time and loop of every slice. Identical runs have equal digests.</summary>
     public ulong Digest { get; private set; }
 
     public ILoopHandle Start(string name, ILoopBody body, bool givesWay = false)
@@ -57,10 +57,15 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
         return loop;
     }
 
-    /// <summary>Told the name of a loop that begins to stand still (true), in the middle of a slice as it were, or goes on (false).</summary>
+    /// <summary>
+    /// Gets or sets a callback that receives a loop's name when the loop stalls as if in the middle of a slice (true) and when it
+    /// resumes (false).
+    /// </summary>
     public Action<string, bool>? Stands { get; set; }
 
-    /// <summary>The loops of this name do not run before a time, whatever wakes them: a slow disk, a busy core.</summary>
+    /// <summary>
+    /// Stalls the loops with this name until the given time, even if they are woken. Simulates a slow disk or a busy core.
+    /// </summary>
     public void Hold(string name, long untilMicroseconds)
     {
         foreach (Loop loop in _loops)
@@ -69,7 +74,7 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
         }
     }
 
-    /// <summary>Since when a loop of this name stands still; null while none does.</summary>
+    /// <summary>Returns the time at which a loop with this name stalled, or null if none is stalled.</summary>
     public long? StandsSince(string name)
     {
         long now = clock.MonotonicMicroseconds;
@@ -81,7 +86,9 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
         return null;
     }
 
-    /// <summary>Until a time, the loops of this name stand still for so long after each slice: every call to the disk takes its time.</summary>
+    /// <summary>
+    /// Until the given time, stalls the loops with this name after each slice. Simulates a disk on which every call is slow.
+    /// </summary>
     public void Slow(string name, long microsecondsASlice, long untilMicroseconds)
     {
         foreach (Loop loop in _loops)
@@ -92,7 +99,7 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
         }
     }
 
-    /// <summary>Whatever stands still or is slow now is so for ever, or until it is held or slowed anew.</summary>
+    /// <summary>Makes all current stalls and slowdowns last until the loop is held or slowed again.</summary>
     public void StayAsTheyAre()
     {
         long now = clock.MonotonicMicroseconds;
@@ -103,7 +110,7 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
         }
     }
 
-    /// <summary>Runs one slice of one loop that is due. False when none is.</summary>
+    /// <summary>Runs one slice of a loop that is due. Returns false if no loop is due.</summary>
     public bool RunSlice()
     {
         long now = clock.MonotonicMicroseconds;
@@ -128,7 +135,10 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
         return true;
     }
 
-    /// <summary>Runs until nothing is due at the present time, at most <paramref name="maxSlices"/> slices; returns how many ran.</summary>
+    /// <summary>
+    /// Runs slices until no loop is due at the current time or <paramref name="maxSlices"/> is reached. Returns the number of
+    /// slices that ran.
+    /// </summary>
     public int RunUntilIdle(int maxSlices = 100_000)
     {
         int slices = 0;

@@ -35,9 +35,7 @@ public sealed class ObjectGraph
         return bytes;
     }
 
-    /// <summary>
-    /// A method table of CoreCLR starts with the size of an element (16 bits) and has the base size at offset 4.
-    /// </summary>
+    /// <summary>A CoreCLR method table starts with the element size (16 bits) and stores the base size at offset 4.</summary>
     private static long SizeOf(object value)
     {
         nint table = value.GetType().TypeHandle.Value;

@@ -1,8 +1,8 @@
 namespace RaftQueue.TestKit;
 
 /// <summary>
-/// Arrays of a page's size that are used again by the same thread, from one disk to the next: a run writes tens of thousands, and
-/// what lives that long is dear to collect. Their content is whatever it was.
+/// A per-thread pool of page-sized arrays that is shared by successive disks. A run writes tens of thousands of pages, and such
+/// long-lived arrays are expensive to collect. Rented arrays are not cleared.
 /// </summary>
 internal static class PageArrays
 {
@@ -11,7 +11,7 @@ internal static class PageArrays
     [ThreadStatic]
     private static Stack<byte[]>? _spares;
 
-    /// <summary>Shared, never written, never kept by <see cref="Return"/>.</summary>
+    /// <summary>Gets a shared array of zeros. It must never be written, and <see cref="Return"/> ignores it.</summary>
     public static byte[] Zeros { get; } = new byte[FakeInode.PageBytes];
 
     public static byte[] Rent() =>
@@ -24,7 +24,7 @@ internal static class PageArrays
         if (_spares.Count < MostKept) _spares.Push(array);
     }
 
-    /// <summary>The array, or a copy that may be written when it is <see cref="Zeros"/>.</summary>
+    /// <summary>Returns the array itself, or a writable copy if it is <see cref="Zeros"/>.</summary>
     public static byte[] Owned(byte[] array)
     {
         if (!ReferenceEquals(array, Zeros)) return array;

@@ -1,6 +1,6 @@
 namespace RaftQueue.TestKit;
 
-/// <summary>The simulated process is gone. Only the test that planned it catches this.</summary>
+/// <summary>Thrown when the simulated process has died. Only the test that injected the crash should catch it.</summary>
 public sealed class SimulatedCrashException : Exception
 {
     public SimulatedCrashException()

@@ -2,12 +2,12 @@ using System.Globalization;
 
 namespace RaftQueue.TestKit;
 
-/// <summary>How many random cases a test tries: few while somebody works on the code, many in .ci/run.</summary>
+/// <summary>Scales the number of random cases per test: few during development, many in .ci/run.</summary>
 public static class TestRuns
 {
     private static readonly int s_factor =
         int.Parse(Environment.GetEnvironmentVariable("RAFTQUEUE_TEST_FACTOR") ?? "1", CultureInfo.InvariantCulture);
 
-    /// <summary>So many, times what the environment variable RAFTQUEUE_TEST_FACTOR says.</summary>
+    /// <summary>Returns <paramref name="cases"/> multiplied by the environment variable RAFTQUEUE_TEST_FACTOR.</summary>
     public static int Times(int cases) => cases * s_factor;
 }

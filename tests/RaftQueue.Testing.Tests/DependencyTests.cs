@@ -4,7 +4,7 @@ using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing.Tests;
 
-/// <summary>Jobs that wait for others.</summary>
+/// <summary>Tests job dependencies in the test queue.</summary>
 public sealed class DependencyTests : IDisposable
 {
     public sealed record Part(int Size);

@@ -4,7 +4,7 @@ using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing.Tests;
 
-/// <summary>Which follow-up jobs a hosted handler enqueues, for each way in which its run can end.</summary>
+/// <summary>Tests which follow-up jobs a hosted handler enqueues for each possible outcome.</summary>
 public sealed class FollowUpTests
 {
     public sealed record Order(string Ending, string? Refused = null);
@@ -34,8 +34,8 @@ public sealed class FollowUpTests
     }
 
     /// <summary>
-    /// Calls the handler up to <paramref name="calls"/> times, and lets only the last exception through if
-    /// <paramref name="rethrows"/>.
+    /// Calls the handler up to <paramref name="calls"/> times. Only the last exception propagates, and only if
+    /// <paramref name="rethrows"/> is set.
     /// </summary>
     private sealed class RetryFilter(int calls, bool rethrows) : IJobFilter
     {

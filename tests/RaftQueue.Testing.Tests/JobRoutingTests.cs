@@ -8,7 +8,7 @@ using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing.Tests;
 
-/// <summary>A job runs in the handler of its own type, or in none.</summary>
+/// <summary>Checks that a job runs only in the handler for its own type.</summary>
 public sealed class JobRoutingTests
 {
     public static class SendInvoice
@@ -45,7 +45,9 @@ public sealed class JobRoutingTests
     [JobType("receipt")]
     public sealed record Receipt(int Id);
 
-    /// <summary>For each job that ran: the payload type of its handler, and the payload that the handler received.</summary>
+    /// <summary>
+    /// Records, for each job that ran, the payload type of its handler and the payload that the handler received.
+    /// </summary>
     public sealed class Runs : List<(Type Handler, object Payload)>;
 
     public sealed class Recorder<T>(Runs runs) : IJobHandler<T>

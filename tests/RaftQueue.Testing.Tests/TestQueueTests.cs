@@ -5,7 +5,7 @@ using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing.Tests;
 
-/// <summary>A program with handlers, tested without a cluster.</summary>
+/// <summary>Checks that an application with handlers can be tested without a cluster.</summary>
 public sealed class TestQueueTests
 {
     public sealed record Welcome(string Name);
@@ -116,7 +116,7 @@ public sealed class TestQueueTests
         Assert.Equal([JobState.Succeeded, JobState.Scheduled, JobState.Succeeded], queue.Jobs.Select(job => job.State));
     }
 
-    /// <summary>A cluster is not told what a short job sets last, so no program may count on it.</summary>
+    /// <summary>The final progress of a short job is never sent to a real cluster, so applications must not rely on it.</summary>
     [Fact]
     public async Task ProgressIsSeenWhileTheHandlerRunsAndNotAfterwards()
     {
@@ -138,7 +138,7 @@ public sealed class TestQueueTests
         await Assert.ThrowsAsync<InvalidOperationException>(() => queue.RunDueJobsAsync());
     }
 
-    /// <summary>In a cluster it would go back, for another program that knows the type.</summary>
+    /// <summary>On a real cluster, the job would be released for another worker that handles the type.</summary>
     [Fact]
     public async Task AJobOfATypeWithoutAHandlerIsAnErrorThatNamesIt()
     {
@@ -239,7 +239,7 @@ public sealed class TestQueueTests
         }
     }
 
-    /// <summary>Filters go around the next job as around any other.</summary>
+    /// <summary>Filters apply to a follow-up job like any other job.</summary>
     [Fact]
     public async Task TheNextJobIsThereWhenTheHandlerSucceeded()
     {

@@ -2,13 +2,13 @@ using System.Net.Sockets;
 
 namespace RaftQueue.Transport.Tests;
 
-/// <summary>Nodes that prove to each other that they know the cluster's secret.</summary>
+/// <summary>Tests mutual authentication of nodes with the cluster secret.</summary>
 public sealed class ClusterSecretTests
 {
     private const string Secret = "the secret of this cluster";
     private const string Next = "another secret, from today on";
 
-    /// <summary>The last two are what a change node by node goes through.</summary>
+    /// <summary>The last two cases are the stages of a rolling secret rotation.</summary>
     [Theory]
     [InlineData(Secret, null, Secret, null)]
     [InlineData(Next, Secret, Secret, null)]
@@ -46,7 +46,9 @@ public sealed class ClusterSecretTests
         }
     }
 
-    /// <summary>A stranger at the address of a node that is down passes on what two nodes say to each other's proofs.</summary>
+    /// <summary>
+    /// An attacker at the address of a node that is down relays the authentication exchange between two other nodes.
+    /// </summary>
     [Fact]
     public async Task AProofForOneNodeIsWorthNothingWithAnother()
     {
@@ -65,7 +67,7 @@ public sealed class ClusterSecretTests
         byte[] greeting = new byte[40];
         await PassOnAsync(fromOne, toTwo, greeting);
         await ReadAsync(toTwo, greeting);
-        greeting[4] = 3; // the node that the first one called
+        greeting[4] = 3; // the id of the node that node 1 dialed
         await fromOne.SendAsync(greeting);
         await PassOnAsync(fromOne, toTwo, new byte[64]);
         await two.Handler.UntilAsync(events => events.Any(item => item.What == "refused" && item.Text!.Contains("another ClusterSecret", StringComparison.Ordinal)));
@@ -91,7 +93,7 @@ public sealed class ClusterSecretTests
     private static TestNode Node(int id, string? secret, string? previous = null) =>
         new(id, options: options => options with { Secret = secret is null ? null : new ClusterSecret(secret, previous) });
 
-    /// <summary>Only <paramref name="caller"/> knows where the other one is.</summary>
+    /// <summary>Starts both nodes such that only <paramref name="caller"/> knows the other's address.</summary>
     private static void Call(TestNode caller, TestNode called)
     {
         called.Network.UpdatePeers([new PeerAddress(caller.Id, "127.0.0.1:1")]);

@@ -66,7 +66,7 @@ public sealed class DuplicateConnectionTests
             string.Join(" ", one.Handler.Events.Select(item => $"{item.What} {string.Join(",", item.Payload)}")));
     }
 
-    /// <summary>As a copy of a data directory does that is started beside the original.</summary>
+    /// <summary>Models a copy of a data directory that is started while the original is running.</summary>
     [Fact]
     public async Task ASecondProcessOfANodeIsRefusedWhileTheFirstLives()
     {
@@ -82,8 +82,8 @@ public sealed class DuplicateConnectionTests
             copy.Start(one);
             await copy.Handler.UntilAsync("runs already");
             RecordingHandler.Event told = one.Handler.Events.Find(item => item.What == "runs already")!;
-            Assert.Equal("node 2 runs already, at node2:81: node 1 refuses another process with the same NodeId."
-                + " A copy of a data directory is no backup and must not be started", told.Text);
+            Assert.Equal("node 2 is already running at node2:81: node 1 rejects a second process with the same NodeId."
+                + " A copy of a data directory is not a backup and must not be started", told.Text);
             Assert.Equal((two.Id, told.Text), (copy.Handler.Events[0].Peer, copy.Handler.Events[0].Text));
             Assert.Equal(0, one.Handler.Count("disconnected") + copy.Handler.Count("connected") + two.Handler.Count("runs already"));
             await copy.Network.DisposeAsync();
@@ -94,7 +94,7 @@ public sealed class DuplicateConnectionTests
         Assert.Equal(0, next.Handler.Count("runs already"));
     }
 
-    /// <summary>Its machine lost power, or the way to it is cut: nothing says that the connection is dead.</summary>
+    /// <summary>The old process lost power or was partitioned, so nothing signals that its connection is dead.</summary>
     [Fact]
     public async Task TheNextProcessOfANodeIsTakenWhenTheLastDoesNotAnswer()
     {
@@ -115,7 +115,9 @@ public sealed class DuplicateConnectionTests
         Assert.Equal("connected disconnected connected", string.Join(" ", one.Handler.Events.Select(item => item.What)));
     }
 
-    /// <summary>The other may have come first to this peer alone, while that had just been started, and is refused by the rest.</summary>
+    /// <summary>
+    /// The duplicate process may have reached only this peer first, just after the peer started, while all other peers reject it.
+    /// </summary>
     [Fact]
     public async Task WhoWasConnectedBeforeEndsOnlyWhenItIsRefusedAgain()
     {
@@ -246,7 +248,7 @@ public sealed class DuplicateConnectionTests
         node.Network.Start(node.Handler);
     }
 
-    /// <summary>Sends until something arrives: a connection may be replaced once in the beginning.</summary>
+    /// <summary>Sends until a message arrives, because the initial connection may be replaced once.</summary>
     private static async Task ExchangeAsync(TestNode from, TestNode to)
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));

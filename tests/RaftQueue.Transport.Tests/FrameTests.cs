@@ -24,7 +24,7 @@ public sealed class FrameTests
             using var queue = new SendQueue(long.MaxValue, long.MaxValue);
             foreach (byte[] message in messages)
             {
-                // Copied whole, in part, or not at all.
+                // The queue copies all, part or none of the message.
                 int copied = random.Next(4) == 0 ? message.Length : random.Next(2) == 0 ? Math.Min(message.Length, random.Next(100)) : random.Next(message.Length + 1);
                 Assert.True(queue.TryAdd(FrameKind.Raft, new ShardId(7), false, s_sender, s_target, message.AsSpan(0, copied), message.AsMemory(copied)));
             }
@@ -125,7 +125,8 @@ public sealed class FrameTests
         using var queue = new SendQueue(long.MaxValue, long.MaxValue);
         byte[] message = new byte[1_000];
         Cycle(queue, message);
-        // The runtime itself may allocate once on this thread when it recompiles a method; the queue would do so each time.
+        // The runtime may allocate once on this thread when it recompiles a method, whereas the queue would allocate in every
+        // attempt.
         long allocated = long.MaxValue;
         for (int attempt = 0; attempt < 3 && allocated != 0; attempt++)
         {

@@ -4,7 +4,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport.Tests;
 
-/// <summary>Every decoder of bytes from peers: no exception, no hang, no allocation out of proportion.</summary>
+/// <summary>Checks that no decoder of peer input throws, hangs or allocates disproportionately.</summary>
 public sealed class FuzzTests
 {
     private const int AllowedPerByte = 64;
@@ -62,8 +62,8 @@ public sealed class FuzzTests
     [InlineData("93c0c0c0")]
     [InlineData("9300c290")] // a hello with an empty handshake
     [InlineData("9204a0")] // a goodbye with an unknown cause
-    [InlineData("920000c0")] // a transfer request with a byte too many
-    [InlineData("9605a1630206c4020000c0")] // a bootstrap answer without its list of states
+    [InlineData("920000c0")] // a transfer request with a trailing byte
+    [InlineData("9605a1630206c4020000c0")] // a bootstrap response without its list of states
     [InlineData("ddffffffff")]
     [InlineData("dd7fffffff00")]
     [InlineData("df7fffffff00")]
@@ -114,7 +114,7 @@ public sealed class FuzzTests
             anyAccepted |= decode(bytes);
             return true;
         }).Check(Config.QuickThrowOnFailure);
-        Assert.True(anyAccepted, "the generator makes nothing that the decoder takes");
+        Assert.True(anyAccepted, "the generator produces no input that the decoder accepts");
     }
 
     private static bool Survives(byte[] bytes, Func<byte[], bool> decode, long allowedAlways)

@@ -58,8 +58,8 @@ public sealed class HandshakeTests
         one.Network.Start(one.Handler);
         await one.Handler.UntilAsync("refused");
         await two.Handler.UntilAsync("refused");
-        Assert.Equal("node 2 answers where node 3 was looked for", one.Handler.Events[0].Text);
-        Assert.Equal("node 1 looks for node 3 where this node 2 is", two.Handler.Events[0].Text);
+        Assert.Equal("expected node 3, but node 2 responded", one.Handler.Events[0].Text);
+        Assert.Equal("node 1 expected node 3 at this address, but this is node 2", two.Handler.Events[0].Text);
     }
 
     [Fact]
@@ -71,7 +71,7 @@ public sealed class HandshakeTests
         impostor.Network.UpdatePeers([new PeerAddress(new NodeId(2), one.Address.Address)]);
         impostor.Network.Start(impostor.Handler);
         await impostor.Handler.UntilAsync("refused");
-        Assert.Equal("NodeId is 1 here and on the other side", impostor.Handler.Events[0].Text);
+        Assert.Equal("NodeId is 1 on both sides of the connection", impostor.Handler.Events[0].Text);
     }
 
     [Fact]

@@ -7,7 +7,7 @@ public sealed class HostileConnectionTests
     [Theory]
     [InlineData("garbage")]
     [InlineData("other kind")]
-    [InlineData("not a hello")]
+    [InlineData("invalid hello message")]
     [InlineData("too long")]
     [InlineData("absurd length")]
     [InlineData("bad checksum")]
@@ -21,7 +21,7 @@ public sealed class HostileConnectionTests
         {
             "garbage" => [.. Enumerable.Range(0, 500).Select(i => (byte)(i * 7))],
             "other kind" => RawPeer.Frame(FrameKind.Raft, [1]),
-            "not a hello" => RawPeer.Frame(FrameKind.Hello, [1, 2, 3]),
+            "invalid hello message" => RawPeer.Frame(FrameKind.Hello, [1, 2, 3]),
             "too long" => RawPeer.Frame(FrameKind.Hello, new byte[FrameHeader.MaxPayloadBytesBeforeHandshake + 1]).AsSpan(0, FrameHeader.Size).ToArray(),
             "absurd length" => Absurd(),
             _ => Flipped(),
@@ -134,7 +134,7 @@ public sealed class HostileConnectionTests
         one.Network.Start(one.Handler);
         using RawPeer deaf = await RawPeer.HandshakenAsync(one, 2);
         await one.Handler.UntilAsync("connected");
-        // More than the kernel's buffers hold.
+        // Send more than the kernel's buffers can hold.
         for (int i = 0; i < 30; i++) one.Network.Send(new NodeId(2), FrameKind.Raft, default, urgent: false, new byte[1_000_000]);
         await one.Handler.UntilAsync("disconnected");
     }
@@ -151,7 +151,7 @@ public sealed class HostileConnectionTests
         using RawPeer tooMany = await RawPeer.DialAsync(one);
         await tooMany.UntilClosedAsync();
         await one.Handler.UntilAsync("refused");
-        Assert.EndsWith("64 inbound connections are open already", one.Handler.Events.Single().Text, StringComparison.Ordinal);
+        Assert.EndsWith("the limit of 64 inbound connections has been reached", one.Handler.Events.Single().Text, StringComparison.Ordinal);
         Assert.Equal(64, one.Network.InboundConnections);
         foreach (RawPeer peer in idle) peer.Dispose();
         while (one.Network.InboundConnections > 0) await Task.Delay(10);
@@ -170,7 +170,7 @@ public sealed class HostileConnectionTests
         await one.Handler.UntilAsync("connected");
         byte[] bulk = new byte[64 * 1024];
         int accepted = 0;
-        // The kernel's own buffers take a few MiB; while they fill, the queue may be full for a moment and then not.
+        // The kernel's buffers hold a few MiB. While they fill, the queue may be full only temporarily.
         for (int refusals = 0; refusals < 50; refusals++)
         {
             while (one.Send(two, bulk)) accepted++;
@@ -182,7 +182,7 @@ public sealed class HostileConnectionTests
         Assert.True(one.Send(two, [42], urgent: true));
         int bulkBefore = 0;
         while ((await slow.ReadAsync())!.Value.Payload is { Length: > 1 }) bulkBefore++;
-        Assert.True(bulkBefore < accepted, $"the urgent message came after all {accepted} bulk ones");
+        Assert.True(bulkBefore < accepted, $"the urgent message arrived after all {accepted} bulk messages");
         for (int i = bulkBefore; i < accepted; i++) Assert.Equal(bulk.Length, (await slow.ReadAsync())!.Value.Payload.Length);
         Assert.True(one.Send(two, bulk));
     }
@@ -197,7 +197,7 @@ public sealed class HostileConnectionTests
         using RawPeer slow = await RawPeer.HandshakenAsync(one, 2);
         await one.Handler.UntilAsync("connected");
         int accepted = 0;
-        // A length that divides no buffer of the kernel: what does not fit is sent in part.
+        // The message length does not divide any kernel buffer size, so some messages are sent partially.
         while (one.Send(two, Numbered(accepted))) accepted++;
         Assert.True(accepted * 9_001L > 32L << 20, $"{accepted} messages");
         for (int i = 0; i < accepted; i++)

@@ -77,7 +77,10 @@ public sealed class MessageCodecTests
         }
     }
 
-    /// <summary>Who does not know the field leaves zeros there, and who reads it as a hint of a heartbeat's answer ignores it.</summary>
+    /// <summary>
+    /// A sender that does not know the field writes zeros, and a receiver that reads it as the hint of a heartbeat reply ignores
+    /// it.
+    /// </summary>
     [Theory]
     [InlineData(null, 0)]
     [InlineData(0L, 1)]

@@ -2,7 +2,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport.Tests;
 
-/// <summary>A checkpoint of pages that say their own number; the hash of a page is its number and of a node its level and number.</summary>
+/// <summary>
+/// A fake checkpoint whose pages contain their own number. The hash of a page is its number, and the hash of a tree node is its
+/// level and number.
+/// </summary>
 internal sealed class PageSource(int pages) : ITransferSource
 {
     private int _open;
@@ -11,13 +14,15 @@ internal sealed class PageSource(int pages) : ITransferSource
 
     public byte[] Info { get; set; } = [1, 2, 3];
 
-    /// <summary>Null is returned instead of a reader.</summary>
+    /// <summary>Gets or sets whether opening a checkpoint returns null instead of a reader.</summary>
     public bool HasNone { get; set; }
 
-    /// <summary>After so many questions the checkpoint is gone; another may be opened.</summary>
+    /// <summary>
+    /// Gets the number of requests after which a reader's checkpoint disappears. Another one can then be opened.
+    /// </summary>
     public int GoneAfter { get; init; } = int.MaxValue;
 
-    /// <summary>Readers that were opened and not disposed.</summary>
+    /// <summary>Gets the number of readers that were opened and not yet disposed.</summary>
     public int Open => Volatile.Read(ref _open);
 
     public int Opened { get; private set; }

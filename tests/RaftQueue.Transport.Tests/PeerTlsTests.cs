@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace RaftQueue.Transport.Tests;
 
-/// <summary>Nodes that show each other certificates.</summary>
+/// <summary>Tests mutual TLS between nodes.</summary>
 public sealed class PeerTlsTests : IDisposable
 {
     private readonly ECDsa _key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -55,7 +55,8 @@ public sealed class PeerTlsTests : IDisposable
             _ => Of(_other),
         });
         one.Start(two);
-        if (certificate != "for another host") two.Start(one); // it may call others
+        // a certificate for another host would still allow dialing out
+        if (certificate != "for another host") two.Start(one);
         else two.Network.Start(two.Handler);
         await one.Handler.UntilAsync("refused");
         Assert.Contains("PeerTls", one.Handler.Events.First(item => item.What == "refused").Text, StringComparison.Ordinal);
@@ -67,17 +68,20 @@ public sealed class PeerTlsTests : IDisposable
     public async Task ACertificateSpeaksForNoOtherNode()
     {
         await using TestNode one = Node(1, Of(_authority));
-        await using TestNode three = Node(2, Of(_authority, IPAddress.Parse("127.0.0.3"))); // says that it is node 2
+        await using TestNode three = Node(2, Of(_authority, IPAddress.Parse("127.0.0.3"))); // claims to be node 2
         one.Network.UpdatePeers([new PeerAddress(three.Id, "127.0.0.2:1")]);
         one.Network.Start(one.Handler);
         three.Start(one);
         await one.Handler.UntilAsync("refused");
         await three.Handler.UntilAsync("refused");
         Assert.All(one.Handler.Events.Concat(three.Handler.Events), item =>
-            Assert.Equal("node 2 shows a certificate that is not for its address 127.0.0.2:1 (see PeerTls)", item.Text));
+            Assert.Equal("node 2 presented a certificate that is not valid for its address 127.0.0.2:1 (see PeerTls)", item.Text));
     }
 
-    /// <summary>A new node's settings name the others alone, and so it is with one that was added while this node was down.</summary>
+    /// <summary>
+    /// A new node's settings list only the other nodes, so its address is initially unknown. The same applies to a node that was
+    /// added while this node was down.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -99,7 +103,7 @@ public sealed class PeerTlsTests : IDisposable
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(IPAddress.Loopback, one.Network.LocalEndPoint.Port);
         using var stream = new System.Net.Security.SslStream(new NetworkStream(socket), false, (_, shown, _, _) => shown is not null);
-        await stream.AuthenticateAsClientAsync("127.0.0.1"); // TLS 1.3: the server judges afterwards
+        await stream.AuthenticateAsClientAsync("127.0.0.1"); // in TLS 1.3, the server validates the client afterwards
         await Assert.ThrowsAnyAsync<IOException>(async () =>
         {
             if (await stream.ReadAsync(new byte[1]) == 0) throw new IOException("closed");

@@ -4,7 +4,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport.Tests;
 
-/// <summary>A port that takes calls and leaves the rest to the test.</summary>
+/// <summary>A TCP listener that accepts connections and lets the test drive them.</summary>
 internal sealed class RawListener : IDisposable
 {
     private readonly Socket _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -25,7 +25,7 @@ internal sealed class RawListener : IDisposable
         return await RawPeer.GreetAsync(await _listener.AcceptAsync(limit.Token), self: 2);
     }
 
-    /// <summary>Both ends of a new connection, one of them as the code under test has it.</summary>
+    /// <summary>Returns both ends of a new connection, one of them wrapped as in the code under test.</summary>
     public async Task<(PeerConnection Connection, Socket OtherEnd)> PairAsync(TransportOptions options)
     {
         var end = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

@@ -4,12 +4,12 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport.Tests;
 
-/// <summary>A caller that does what it wants on its socket.</summary>
+/// <summary>A fake peer that lets the test write arbitrary bytes to the socket.</summary>
 internal sealed class RawPeer : IDisposable
 {
     private readonly FrameParser _parser = new();
     private readonly Socket _socket;
-    private readonly byte[] _greeting = new byte[40]; // the other side's
+    private readonly byte[] _greeting = new byte[40]; // the greeting received from the other side
     private int _greeted;
     private bool _large;
 
@@ -22,7 +22,9 @@ internal sealed class RawPeer : IDisposable
         return await GreetAsync(socket, self);
     }
 
-    /// <summary>On a new connection, says that it is this node and has no secret.</summary>
+    /// <summary>
+    /// Sends the greeting on a new connection, identifying as node <paramref name="self"/> without a cluster secret.
+    /// </summary>
     public static async Task<RawPeer> GreetAsync(Socket socket, int self)
     {
         var peer = new RawPeer(socket);
@@ -35,7 +37,7 @@ internal sealed class RawPeer : IDisposable
     {
         RawPeer peer = await DialAsync(node, self);
         await peer.HelloAsync(TestNode.HandshakeOf(self, node.Id.Value), insists, purpose);
-        (FrameHeader header, _) = await peer.ReadAsync() ?? throw new InvalidOperationException("No answer.");
+        (FrameHeader header, _) = await peer.ReadAsync() ?? throw new InvalidOperationException("The connection was closed before the hello reply.");
         Assert.Equal(FrameKind.HelloReply, header.Kind);
         return peer;
     }
@@ -54,17 +56,17 @@ internal sealed class RawPeer : IDisposable
         await WriteAsync(Frame(FrameKind.Hello, Wire.Encode(new HelloMessage(purpose, insists, handshake))));
     }
 
-    /// <summary>Reads the caller's hello and agrees.</summary>
+    /// <summary>Reads the caller's hello and accepts it with a matching handshake.</summary>
     public async Task AgreeAsync(int self, int target)
     {
         await HelloArrivesAsync();
         await AnswerAsync(self, target);
     }
 
-    /// <summary>The other side's dial is under way, and it knows that.</summary>
+    /// <summary>Waits for the other side's hello, which proves that it has registered its dial as in progress.</summary>
     public async Task HelloArrivesAsync()
     {
-        (FrameHeader header, _) = await ReadAsync() ?? throw new InvalidOperationException("No hello.");
+        (FrameHeader header, _) = await ReadAsync() ?? throw new InvalidOperationException("The connection was closed before the hello.");
         Assert.Equal(FrameKind.Hello, header.Kind);
     }
 
@@ -78,12 +80,12 @@ internal sealed class RawPeer : IDisposable
         await WriteAsync(Frame(FrameKind.Goodbye, Wire.Encode(new GoodbyeMessage(why, reason))));
     }
 
-    /// <summary>The other side closes, whatever it says before.</summary>
+    /// <summary>Discards frames until the other side closes the connection.</summary>
     public async Task UntilClosedAsync()
     {
         while (await ReadAsync() is not null)
         {
-            // Frames on the way are of no interest.
+            // Ignore frames that are still in flight.
         }
     }
 
@@ -92,7 +94,7 @@ internal sealed class RawPeer : IDisposable
         for (int sent = 0; sent < bytes.Length;) sent += await _socket.SendAsync(bytes.AsMemory(sent));
     }
 
-    /// <summary>The next frame, or null when the other side has closed.</summary>
+    /// <summary>Returns the next frame, or null if the other side has closed the connection.</summary>
     public async Task<(FrameHeader Header, byte[] Payload)?> ReadAsync()
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));

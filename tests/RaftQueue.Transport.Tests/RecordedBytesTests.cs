@@ -2,7 +2,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport.Tests;
 
-/// <summary>The bytes that other versions write and read: so they can be told by name what differs.</summary>
+/// <summary>
+/// Pins the wire format of control messages. Other versions must be able to decode them in order to report which setting differs.
+/// </summary>
 public sealed class RecordedBytesTests
 {
     private static readonly Handshake s_handshake = new()

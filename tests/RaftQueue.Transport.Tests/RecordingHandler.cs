@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport.Tests;
 
-/// <summary>Remembers everything it is told, and whether the order that <see cref="IPeerHandler"/> promises was ever broken.</summary>
+/// <summary>Records all callbacks and detects violations of the ordering that <see cref="IPeerHandler"/> guarantees.</summary>
 internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPeerHandler
 {
     private readonly Lock _lock = new();
@@ -14,7 +14,7 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
 
     public sealed record Event(string What, NodeId? Peer, string Text, FrameKind? Kind, byte[] Payload);
 
-    /// <summary>The first broken promise, or null.</summary>
+    /// <summary>Gets the first ordering violation, or null if there was none.</summary>
     public string? Broken { get; private set; }
 
     public BootstrapAnswer Answer { get; set; } = new()
@@ -62,7 +62,9 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
 
     public Handshake OurHandshake(NodeId target) => handshake(target);
 
-    /// <summary>Waits until the events so far are as wanted; half a minute is for a machine that does other things.</summary>
+    /// <summary>
+    /// Waits until the recorded events satisfy the predicate. The timeout of 30 seconds allows for a busy machine.
+    /// </summary>
     public async Task UntilAsync(Func<List<Event>, bool> wanted)
     {
         var limit = Task.Delay(TimeSpan.FromSeconds(30));
@@ -76,7 +78,7 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
             }
 
             if (await Task.WhenAny(changed, limit) == limit)
-                Assert.Fail("Waited in vain; last events:\n" + string.Join('\n', Events.TakeLast(20).Select(item => $"{item.What} {item.Peer} {item.Text}")));
+                Assert.Fail("Timed out; last events:\n" + string.Join('\n', Events.TakeLast(20).Select(item => $"{item.What} {item.Peer} {item.Text}")));
         }
     }
 

@@ -41,7 +41,7 @@ public sealed class TcpPeerNetworkTests
         await two.DisposeAsync();
         await one.Handler.UntilAsync("disconnected");
 
-        // When both dial at once, the dial that is given up shows as a caller without a name.
+        // If both nodes dial concurrently, the abandoned dial appears as an unidentified caller.
         List<RecordingHandler.Event> ofTwo = one.Handler.Events.FindAll(item => item.Peer == two.Id);
         Assert.Equal("connected received disconnected", string.Join(" ", ofTwo.Select(item => item.What)));
         Assert.Equal("orderly", ofTwo[2].Text);
@@ -88,7 +88,7 @@ public sealed class TcpPeerNetworkTests
         await two.Handler.UntilAsync("disconnected");
         Assert.All(new[] { one, two }, node => Assert.Equal("orderly", node.Handler.Events.First(item => item.What == "disconnected").Text));
         Assert.False(one.Send(two, [1]));
-        // What is sent while both dial may be on the connection that is given up.
+        // A message sent while both nodes are dialing may be lost with the abandoned connection, so keep sending.
         await three.Handler.UntilAsync(events => one.Send(three, [1]) && events.Any(item => item.What == "received"));
         await two.Handler.UntilAsync(events => events.Any(item => item.Text == "node 2 is not a member on node 1"));
         await one.Handler.UntilAsync(events => events.Any(item => item is { What: "called", Text: "node2:81" }));

@@ -3,10 +3,12 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport.Tests;
 
-/// <summary>A network on loopback with a recording handler. Bugs inside the network fail the test when it is disposed.</summary>
+/// <summary>
+/// A peer network on loopback with a recording handler. Unexpected exceptions inside the network fail the test on disposal.
+/// </summary>
 internal sealed class TestNode : IAsyncDisposable
 {
-    /// <summary>For a machine that does other things.</summary>
+    /// <summary>A generous timeout that allows for a busy machine.</summary>
     private const int PatienceMs = 30_000;
     private readonly ConcurrentQueue<Exception> _bugs = new();
 
@@ -52,7 +54,7 @@ internal sealed class TestNode : IAsyncDisposable
         PeerAddress = $"node{node}:81",
     };
 
-    /// <summary>Knows all of <paramref name="nodes"/> from now on, and starts.</summary>
+    /// <summary>Sets <paramref name="nodes"/> as the peers and starts the network.</summary>
     public void Start(params TestNode[] nodes)
     {
         Network.UpdatePeers([.. nodes.Select(node => node.Address)]);

@@ -98,7 +98,7 @@ public sealed class TransferTests
         TransferAnswer answer = await stream.ReadAsync(CancellationToken.None);
         if (answer.Broken is null)
         {
-            // It was under way already.
+            // That response was already in flight.
             Assert.Null(await stream.AskAsync(new[] { PageSource.Page(3) }, CancellationToken.None));
             answer = await stream.ReadAsync(CancellationToken.None);
         }
@@ -198,7 +198,7 @@ public sealed class TransferTests
                 one.Network.Transfers.OpenAsync(new NodeId(2), s_shard, default, CancellationToken.None);
             using RawPeer sender = await AcceptTransferAsync(listener);
             await using ITransferStream? stream = (await opening).Stream;
-            if (stream is null) continue; // the same timeout covers the opening, and the sender was too slow for it
+            if (stream is null) continue; // the same timeout also covers opening the transfer, and the sender was too slow
             Assert.Null(await stream.AskAsync(new[] { PageSource.Page(1) }, CancellationToken.None));
             Assert.NotNull((await stream.ReadAsync(CancellationToken.None)).Broken);
             break;
@@ -223,7 +223,8 @@ public sealed class TransferTests
         byte[] question = Question(TransferLimits.MaxNames, 0, 1, 1);
         using RawPeer raw = await OpenRawTransferAsync(two);
 
-        // It asks for more than the sockets hold and reads nothing. The node may close the connection before all is written.
+        // The receiver requests more than the socket buffers hold and reads nothing. The node may close the connection before all
+        // requests are written.
         Exception? closed = await Record.ExceptionAsync(async () =>
         {
             for (int i = 0; asks && i < 2_000; i++) await raw.WriteAsync(question);

@@ -6,7 +6,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport.Tests;
 
-/// <summary>Generators of what goes over the wire.</summary>
+/// <summary>Generators and encoders of wire messages.</summary>
 internal static class Wire
 {
     private static readonly Gen<long> s_positions = Gen.OneOf(
@@ -85,7 +85,9 @@ internal static class Wire
                 : [],
         };
 
-    /// <summary>The bytes of a message that opens or closes a connection, or belongs to a transfer.</summary>
+    /// <summary>
+    /// Encodes a control message, that is, a message that opens or closes a connection or belongs to a transfer.
+    /// </summary>
     public static byte[] Encode<T>(T message)
         where T : IControlMessage
     {
@@ -94,7 +96,7 @@ internal static class Wire
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>An entry with one command of <paramref name="size"/> bytes.</summary>
+    /// <summary>Creates an entry with one command of <paramref name="size"/> bytes.</summary>
     public static LogEntry Entry(ShardId shard, LogIndex index, int size)
     {
         var frame = new CommandFrame(CommandFrame.FirstJobType, new Incarnation(9), 4, new byte[size]);
@@ -105,7 +107,9 @@ internal static class Wire
         return entry;
     }
 
-    /// <summary>Replaces one byte, cuts or appends; sometimes nothing.</summary>
+    /// <summary>
+    /// Corrupts valid input by truncating it, appending a byte or replacing a byte. The result is occasionally unchanged.
+    /// </summary>
     public static Gen<byte[]> Damaged(Gen<byte[]> valid) =>
         from bytes in valid
         from at in Gen.Choose(0, Math.Max(0, bytes.Length - 1))

@@ -2,16 +2,19 @@ using System.Diagnostics;
 
 namespace RaftQueue.Benchmarks;
 
-/// <summary>Counts what many callers get done who each make one call after the other.</summary>
+/// <summary>Measures the throughput of concurrent callers that each make calls sequentially.</summary>
 internal static class CallRate
 {
-    /// <summary>Until .NET has compiled what is used most for the last time, in client and nodes. On a slow machine a leader needs over half a minute of load for that.</summary>
+    /// <summary>
+    /// Enough rounds for the JIT to fully optimize the hot paths in the client and the nodes. On a slow machine, a leader needs
+    /// more than 30 seconds of load for that.
+    /// </summary>
     public const int WarmUpRounds = 12;
 
-    /// <summary>Jobs a second of <paramref name="callers"/>, of whom each makes a call after the other for <paramref name="length"/>.</summary>
-    /// <param name="callers">How many calls are open.</param>
-    /// <param name="length">No call begins later.</param>
-    /// <param name="call">Gives how many jobs it was about.</param>
+    /// <summary>Returns the jobs per second achieved by concurrent callers that each make calls sequentially.</summary>
+    /// <param name="callers">The number of concurrent calls.</param>
+    /// <param name="length">The time after which no new call starts.</param>
+    /// <param name="call">Makes one call and returns the number of jobs that it processed.</param>
     public static async Task<double> MeasureAsync(int callers, TimeSpan length, Func<Task<int>> call)
     {
         long done = 0;
@@ -23,7 +26,7 @@ internal static class CallRate
         return done / Stopwatch.GetElapsedTime(start).TotalSeconds;
     }
 
-    /// <summary>Measures two ways in turns, and returns the median of each, after rounds that warm up.</summary>
+    /// <summary>Runs two measurements alternately and returns the median of each, excluding the warm-up rounds.</summary>
     public static async Task<(double One, double Other)> CompareAsync(int warmUpRounds, int rounds, Func<Task<double>> one, Func<Task<double>> other)
     {
         var ones = new List<double>();
@@ -40,7 +43,7 @@ internal static class CallRate
         return (Median(ones), Median(others));
     }
 
-    /// <summary>The middle one, the upper of two.</summary>
+    /// <summary>Returns the median (the upper one for an even count).</summary>
     public static double Median(IEnumerable<double> values)
     {
         double[] ordered = [.. values.Order()];

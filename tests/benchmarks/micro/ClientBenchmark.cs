@@ -2,14 +2,16 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Benchmarks;
 
-/// <summary>Jobs a second through the .NET client when many callers each have one job at a time, on a cluster that runs already.</summary>
+/// <summary>
+/// Measures the throughput of the .NET client against a running cluster, with many callers that each enqueue one job at a time.
+/// </summary>
 internal static class ClientBenchmark
 {
     private const int Rounds = 3;
     private static readonly TimeSpan Length = TimeSpan.FromSeconds(3);
     private static readonly NewJob Job = new() { Payload = JsonText.FromString(new string('x', 100)), Keep = TimeSpan.FromSeconds(1) };
 
-    /// <summary>Calls that share requests against one request a job.</summary>
+    /// <summary>Compares automatic batching with one request per job.</summary>
     public static async Task ShareAsync(IReadOnlyList<Uri> servers)
     {
         using var client = new RaftQueueClient(servers);
@@ -20,7 +22,7 @@ internal static class ClientBenchmark
                 Rounds,
                 () => MeasureAsync(callers, () => client.EnqueueAsync("bench-shared", Job)),
                 () => MeasureAsync(callers, () => client.EnqueueAsync("bench-alone", Job, Guid.NewGuid().ToString("N")))).ConfigureAwait(false);
-            Console.WriteLine($"{callers,4} callers  {shared,9:N0} jobs/s   one request a job {alone,9:N0} jobs/s   ratio {shared / alone:N2}");
+            Console.WriteLine($"{callers,4} callers  {shared,9:N0} jobs/s   one request per job {alone,9:N0} jobs/s   ratio {shared / alone:N2}");
         }
     }
 

@@ -5,7 +5,9 @@ using RaftQueue.Storage;
 
 namespace RaftQueue.Benchmarks;
 
-/// <summary>How long apply stops for a freeze, with all pages changed and with few, and how long it takes to settle.</summary>
+/// <summary>
+/// Measures how long a freeze pauses the apply loop, with all pages dirty and with few, and how long settling takes.
+/// </summary>
 internal static class FreezeBenchmark
 {
     public static void Run(string directory, int pages, int residentPages)
@@ -15,7 +17,7 @@ internal static class FreezeBenchmark
         using CheckpointFile file = CheckpointFile.OpenOrCreate(disk, Path.Combine(directory, "checkpoint"), new CheckpointOptions());
         using PageStore store = PageStore.Create(new PageStoreOptions { MaxResidentPages = residentPages }, file);
         while (store.AllocatedPages < pages) store.Allocate();
-        // The first round is small: it compiles what the others run.
+        // The first round is small and serves as the JIT warm-up.
         for (int round = 0; round < 5; round++)
         {
             int changed = round % 2 == 1 ? pages : 100;
@@ -36,7 +38,7 @@ internal static class FreezeBenchmark
             double settleMs = Stopwatch.GetElapsedTime(begin).TotalMilliseconds;
             Meter.Tell(
                 $"{changed} of {pages} pages changed: freeze {freezeMs:F3} ms, written in {writeMs:F0} ms (CPU {meter.CpuMs:F0} ms,"
-                + $" {writer.BlocksWritten} blocks), settled in {settleMs:F3} ms, {(open ? "not over" : "over")},"
+                + $" {writer.BlocksWritten} blocks), settled in {settleMs:F3} ms, {(open ? "still frozen" : "complete")},"
                 + $" file {file.FileBytes >> 20} MiB, resident {Meter.ResidentMiB} MiB");
         }
 

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace RaftQueue.Benchmarks;
 
-/// <summary>Wall and CPU time of a piece of work, and what Linux says of the process.</summary>
+/// <summary>Measures the wall time and CPU time of an operation, and reads process statistics from /proc.</summary>
 internal sealed class Meter
 {
     private readonly Stopwatch _wall = Stopwatch.StartNew();
@@ -14,13 +14,13 @@ internal sealed class Meter
 
     public double CpuMs => (Process.GetCurrentProcess().TotalProcessorTime - _cpu).TotalMilliseconds;
 
-    /// <summary>Bytes that read calls returned.</summary>
+    /// <summary>Gets the number of bytes that read calls have returned since the meter was created.</summary>
     public long ReadBytes => Status("/proc/self/io", "rchar:") - _read;
 
-    /// <summary>Resident memory now, MiB.</summary>
+    /// <summary>Gets the current resident memory in MiB.</summary>
     public static long ResidentMiB => Status("/proc/self/status", "VmRSS:") / 1024;
 
-    /// <summary>The most that was ever resident, MiB.</summary>
+    /// <summary>Gets the peak resident memory in MiB.</summary>
     public static long PeakMiB => Status("/proc/self/status", "VmHWM:") / 1024;
 
     public static void Tell(string line) => Console.WriteLine(line);

@@ -1,7 +1,7 @@
 using System.Globalization;
 using RaftQueue.Benchmarks;
 
-// Measures the .NET client on a cluster that runs:
+// Measures the .NET client against a running cluster:
 //   dotnet run -c Release --project tests/benchmarks/micro -- client http://127.0.0.1:8001,http://127.0.0.1:8002
 // Measures the state of one shard on a real disk, without log and network:
 //   dotnet run -c Release --project tests/benchmarks/micro -- state DIR JOBS BUDGET_MIB

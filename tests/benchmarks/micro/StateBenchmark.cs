@@ -11,9 +11,9 @@ using RaftQueue.Storage;
 namespace RaftQueue.Benchmarks;
 
 /// <summary>
-/// Fills a state with scheduled jobs of 100 bytes over 30 days, in batches of 1,000, with a checkpoint each 64 MiB of entries
-/// written beside and a thread that tends the file, as a node does; then opens it anew and reads jobs at random. Of what holds applying
-/// up it tells the longest CPU time too, which is the same on a machine that others use.
+/// Fills a state with 100-byte jobs scheduled over 30 days, in batches of 1,000. As on a node, background threads maintain the
+/// file and write a checkpoint for every 64 MiB of entries. The benchmark then reopens the state and reads random jobs. For
+/// pauses of the apply loop it also reports the longest CPU time, which is not affected by other load on the machine.
 /// </summary>
 internal sealed class StateBenchmark : IDisposable
 {
@@ -31,7 +31,7 @@ internal sealed class StateBenchmark : IDisposable
     private CheckpointFile _file;
     private PageStore _pages;
     private JobStore _jobs;
-    private readonly BlockingCollection<PageStore> _leaving = []; // once for each batch of pages that leave memory
+    private readonly BlockingCollection<PageStore> _leaving = []; // one item per batch of pages to evict
     private readonly Thread _evicting;
     private Thread? _writing;
     private long _index;
@@ -40,7 +40,7 @@ internal sealed class StateBenchmark : IDisposable
     private (double WallMs, double CpuMs) _longestSettle;
     private Task _tending = Task.CompletedTask;
     private int _checkpoints;
-    private bool _isWarmUp; // code is compiled while it first runs
+    private bool _isWarmUp; // the first iterations include JIT compilation
 
     private StateBenchmark(string directory, int residentPages)
     {
@@ -49,7 +49,7 @@ internal sealed class StateBenchmark : IDisposable
         _options = new PageStoreOptions
         {
             MaxResidentPages = residentPages,
-            Microseconds = static () => (long)(ThreadTime.Ms * 1000), // of work, not of waiting for the disk
+            Microseconds = static () => (long)(ThreadTime.Ms * 1000), // CPU time, excluding waits for the disk
         };
         _file = CheckpointFile.OpenOrCreate(_disk, _path, new CheckpointOptions());
         _pages = PageStore.Create(_options, _file);
@@ -110,7 +110,7 @@ internal sealed class StateBenchmark : IDisposable
             $"{jobs} jobs in {meter.WallMs / 1000:F1} s (CPU {meter.CpuMs / 1000:F1} s), {_checkpoints} checkpoints,"
             + $" longest freeze {Text(_longestFreeze)}, longest step afterwards {Text(_longestSettle)}, longest entry {Text(_longestEntry)}");
         Meter.Tell(
-            $"{(double)pages.AllocatedPages * PageStore.PageSize / jobs:F1} bytes a job, {pages.AllocatedPages} pages;"
+            $"{(double)pages.AllocatedPages * PageStore.PageSize / jobs:F1} bytes per job, {pages.AllocatedPages} pages;"
             + $" file {_file.FileBytes >> 20} MiB ({_file.FileBytes / (double)(pages.AllocatedPages * PageStore.PageSize):F2} of the state);"
             + $" resident {Meter.ResidentMiB} MiB; {pages}");
     }
@@ -137,7 +137,7 @@ internal sealed class StateBenchmark : IDisposable
         int found = 0;
         for (int i = 0; i < reads; i++)
         {
-            // Slots of 42 records a page, numbered as if there were 64.
+            // A page holds 42 records, but slots are numbered as if it held 64.
             long record = _random.NextBelow(jobs);
             long slot = ((record / 42) << 6 | (record % 42)) + 1;
             _body.Clear();
@@ -146,11 +146,13 @@ internal sealed class StateBenchmark : IDisposable
 
         long cold = _pages.Counters.ColdReads - before;
         Meter.Tell(
-            $"{reads} reads at random ({found} found): {cold} cold pages, {meter.CpuMs * 1000 / cold:F1} us CPU"
-            + $" and {meter.WallMs * 1000 / cold:F1} us for each, all else included");
+            $"{reads} random reads ({found} found): {cold} cold pages, {meter.CpuMs * 1000 / cold:F1} us CPU"
+            + $" and {meter.WallMs * 1000 / cold:F1} us wall time per cold page, including all overhead");
     }
 
-    /// <summary>Leases the earliest jobs ahead and schedules them again over the month, a hundred an entry.</summary>
+    /// <summary>
+    /// Leases the earliest jobs ahead of their due time and reschedules them across the month, 100 per log entry.
+    /// </summary>
     private void Churn(int rounds)
     {
         const int Jobs = 100;
@@ -173,8 +175,8 @@ internal sealed class StateBenchmark : IDisposable
             double thousands = rounds * Jobs / 1000.0;
             cold = _pages.Counters.ColdReads - cold;
             Meter.Tell(
-                $"{rounds * Jobs} jobs leased ahead and scheduled again: {(ThreadTime.Ms - begin) / thousands:F2} ms CPU of this thread a thousand,"
-                + $" {leasing / thousands:F2} for leasing, {meter.CpuMs / thousands:F2} of all; {cold / thousands:F0} cold pages a thousand");
+                $"{rounds * Jobs} jobs leased ahead and rescheduled: {(ThreadTime.Ms - begin) / thousands:F2} ms thread CPU per thousand,"
+                + $" {leasing / thousands:F2} for leasing, {meter.CpuMs / thousands:F2} process CPU; {cold / thousands:F0} cold pages per thousand");
         }
     }
 

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace RaftQueue.Benchmarks;
 
-/// <summary>CPU time of the thread that asks: what it worked, however many others share the machine.</summary>
+/// <summary>Reads the CPU time of the calling thread, which is independent of other load on the machine.</summary>
 internal static partial class ThreadTime
 {
     private const int ThreadCpuClock = 3;

@@ -5,45 +5,47 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.Scale;
 
-/// <summary>Runs of `raftqueue bench`, each a process of its own.</summary>
+/// <summary>Runs <c>raftqueue bench</c> in separate processes.</summary>
 internal sealed class Bench(string program, Cluster cluster)
 {
     private const int Batch = 100;
     private const int LoadBatch = 1000;
     private const string Month = "30d";
 
-    /// <summary>Jobs of 100 bytes with delays drawn over 30 days.</summary>
+    /// <summary>Enqueues 100-byte jobs with random delays of up to 30 days.</summary>
     public JsonElement Load(string queue, long jobs) => Run("enqueue", queue, "--jobs", Text(jobs), "--batch", Text(LoadBatch), "--connections", "4", "--delay-over", Month);
 
-    /// <summary>Jobs that are due at one moment.</summary>
+    /// <summary>Enqueues jobs that are all due at the same time.</summary>
     public JsonElement LoadDueAt(string queue, long jobs, DateTimeOffset due) =>
         Run("enqueue", queue, "--jobs", Text(jobs), "--batch", Text(LoadBatch), "--connections", "4", "--run-at", due.ToString("O", CultureInfo.InvariantCulture));
 
-    /// <summary>Jobs of 1 MB in batches of three, enqueued, leased and done over 48 connections to all nodes.</summary>
+    /// <summary>Enqueues, leases and acks 1 MB jobs in batches of three, over 48 connections to all nodes.</summary>
     public JsonElement Large(string queue, long seconds) =>
         Run("cycle", queue, "--seconds", Text(seconds), "--payload-bytes", "1000000", "--batch", "3", "--connections", "48", "--any");
 
-    /// <summary>Leases what is due next and schedules it again.</summary>
-    /// <param name="rate">Jobs a second; null: as many as possible.</param>
+    /// <summary>Leases the jobs that are due next and reschedules them.</summary>
+    /// <param name="rate">The jobs per second, or null for as many as possible.</param>
     public JsonElement Reschedule(string queue, long seconds, long? rate)
     {
         using Process process = StartRescheduling(queue, seconds, rate);
         return Result(process);
     }
 
-    /// <summary>The same, while something else is done.</summary>
+    /// <summary>Starts the rescheduling load in the background.</summary>
     public Process StartRescheduling(string queue, long seconds, long? rate) => Start(
         "reschedule", queue, cluster.Running,
         [.. new[] { "--seconds", Text(seconds), "--batch", Text(Batch), "--connections", "16" }, .. rate is { } wanted ? ["--rate", Text(wanted)] : Array.Empty<string>()]);
 
-    /// <summary>Single jobs, 200 a second: what somebody else sees meanwhile.</summary>
-    /// <param name="seconds">How long.</param>
-    /// <param name="at">Through which node alone; null: any that runs.</param>
-    /// <remarks>On several connections: where requests take longer than their 5 ms, one alone falls behind, and that is all that would be measured.</remarks>
+    /// <summary>Starts enqueuing 200 single jobs per second, to measure the latency that other clients see.</summary>
+    /// <remarks>
+    /// Uses several connections. If requests took longer than their 5 ms interval, a single connection would fall behind and only
+    /// its backlog would be measured.
+    /// </remarks>
+    /// <param name="at">The only node to use, or null for any running node.</param>
     public Process StartOtherWork(long seconds, ClusterNode? at = null) =>
         Start("enqueue", "other", at is null ? cluster.Running : [at], "--seconds", Text(seconds), "--connections", "16", "--rate", "200");
 
-    /// <summary>Deletes all jobs of a queue and waits for the end of it; gives the exit code.</summary>
+    /// <summary>Purges a queue, waits for completion and returns the exit code.</summary>
     public int Purge(string queue)
     {
         var start = new ProcessStartInfo(program) { UseShellExecute = false };
@@ -61,7 +63,7 @@ internal sealed class Bench(string program, Cluster cluster)
     {
         string output = bench.StandardOutput.ReadToEnd();
         bench.WaitForExit();
-        if (output.Length == 0) throw new IOException($"A bench run ended with {bench.ExitCode} and printed nothing.");
+        if (output.Length == 0) throw new IOException($"A bench run exited with code {bench.ExitCode} and printed nothing.");
         return JsonDocument.Parse(output).RootElement;
     }
 

@@ -2,7 +2,7 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.Scale;
 
-/// <summary>Notes every checkpoint that the nodes write while it is there, on a thread of its own, and prints what they cost.</summary>
+/// <summary>Records the checkpoints that the nodes write, on a background thread, and prints their cost on disposal.</summary>
 internal sealed class CheckpointWatch : IDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
@@ -50,7 +50,7 @@ internal sealed class CheckpointWatch : IDisposable
                 + $"and {written.Average(each => each.CheckpointBytes) / 1048576:0} MiB (at most {written.Max(each => each.CheckpointBytes) / 1048576.0:0})";
         ShardNumbers? now = ShardNumbers.Of(node);
         Console.WriteLine(
-            $"  meanwhile node {node.Id}: {checkpoints}; since its start a checkpoint held applying up for at most {now?.LongestPauseUs / 1000.0:0.0} ms, "
-            + $"an eviction for {now?.LongestEvictionUs / 1000.0:0.0} ms; {now?.EvictionWaits} evictions were waited for");
+            $"  meanwhile node {node.Id}: {checkpoints}; longest apply pause since startup: {now?.LongestPauseUs / 1000.0:0.0} ms for a checkpoint, "
+            + $"{now?.LongestEvictionUs / 1000.0:0.0} ms for an eviction; {now?.EvictionWaits} eviction waits");
     }
 }

@@ -3,7 +3,9 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.Scale;
 
-/// <summary>Appends what each node answers to <c>GET /v1/cluster</c> to a file, a line with the time each second, on a thread of its own.</summary>
+/// <summary>
+/// Appends each node's <c>GET /v1/cluster</c> response to a file once per second, with a timestamp, on a background thread.
+/// </summary>
 internal sealed class ClusterSamples : IDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
@@ -13,8 +15,9 @@ internal sealed class ClusterSamples : IDisposable
     private readonly ManualResetEventSlim _over = new();
     private readonly Thread _thread;
 
-    /// <param name="cluster">Whose nodes; those that do not run are left out.</param>
-    /// <param name="directory">Gets <c>cluster1.jsonl</c> and so on.</param>
+    /// <summary>Starts sampling.</summary>
+    /// <param name="cluster">The cluster to sample. Nodes that are not running are skipped.</param>
+    /// <param name="directory">The directory for <c>cluster1.jsonl</c> and the other files.</param>
     public ClusterSamples(Cluster cluster, string directory)
     {
         _cluster = cluster;

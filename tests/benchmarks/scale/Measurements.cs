@@ -4,12 +4,12 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.Scale;
 
-/// <summary>What can be read of the nodes from outside.</summary>
+/// <summary>Measurements that are taken from outside the node processes.</summary>
 internal sealed class Measurements(Cluster cluster, Verdict verdict, ScaleOptions options)
 {
     private const long OverheadMiB = 300;
 
-    /// <summary>Prints and judges resident memory: the budget and 300 MiB more, never above.</summary>
+    /// <summary>Prints each node's resident memory and checks that its peak never exceeded the budget plus 300 MiB.</summary>
     public void Resident(string meaning)
     {
         foreach (ClusterNode node in cluster.Running)
@@ -18,12 +18,14 @@ internal sealed class Measurements(Cluster cluster, Verdict verdict, ScaleOption
             double highest = Field($"/proc/{node.ProcessId}/status", "VmHWM:") / 1024.0;
             Console.WriteLine(
                 $"  {meaning}: node {node.Id} resident {mib:0} MiB (highest {highest:0}), data {DirectoryMiB(Path.Combine(node.DataDirectory, "shard-0")):0} MiB, "
-                + $"log {DirectoryMiB(Path.Combine(node.DataDirectory, "wal")):0} MiB, read from the disk {ReadMiB(node, "read_bytes:"):0} MiB of {ReadMiB(node, "rchar:"):0} MiB asked for (the rest is the page cache's)");
-            verdict.Check($"{meaning}: node {node.Id} keeps to budget + {OverheadMiB} MiB, not {highest:0} MiB", highest <= options.BudgetMiB + OverheadMiB);
+                + $"log {DirectoryMiB(Path.Combine(node.DataDirectory, "wal")):0} MiB, read from disk {ReadMiB(node, "read_bytes:"):0} MiB of {ReadMiB(node, "rchar:"):0} MiB requested (the rest came from the page cache)");
+            verdict.Check($"{meaning}: node {node.Id} stays within budget + {OverheadMiB} MiB (peak {highest:0} MiB)", highest <= options.BudgetMiB + OverheadMiB);
         }
     }
 
-    /// <summary>Prints what the jobs weigh on each node, and apart from it what the file has beyond that and what the log takes.</summary>
+    /// <summary>
+    /// Prints the storage per job on each node, the additional space in the checkpoint file, and the size of the log.
+    /// </summary>
     public void Weight(long jobs)
     {
         foreach (ClusterNode node in cluster.Running)
@@ -32,14 +34,14 @@ internal sealed class Measurements(Cluster cluster, Verdict verdict, ScaleOption
             double live = numbers.Allocated * 4096.0;
             double file = new FileInfo(Path.Combine(node.DataDirectory, "shard-0", "checkpoint")).Length; // small before the first checkpoint
             Console.WriteLine(
-                $"  node {node.Id}: {live / jobs:0.0} bytes a job in {numbers.Allocated:N0} pages, {numbers.Resident:N0} of them in memory, {numbers.ColdReads:N0} cold reads; "
-                + $"older and free space of the file {Math.Max(0, file - live) / 1048576:0} MiB ({file / live:0.00} times the state), log {DirectoryMiB(Path.Combine(node.DataDirectory, "wal")):0} MiB");
+                $"  node {node.Id}: {live / jobs:0.0} bytes per job in {numbers.Allocated:N0} pages, {numbers.Resident:N0} of them in memory, {numbers.ColdReads:N0} cold reads; "
+                + $"stale and free space in the file {Math.Max(0, file - live) / 1048576:0} MiB ({file / live:0.00} times the state), log {DirectoryMiB(Path.Combine(node.DataDirectory, "wal")):0} MiB");
         }
 
         Console.WriteLine($"  page cache of the machine {Field("/proc/meminfo", "Cached:") / 1024:0} MiB, free {Field("/proc/meminfo", "MemFree:") / 1024:0} MiB");
     }
 
-    /// <summary>Jobs of one queue that are in these states, all counted at one moment.</summary>
+    /// <summary>Returns the number of a queue's jobs in the given states, from a single consistent read.</summary>
     public long Count(string queue, params string[] states)
     {
         if (!cluster.Running[0].TryGet($"/v1/queues/{queue}", out byte[] body)) throw new IOException($"Queue {queue} cannot be read.");
@@ -48,15 +50,18 @@ internal sealed class Measurements(Cluster cluster, Verdict verdict, ScaleOption
         return states.Sum(state => counts.GetProperty(state).GetInt64());
     }
 
-    /// <summary>The term of the only shard, as the first running node knows it.</summary>
+    /// <summary>Returns the term of the only shard, as reported by the first running node.</summary>
     public long Term()
     {
-        if (!cluster.Running[0].TryGet("/v1/cluster", out byte[] body)) throw new IOException("A node does not tell of the cluster.");
+        if (!cluster.Running[0].TryGet("/v1/cluster", out byte[] body)) throw new IOException("The cluster status cannot be read.");
         using JsonDocument document = JsonDocument.Parse(body);
         return document.RootElement.GetProperty("shards")[0].GetProperty("term").GetInt64();
     }
 
-    /// <summary>What `raftqueue check` says of a stopped node: true when it is sound; prints its pages and what they cost a job.</summary>
+    /// <summary>
+    /// Runs <c>raftqueue check</c> on a stopped node and prints its page count and the bytes per job. Returns true if the check
+    /// passes.
+    /// </summary>
     public bool Check(ClusterNode node, long jobs)
     {
         var start = new ProcessStartInfo(options.Program) { RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false };
@@ -72,7 +77,7 @@ internal sealed class Measurements(Cluster cluster, Verdict verdict, ScaleOption
             .FirstOrDefault();
         Console.WriteLine(
             $"  check of node {node.Id}: exit {process.ExitCode} after {Stopwatch.GetElapsedTime(begin).TotalSeconds:0.0} s; "
-            + $"{pages:N0} pages in the newest checkpoint, {4096.0 * pages / jobs:0.0} bytes a job");
+            + $"{pages:N0} pages in the newest checkpoint, {4096.0 * pages / jobs:0.0} bytes per job");
         if (process.ExitCode != 0) Console.WriteLine(output.GetAwaiter().GetResult());
         return process.ExitCode == 0;
     }

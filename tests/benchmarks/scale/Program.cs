@@ -1,8 +1,9 @@
 using RaftQueue.Harness;
 using RaftQueue.Scale;
 
-// Fills a cluster of three processes with scheduled jobs and measures what that costs: memory, latency, restart, replacement.
-// Usage: RaftQueue.Scale RAFTQUEUE DIRECTORY [--jobs N] [--few N] [--budget MiB] [--rate N] [--seconds N] [--same-second N] [--port N]
+// Fills a three-process cluster with scheduled jobs and measures memory, latency, restart time and node replacement. Usage:
+//   RaftQueue.Scale RAFTQUEUE DIRECTORY [--jobs N] [--few N] [--budget MiB] [--rate N] [--seconds N]
+//     [--same-second N] [--port N] [--samples]
 var options = new ScaleOptions(args);
 var verdict = new Verdict();
 try

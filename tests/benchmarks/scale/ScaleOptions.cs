@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace RaftQueue.Scale;
 
-/// <summary>What a run measures, from the command line.</summary>
+/// <summary>The command-line options of a scale run.</summary>
 internal sealed class ScaleOptions
 {
     private readonly string[] _arguments;
@@ -26,25 +26,25 @@ internal sealed class ScaleOptions
 
     public string Directory { get; }
 
-    /// <summary>Scheduled jobs in the large cluster.</summary>
+    /// <summary>Gets the number of scheduled jobs in the large cluster.</summary>
     public long Jobs { get; }
 
-    /// <summary>Scheduled jobs in the small one, with which it is compared.</summary>
+    /// <summary>Gets the number of scheduled jobs in the small baseline cluster.</summary>
     public long FewJobs { get; }
 
     public long BudgetMiB { get; }
 
-    /// <summary>Jobs a second that are leased and scheduled again.</summary>
+    /// <summary>Gets the number of jobs per second that are leased and rescheduled.</summary>
     public long Rate { get; }
 
     public long Seconds { get; }
 
-    /// <summary>Jobs that fall due together.</summary>
+    /// <summary>Gets the number of jobs that become due at the same time.</summary>
     public long SameSecond { get; }
 
     public int Port { get; }
 
-    /// <summary>Whether what the nodes tell of the cluster is kept beside their logs.</summary>
+    /// <summary>Gets whether samples of each node's cluster status are saved next to its log.</summary>
     public bool Samples { get; }
 
     private long Number(string name, long otherwise) => Array.IndexOf(_arguments, name) is var at and >= 0

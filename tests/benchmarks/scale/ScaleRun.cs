@@ -5,7 +5,7 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.Scale;
 
-/// <summary>The parts of a run, one after the other on one cluster.</summary>
+/// <summary>The phases of a scale run, which execute in sequence on one cluster.</summary>
 internal sealed class ScaleRun
 {
     private const string Queue = "scheduled";
@@ -32,7 +32,7 @@ internal sealed class ScaleRun
         _measurements = new Measurements(cluster, verdict, options);
     }
 
-    /// <summary>Few jobs: what the large cluster is compared with.</summary>
+    /// <summary>Runs the baseline with few jobs, for comparison with the large cluster.</summary>
     public static void Few(ScaleOptions options, Verdict verdict)
     {
         using Cluster cluster = Start(options, "few");
@@ -42,7 +42,7 @@ internal sealed class ScaleRun
         cluster.KillAll();
     }
 
-    /// <summary>Few jobs and the largest requests.</summary>
+    /// <summary>Runs the largest requests on a cluster with few jobs.</summary>
     public static void Large(ScaleOptions options, Verdict verdict)
     {
         using Cluster cluster = Start(options, "large");
@@ -81,7 +81,7 @@ internal sealed class ScaleRun
         JsonElement load;
         using (new CheckpointWatch(_cluster)) load = _bench.Load(Queue, jobs);
         Console.WriteLine($"{jobs:N0} jobs of 100 bytes over 30 days: {load.GetProperty("seconds").GetDouble():0.0} s, {load.GetProperty("jobsPerSecond").GetDouble():N0}/s, {Bench.Latencies(load, "enqueue")}");
-        Counted("all are there after the load", jobs);
+        Counted("all jobs exist after the load", jobs);
         _measurements.Resident("loaded");
         _measurements.Weight(jobs);
     }
@@ -92,27 +92,29 @@ internal sealed class ScaleRun
         JsonElement steady;
         using (new CheckpointWatch(_cluster)) steady = _bench.Reschedule(Queue, seconds, _options.Rate);
         Console.WriteLine(
-            $"{jobs:N0} jobs, {_options.Rate:N0}/s leased and scheduled again for {seconds} s: {steady.GetProperty("jobsPerSecond").GetDouble():N0}/s, "
+            $"{jobs:N0} jobs, {_options.Rate:N0}/s leased and rescheduled for {seconds} s: {steady.GetProperty("jobsPerSecond").GetDouble():N0}/s, "
             + $"{Bench.Latencies(steady, "lease")}, {Bench.Latencies(steady, "reschedule")}");
         JsonElement most = _bench.Reschedule(Queue, Math.Min(_options.Seconds, MostRateSeconds), null);
         Console.WriteLine(
-            $"{jobs:N0} jobs, as fast as it goes: {most.GetProperty("jobsPerSecond").GetDouble():N0}/s, {Bench.Latencies(most, "lease")}, {Bench.Latencies(most, "reschedule")}");
+            $"{jobs:N0} jobs, at the maximum rate: {most.GetProperty("jobsPerSecond").GetDouble():N0}/s, {Bench.Latencies(most, "lease")}, {Bench.Latencies(most, "reschedule")}");
         Console.WriteLine($"  elections meanwhile: {_measurements.Term() - term}");
-        Counted("all are still there", jobs);
+        Counted("all jobs exist after the churn", jobs);
         _measurements.Resident("after the churn");
         _measurements.Weight(jobs);
     }
 
-    /// <summary>More large requests at one time, through all nodes, than these can hold: some wait or are refused, and memory stays bounded.</summary>
+    /// <summary>
+    /// Sends more concurrent large requests than the nodes can hold. Some must wait or be rejected, and memory must stay bounded.
+    /// </summary>
     private void LargeRequests()
     {
         JsonElement work = _bench.Large("large", SecondsOfLargeRequests);
         Console.WriteLine(
-            $"48 connections with 3 MB a request: {work.GetProperty("jobs").GetInt64():N0} jobs enqueued, leased and done, {work.GetProperty("refused").GetInt64():N0} requests refused for the moment");
+            $"48 connections with 3 MB per request: {work.GetProperty("jobs").GetInt64():N0} jobs enqueued, leased and acked, {work.GetProperty("refused").GetInt64():N0} requests temporarily rejected");
         _measurements.Resident("after large requests");
     }
 
-    /// <summary>A million jobs fall due in one second, while somebody else enqueues.</summary>
+    /// <summary>Lets many jobs (a million by default) become due in the same second while another client enqueues.</summary>
     private void DueTogether()
     {
         if (_options.SameSecond == 0) return;
@@ -126,18 +128,21 @@ internal sealed class ScaleRun
         long begin = Stopwatch.GetTimestamp();
         while (_measurements.Count("together", "ready") < _options.SameSecond)
         {
-            if (Stopwatch.GetElapsedTime(begin) > RepairPatience) throw new IOException("The jobs that are due together did not become ready.");
+            if (Stopwatch.GetElapsedTime(begin) > RepairPatience) throw new IOException("The jobs with the same due time did not become ready.");
             Thread.Sleep(50);
         }
 
         double late = (DateTimeOffset.UtcNow - due).TotalSeconds;
         JsonElement work = _bench.Result(other);
         Console.WriteLine(
-            $"{_options.SameSecond:N0} jobs due in one moment: all ready {late:0.0} s after it, {_measurements.Term() - term} elections, other work meanwhile {Bench.Latencies(work, "enqueue")}");
-        _measurements.Resident("after many due together");
+            $"{_options.SameSecond:N0} jobs due at the same time: all ready {late:0.0} s later, {_measurements.Term() - term} elections, other work meanwhile {Bench.Latencies(work, "enqueue")}");
+        _measurements.Resident("after the burst of due jobs");
     }
 
-    /// <summary>One node dies several times while the others lease and schedule; it has to apply again what its last checkpoint does not have.</summary>
+    /// <summary>
+    /// Kills one node several times under a lease and reschedule load. Each time, it must replay the log since its last
+    /// checkpoint.
+    /// </summary>
     private void RestartUnderLoad()
     {
         ClusterNode follower = Follower();
@@ -170,19 +175,19 @@ internal sealed class ScaleRun
             _cluster.WaitUntilEven();
         }
 
-        Counted("all are there after the restarts", _options.Jobs);
+        Counted("all jobs exist after the restarts", _options.Jobs);
         _measurements.Resident("after the restarts");
     }
 
-    /// <summary>A node comes back with an empty directory.</summary>
+    /// <summary>Restarts a node with an empty data directory.</summary>
     private void Replace()
     {
         ClusterNode lost = Follower();
-        ClusterNode leader = _cluster.WaitUntilEven(RepairPatience); // a follower's end does not change it
+        ClusterNode leader = _cluster.WaitUntilEven(RepairPatience); // killing a follower does not change the leader
         lost.Send(Signals.Kill);
         lost.WaitForEnd();
         Directory.Delete(lost.DataDirectory, recursive: true);
-        // At the leader, which is to stay fully available.
+        // Send the load to the leader, which must remain fully available.
         using Process other = _bench.StartOtherWork(Math.Min(MostOtherSeconds, 2 * _options.Seconds), leader);
         long begin = Stopwatch.GetTimestamp();
         Cluster.Start(lost, RepairPatience);
@@ -191,7 +196,7 @@ internal sealed class ScaleRun
         JsonElement work = _bench.Result(other);
         double fetched = (ShardNumbers.Of(lost)?.FetchedBytes ?? 0) / 1048576.0;
         Console.WriteLine(
-            $"an empty node in place of a lost one: a voter with everything after {seconds:0.0} s, {fetched:0} MiB of pages and table fetched "
+            $"replacing a lost node with an empty one: a caught-up voter after {seconds:0.0} s, {fetched:0} MiB of pages and page table fetched "
             + $"({fetched / seconds:0} MiB/s), other work at the leader meanwhile {Bench.Latencies(work, "enqueue")}");
         _measurements.Resident("after the replacement");
     }
@@ -199,29 +204,31 @@ internal sealed class ScaleRun
     private void Checked()
     {
         ClusterNode follower = Follower();
-        Counted("all are there at the end", _options.Jobs);
+        Counted("all jobs exist at the end", _options.Jobs);
         foreach (ClusterNode node in _cluster.All) node.Send(Signals.Terminate);
-        foreach (ClusterNode node in _cluster.All) _verdict.Check($"node {node.Id} ends with 0", node.WaitForEnd() == 0);
-        _verdict.Check($"the directory of node {follower.Id} is sound", _measurements.Check(follower, _options.Jobs + _options.SameSecond));
+        foreach (ClusterNode node in _cluster.All) _verdict.Check($"node {node.Id} exits with code 0", node.WaitForEnd() == 0);
+        _verdict.Check($"the data directory of node {follower.Id} is intact", _measurements.Check(follower, _options.Jobs + _options.SameSecond));
     }
 
-    /// <summary>All nodes start again, and all jobs of the large queue are deleted, while somebody else enqueues; their pages are free then.</summary>
+    /// <summary>
+    /// Restarts all nodes and purges the large queue while another client enqueues. The queue's pages must be free afterwards.
+    /// </summary>
     private void Purge()
     {
-        Console.WriteLine($"all nodes started again: the last one ready after {_cluster.Start().TotalSeconds:0.0} s");
+        Console.WriteLine($"all nodes restarted: the last one ready after {_cluster.Start().TotalSeconds:0.0} s");
         ClusterNode leader = _cluster.WaitUntilEven(RepairPatience);
         long before = ShardNumbers.Of(leader)?.Allocated ?? 0;
         using Process other = _bench.StartOtherWork(Math.Min(MostOtherSeconds, 2 * _options.Seconds));
         long begin = Stopwatch.GetTimestamp();
-        _verdict.Check("a purge ends with 0", _bench.Purge(Queue) == 0);
+        _verdict.Check("a purge exits with code 0", _bench.Purge(Queue) == 0);
         double seconds = Stopwatch.GetElapsedTime(begin).TotalSeconds;
         JsonElement work = _bench.Result(other);
         long after = ShardNumbers.Of(leader)?.Allocated ?? long.MaxValue;
         Console.WriteLine(
             $"all {_options.Jobs:N0} jobs of the queue purged: {seconds:0.0} s, other work meanwhile {Bench.Latencies(work, "enqueue")}; {before:N0} pages before it, {after:N0} after it");
         bool isListed = !_cluster.Running[0].TryGet("/v1/queues", out byte[] queues) || Encoding.UTF8.GetString(queues).Contains($"\"name\":\"{Queue}\"", StringComparison.Ordinal);
-        _verdict.Check("the queue is gone with its last job", !isListed);
-        _verdict.Check($"a purge gives pages back: {after:N0} of {before:N0} are left", after < before);
+        _verdict.Check("the queue is removed with its last job", !isListed);
+        _verdict.Check($"a purge frees pages: {after:N0} of {before:N0} are left", after < before);
         _measurements.Resident("after the purge");
         _cluster.KillAll();
     }
@@ -234,8 +241,8 @@ internal sealed class ScaleRun
 
     private void Counted(string meaning, long jobs)
     {
-        // A few of the drawn delays are over by now.
+        // Some of the random delays have elapsed by now, so count ready jobs too.
         long found = _measurements.Count(Queue, "scheduled", "ready");
-        _verdict.Check($"{meaning}: {jobs:N0}, not {found:N0}", found == jobs);
+        _verdict.Check($"{meaning}: expected {jobs:N0}, found {found:N0}", found == jobs);
     }
 }

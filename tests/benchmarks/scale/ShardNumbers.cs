@@ -3,8 +3,10 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.Scale;
 
-/// <summary>What a node tells of the pages and checkpoints of its only shard; see <c>GET /v1/cluster</c>.</summary>
-/// <param name="CheckpointIndex">Of the newest checkpoint that it wrote itself; 0 before the first, and then all else of it is 0 too.</param>
+/// <summary>The page and checkpoint statistics that a node reports for its only shard in <c>GET /v1/cluster</c>.</summary>
+/// <param name="CheckpointIndex">
+/// The index of the newest checkpoint that the node wrote itself. Before the first one, all checkpoint values are 0.
+/// </param>
 internal sealed record ShardNumbers(
     long Allocated,
     long Resident,

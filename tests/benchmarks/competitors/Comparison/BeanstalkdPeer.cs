@@ -5,7 +5,10 @@ using System.Threading.Channels;
 
 namespace RaftQueue.Competitors;
 
-/// <summary>A tube, by beanstalkd's text protocol. Commands that go together are sent at once, and then their answers are read.</summary>
+/// <summary>
+/// A beanstalkd tube, accessed through the text protocol. Related commands are pipelined: all are sent before their responses are
+/// read.
+/// </summary>
 internal sealed class BeanstalkdPeer : IPeer
 {
     private const int Connections = 50;
@@ -14,8 +17,9 @@ internal sealed class BeanstalkdPeer : IPeer
     private readonly Channel<Connection> _free = Channel.CreateUnbounded<Connection>();
     private readonly List<Connection> _all = [];
 
-    /// <param name="address">Host and port.</param>
-    /// <param name="tube">Is made where there is none.</param>
+    /// <summary>Opens the connections to beanstalkd.</summary>
+    /// <param name="address">The host and port.</param>
+    /// <param name="tube">The tube, which is created if it does not exist.</param>
     public static async Task<IPeer> OpenAsync(string address, string tube)
     {
         string[] place = address.Split(':');
@@ -37,7 +41,7 @@ internal sealed class BeanstalkdPeer : IPeer
 
     public Task EnqueueBatchAsync(int jobs) => AskAsync(connection => connection.AskAsync([.. Enumerable.Repeat(Put, jobs)]));
 
-    /// <summary>Only the connection that has reserved a job can delete it.</summary>
+    /// <summary>Uses a single connection, because only the connection that reserved a job can delete it.</summary>
     public async Task<IReadOnlyList<string>> FinishAsync(int most) => await AskAsync(async connection =>
     {
         string[] reserved = await connection.AskAsync(["reserve-with-timeout 1", .. Enumerable.Repeat("reserve-with-timeout 0", most - 1)]);
@@ -52,7 +56,7 @@ internal sealed class BeanstalkdPeer : IPeer
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Of <c>INSERTED id</c> and <c>RESERVED id bytes</c>.</summary>
+    /// <summary>Extracts the id from an <c>INSERTED id</c> or <c>RESERVED id bytes</c> response.</summary>
     private static string IdOf(string answer) => answer.Split(' ')[1];
 
     private async Task<string[]> AskAsync(Func<Connection, Task<string[]>> ask)
@@ -69,8 +73,8 @@ internal sealed class BeanstalkdPeer : IPeer
 
         private readonly StreamReader _answers = new(client.GetStream(), Encoding.ASCII);
 
-        /// <summary>Gives the first lines of the answers, in the order of the commands.</summary>
-        /// <exception cref="IOException">A command was refused.</exception>
+        /// <summary>Sends the commands and returns the first line of each response, in order.</summary>
+        /// <exception cref="IOException">A command was rejected.</exception>
         public async Task<string[]> AskAsync(params string[] commands)
         {
             await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(string.Concat(commands.Select(command => $"{command}\r\n"))));
@@ -79,8 +83,8 @@ internal sealed class BeanstalkdPeer : IPeer
             {
                 answers[i] = await _answers.ReadLineAsync() ?? "nothing";
                 string word = answers[i].Split(' ')[0];
-                if (!Good.Contains(word)) throw new IOException($"beanstalkd answered {answers[i]} to {commands[i]}");
-                if (word == "RESERVED") await _answers.ReadLineAsync(); // the payload
+                if (!Good.Contains(word)) throw new IOException($"beanstalkd responded with {answers[i]} to {commands[i]}");
+                if (word == "RESERVED") await _answers.ReadLineAsync(); // skip the payload
             }
 
             return answers;

@@ -4,7 +4,7 @@ using RaftQueue.Benchmarks;
 
 namespace RaftQueue.Competitors;
 
-/// <summary>The rows of the table: how each is measured, and how all are printed.</summary>
+/// <summary>Defines the rows of the comparison table, measures them and prints the results.</summary>
 internal static class Comparison
 {
     private const int Callers = 1000;
@@ -23,8 +23,8 @@ internal static class Comparison
 
     private static readonly Row[] Rows =
     [
-        new("enqueue, lease, ack: one job a call, 1,000 calls open", CycleAsync),
-        new("enqueue: one job a call, 1,000 calls open", (peer, length) => CallRate.MeasureAsync(Callers, length, async () =>
+        new("enqueue, lease, ack: one job per call, 1,000 concurrent calls", CycleAsync),
+        new("enqueue: one job per call, 1,000 concurrent calls", (peer, length) => CallRate.MeasureAsync(Callers, length, async () =>
         {
             await peer.EnqueueAsync();
             return 1;
@@ -42,21 +42,21 @@ internal static class Comparison
         new("one enqueue at a time, median", MedianAsync, IsTime: true),
     ];
 
-    /// <summary>Measures RaftQueue and a peer in turns, and adds a line for each row to a file.</summary>
-    /// <param name="peer">One of <see cref="Peers"/>.</param>
-    /// <param name="address">Where it is; what it looks like is the peer's affair.</param>
-    /// <param name="name">For the table.</param>
-    /// <param name="servers">RaftQueue's nodes.</param>
-    /// <param name="rounds">Of each row, after those that warm up.</param>
-    /// <param name="length">Of a round.</param>
-    /// <param name="results">The file.</param>
+    /// <summary>Measures RaftQueue and a competitor alternately, and appends one line per row to a file.</summary>
+    /// <param name="peer">A key of <see cref="Peers"/>.</param>
+    /// <param name="address">The competitor's address, in its own format.</param>
+    /// <param name="name">The competitor's name in the table.</param>
+    /// <param name="servers">The addresses of the RaftQueue nodes.</param>
+    /// <param name="rounds">The number of measured rounds per row, after the warm-up.</param>
+    /// <param name="length">The duration of a round.</param>
+    /// <param name="results">The path of the results file.</param>
     public static async Task MeasureAsync(string peer, string address, string name, string servers, int rounds, TimeSpan length, string results)
     {
         for (int row = 0; row < Rows.Length; row++)
         {
             await using IPeer ours = await Peers["raftqueue"](servers, $"row{row}");
             await using IPeer theirs = await Peers[peer](address, $"row{row}");
-            // The first row does nearly all that the others do, so less is left to warm up for them.
+            // The first row exercises almost all of the code that the other rows use, so they need less warm-up.
             int warmUpRounds = row == 0 ? CallRate.WarmUpRounds : 3;
             (double one, double other) = await CallRate.CompareAsync(warmUpRounds, rounds, () => Rows[row].MeasureAsync(ours, length), () => Rows[row].MeasureAsync(theirs, length));
             Console.WriteLine($"        {Rows[row].Name}: RaftQueue {Rows[row].Text(one)}, {name} {Rows[row].Text(other)}");
@@ -64,7 +64,7 @@ internal static class Comparison
         }
     }
 
-    /// <summary>Prints what <see cref="MeasureAsync"/> has left in a file as a table in Markdown.</summary>
+    /// <summary>Prints the results file written by <see cref="MeasureAsync"/> as a Markdown table.</summary>
     public static void Print(string results)
     {
         List<Result> all = [.. File.ReadLines(results).Select(line => line.Split('\t'))
@@ -82,15 +82,17 @@ internal static class Comparison
         }
 
         Console.WriteLine();
-        Console.WriteLine("In brackets: how many times as fast RaftQueue was in the same turns. Its own column is the median of all turns.");
-        Console.WriteLine("Three nodes confirm a job when a majority has it on disk. One node has no replicas.");
+        Console.WriteLine("In parentheses: RaftQueue's speed relative to the competitor in the same rounds. The RaftQueue column is the median across all comparisons.");
+        Console.WriteLine("Three nodes acknowledge a job once a majority has it on disk. A single node has no replicas.");
         foreach (IGrouping<string, Result> peer in all.Where(result => result.TimesAsFast < 1).GroupBy(result => result.Peer))
         {
             Console.WriteLine($"{peer.Key}: faster than RaftQueue at {string.Join("; ", peer.Select(result => $"\"{result.Row.Name}\""))}.");
         }
     }
 
-    /// <summary>Each call enqueues a job, and returns when a worker has finished it and the server knows.</summary>
+    /// <summary>
+    /// Measures the full cycle. Each call enqueues a job and returns once a worker has finished it and acked it to the server.
+    /// </summary>
     private static async Task<double> CycleAsync(IPeer peer, TimeSpan length)
     {
         using var stop = new CancellationTokenSource();
@@ -100,11 +102,12 @@ internal static class Comparison
         Task<double> measuring = CallRate.MeasureAsync(Callers, length, async () =>
         {
             string id = await peer.EnqueueAsync();
-            await Completion(id).Task; // it may be finished before its caller knows its id
+            await Completion(id).Task; // the job may finish before the enqueue returns its id
             finished.TryRemove(id, out _);
             return 1;
         });
-        if (await Task.WhenAny(measuring, working) == working) await working; // why there are no workers any more
+        // rethrow the exception that stopped the workers
+        if (await Task.WhenAny(measuring, working) == working) await working;
         await stop.CancelAsync();
         await working;
         return await measuring;
@@ -129,9 +132,9 @@ internal static class Comparison
         return Math.Round(figure / unit) * unit;
     }
 
-    /// <param name="Name">For the table.</param>
-    /// <param name="MeasureAsync">Gives jobs a second, or milliseconds.</param>
-    /// <param name="IsTime">Whether it is milliseconds.</param>
+    /// <summary>A row of the comparison table.</summary>
+    /// <param name="MeasureAsync">Returns jobs per second, or milliseconds.</param>
+    /// <param name="IsTime">Whether the result is in milliseconds.</param>
     private sealed record Row(string Name, Func<IPeer, TimeSpan, Task<double>> MeasureAsync, bool IsTime = false)
     {
         public string Text(double figure) => IsTime ? $"{figure:0.00} ms" : $"{Rounded(figure, 3):N0} /s";

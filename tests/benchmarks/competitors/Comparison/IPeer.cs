@@ -1,23 +1,30 @@
 namespace RaftQueue.Competitors;
 
-/// <summary>One queue of a system that is compared, through its own client. Any number of calls may be open at the same time.</summary>
+/// <summary>
+/// One queue of a system under comparison, accessed through that system's own client. Calls may be made concurrently.
+/// </summary>
 internal interface IPeer : IAsyncDisposable
 {
-    /// <summary>What every job carries: 100 bytes.</summary>
+    /// <summary>The 100-byte payload of every job.</summary>
     static readonly string Payload = new('x', 100);
 
-    /// <summary>Enqueues one job, and gives its id once the job is on disk.</summary>
+    /// <summary>Enqueues one job and returns its id once the job is on disk.</summary>
     Task<string> EnqueueAsync();
 
-    /// <summary>Enqueues many jobs in the cheapest way, and returns once all are on disk.</summary>
+    /// <summary>Enqueues several jobs in the most efficient way, and returns once all are on disk.</summary>
     Task EnqueueBatchAsync(int jobs);
 
-    /// <summary>Leases up to <paramref name="most"/> jobs and acks them. Gives their ids; none where there is no job.</summary>
+    /// <summary>
+    /// Leases up to <paramref name="most"/> jobs, acks them and returns their ids. The list is empty if no job is available.
+    /// </summary>
     Task<IReadOnlyList<string>> FinishAsync(int most);
 
-    /// <summary>Finishes jobs until <paramref name="stop"/> as this system's workers do, where it has some; otherwise many at once.</summary>
-    /// <param name="finished">Is told the id of each job that is finished.</param>
-    /// <param name="stop">No job is there any more.</param>
+    /// <summary>
+    /// Processes jobs until <paramref name="stop"/> is signaled, using the system's own worker if it has one and batches
+    /// otherwise.
+    /// </summary>
+    /// <param name="finished">Receives the id of each finished job.</param>
+    /// <param name="stop">Signaled when no jobs remain.</param>
     Task WorkAsync(Action<string> finished, CancellationToken stop) => Task.WhenAll(Enumerable.Range(0, 4).Select(async _ =>
     {
         while (!stop.IsCancellationRequested)

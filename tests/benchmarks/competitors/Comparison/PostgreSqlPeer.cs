@@ -4,15 +4,18 @@ using Npgsql;
 namespace RaftQueue.Competitors;
 
 /// <summary>
-/// A table whose rows are jobs. A lease is a time in the row, so that no transaction stays open while a job runs, and finished jobs are deleted.
+/// A job queue in a PostgreSQL table. A lease is a timestamp in the row, so that no transaction stays open while a job runs.
+/// Finished jobs are deleted.
 /// </summary>
 internal sealed class PostgreSqlPeer(NpgsqlDataSource database, string table) : IPeer
 {
+    /// <summary>Connects and creates the table.</summary>
     /// <param name="address">A connection string.</param>
-    /// <param name="table">A new one.</param>
+    /// <param name="table">The name of a table that does not exist yet.</param>
     public static async Task<IPeer> OpenAsync(string address, string table)
     {
-        // Callers share the connections, on which their statements follow each other without waiting: twice as fast as a connection for each call.
+        // Multiplexing pipelines the statements of all callers over shared connections. It is twice as fast as one connection per
+        // call.
         var settings = new NpgsqlConnectionStringBuilder(address) { MaxPoolSize = 50, Multiplexing = true, MaxAutoPrepare = 10, AutoPrepareMinUsages = 1 };
         NpgsqlDataSource database = NpgsqlDataSource.Create(settings);
         await using NpgsqlCommand create = database.CreateCommand($"""

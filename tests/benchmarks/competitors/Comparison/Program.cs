@@ -1,7 +1,7 @@
 using RaftQueue.Competitors;
 
-// compare.sh calls this once for each peer, and then for the table:
-//   measure PEER ADDRESS NAME RAFTQUEUE ROUNDS SECONDS RESULTS    adds to the file RESULTS
+// compare.sh runs this program once per competitor, and then once to print the table:
+//   measure PEER ADDRESS NAME RAFTQUEUE ROUNDS SECONDS RESULTS    appends to the file RESULTS
 //   table RESULTS
 switch (args)
 {

@@ -8,18 +8,22 @@ using RabbitMQ.Client.Events;
 namespace RaftQueue.Competitors;
 
 /// <summary>
-/// A quorum queue, with persistent messages and a confirm for each. RabbitMQ does not confirm acks: a message counts as finished when its ack is sent.
+/// A quorum queue with persistent messages and a publisher confirm for each. RabbitMQ does not confirm acks, so a message counts
+/// as finished once its ack is sent.
 /// </summary>
 internal sealed class RabbitMqPeer(IConnection connection, IChannel[] publishers, string queue) : IPeer
 {
     private const int Publishers = 4;
     private static readonly byte[] Body = Encoding.UTF8.GetBytes(IPeer.Payload);
 
-    /// <summary>Idle ones. The first has been idle longest, so it holds the most messages.</summary>
+    /// <summary>The idle consumers. The first has been idle the longest, so it has prefetched the most messages.</summary>
     private readonly ConcurrentQueue<Consumer> _consumers = [];
 
-    /// <param name="address">Of a node, as <c>amqp://user:password@host:port</c>; the queue's leader will be there.</param>
-    /// <param name="queue">Is made where there is none.</param>
+    /// <summary>Connects and declares the queue.</summary>
+    /// <param name="address">
+    /// A node's address as <c>amqp://user:password@host:port</c>. That node becomes the queue's leader.
+    /// </param>
+    /// <param name="queue">The queue, which is created if it does not exist.</param>
     public static async Task<IPeer> OpenAsync(string address, string queue)
     {
         IConnection connection = await new ConnectionFactory { Uri = new Uri(address) }.CreateConnectionAsync();
@@ -47,7 +51,7 @@ internal sealed class RabbitMqPeer(IConnection connection, IChannel[] publishers
         return ids;
     }
 
-    /// <summary>A consumer that acks each message by itself.</summary>
+    /// <summary>Runs a consumer that acks each message individually.</summary>
     public async Task WorkAsync(Action<string> finished, CancellationToken stop)
     {
         await using IChannel channel = await connection.CreateChannelAsync(
@@ -65,7 +69,7 @@ internal sealed class RabbitMqPeer(IConnection connection, IChannel[] publishers
 
     public ValueTask DisposeAsync() => connection.DisposeAsync();
 
-    /// <summary>Has a channel of its own, so that one ack can stand for all messages that it has taken.</summary>
+    /// <summary>A consumer with a dedicated channel, so that one ack can cover all the messages that it has received.</summary>
     private sealed class Consumer(IChannel channel)
     {
         private const int Prefetch = 500;

@@ -2,13 +2,14 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Competitors;
 
-/// <summary>RaftQueue, or another system with its interface. All calls go to the leader, as they do with RabbitMQ.</summary>
+/// <summary>RaftQueue, or another system with the same API. All calls go to the leader, as they do for RabbitMQ.</summary>
 internal sealed class RaftQueuePeer(RaftQueueClient client, string queue) : IPeer
 {
     private static readonly NewJob Job = new() { Payload = JsonText.FromString(IPeer.Payload), Keep = TimeSpan.FromSeconds(1) };
 
-    /// <param name="servers">The nodes' addresses, with commas between them.</param>
-    /// <param name="queue">Is made by the first job.</param>
+    /// <summary>Finds the leader and connects to it.</summary>
+    /// <param name="servers">The comma-separated addresses of the nodes.</param>
+    /// <param name="queue">The queue, which is created by the first job.</param>
     public static async Task<IPeer> OpenAsync(string servers, string queue)
     {
         using var any = new RaftQueueClient([.. servers.Split(',').Select(server => new Uri(server))]);

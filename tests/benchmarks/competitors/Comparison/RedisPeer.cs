@@ -2,15 +2,16 @@ using StackExchange.Redis;
 
 namespace RaftQueue.Competitors;
 
-/// <summary>A stream with a consumer group. The client sends the calls of all callers over one connection, without waiting for answers in between.</summary>
+/// <summary>A Redis stream with a consumer group. The client pipelines the calls of all callers over one connection.</summary>
 internal sealed class RedisPeer(ConnectionMultiplexer connection, string stream) : IPeer
 {
     private const string Group = "workers";
 
     private readonly IDatabase _database = connection.GetDatabase();
 
-    /// <param name="address">Host and port.</param>
-    /// <param name="stream">A new one.</param>
+    /// <summary>Connects and creates the stream.</summary>
+    /// <param name="address">The host and port.</param>
+    /// <param name="stream">The name of a stream that does not exist yet.</param>
     public static async Task<IPeer> OpenAsync(string address, string stream)
     {
         ConnectionMultiplexer connection = await ConnectionMultiplexer.ConnectAsync(address);

@@ -5,9 +5,10 @@ using RaftQueue.PeerOnDotNext.Comparison;
 using RaftQueue.PeerOnDotNext.Node;
 using RaftQueue.Harness;
 
-// Compares, or is one node on DotNext, which the comparison starts.
-// Usage: RaftQueue.PeerOnDotNext RAFTQUEUE DIRECTORY PORT ROUNDS AS-IT-COMES
-// For ../compare.sh it is three nodes on DotNext, until it is ended: RaftQueue.PeerOnDotNext cluster DIRECTORY PORT
+// Runs the comparison, or one of the DotNext nodes that the comparison starts. Usage:
+//   RaftQueue.PeerOnDotNext RAFTQUEUE DIRECTORY PORT ROUNDS UNMODIFIED
+// For ../compare.sh, runs a three-node DotNext cluster until it is terminated:
+//   RaftQueue.PeerOnDotNext cluster DIRECTORY PORT
 if (args is ["cluster", var directory, var first])
 {
     string name = $"DotNext {Comparing.DotNextVersion}";
@@ -43,5 +44,5 @@ var settings = PeerSettings.Parse(args[1..]);
 Peer peer = await Peer.OpenAsync(settings);
 await new PeerHttp(peer, settings).StartAsync();
 await peer.JoinAsync();
-await Console.In.ReadToEndAsync(); // until who started this has ended
+await Console.In.ReadToEndAsync(); // run until the parent process exits
 return 0;

@@ -2,19 +2,23 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.PeerOnDotNext.Comparison;
 
-/// <summary>Which cluster is wanted.</summary>
-/// <param name="Directory">For data and logs of all nodes.</param>
-/// <param name="Port">HTTP of the first node; the others follow, and what nodes tell each other goes 50 above.</param>
+/// <summary>Describes a cluster to start.</summary>
+/// <param name="Directory">The directory for the data and logs of all nodes.</param>
+/// <param name="Port">
+/// The HTTP port of the first node. The other nodes use the following ports, and each peer port is 50 higher.
+/// </param>
 internal sealed record ClusterPlan(string Directory, int Port)
 {
     private const int PeerPortsAbove = 50;
 
     public int Nodes { get; init; } = 3;
 
-    /// <summary>DotNext: entries between two snapshots; 0 for none, which costs it nothing.</summary>
+    /// <summary>DotNext only: gets the number of entries between snapshots. 0 disables snapshots and their cost.</summary>
     public int SnapshotEvery { get; init; }
 
-    /// <summary>DotNext: seconds between heartbeats, so that only a write makes the leader talk to the others.</summary>
+    /// <summary>
+    /// DotNext only: gets whether heartbeats are seconds apart, so that only a write makes the leader contact its followers.
+    /// </summary>
     public bool SlowHeartbeats { get; init; }
 
     public IReadOnlyList<NodePlace> Places =>

@@ -5,12 +5,12 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.PeerOnDotNext.Comparison;
 
-/// <summary>Does everything to both, one after the other, and prints what came of it side by side.</summary>
-/// <param name="program">The built command raftqueue.</param>
-/// <param name="directory">For data and logs of all nodes.</param>
-/// <param name="port">The first of 200.</param>
-/// <param name="rounds">Of each fault.</param>
-/// <param name="asItComes">DotNext without the cure of <see cref="Node.FlushedLog"/>.</param>
+/// <summary>Runs every trial on both systems in sequence and prints the results side by side.</summary>
+/// <param name="program">The path of the raftqueue executable.</param>
+/// <param name="directory">The directory for the data and logs of all nodes.</param>
+/// <param name="port">The first of 200 consecutive ports.</param>
+/// <param name="rounds">The number of rounds per fault.</param>
+/// <param name="asItComes">Whether to run DotNext without the fix in <see cref="Node.FlushedLog"/>.</param>
 internal sealed class Comparing(string program, string directory, int port, int rounds, bool asItComes)
 {
     private const int PortsOfACluster = 100;
@@ -20,7 +20,7 @@ internal sealed class Comparing(string program, string directory, int port, int 
     private readonly Contestant[] _both =
     [
         Contestant.OurCore(program),
-        Contestant.OnDotNext($"DotNext {DotNextVersion}{(asItComes ? " as it comes" : "")}", asItComes),
+        Contestant.OnDotNext($"DotNext {DotNextVersion}{(asItComes ? " unmodified" : "")}", asItComes),
     ];
 
     private readonly Verdict _verdict = new();
@@ -63,7 +63,9 @@ internal sealed class Comparing(string program, string directory, int port, int 
         AddRow("five nodes, two lost: confirmed writes lost", texts);
     }
 
-    /// <summary>The moment is short, and may be over before the write comes: until something is lost it is tried again.</summary>
+    /// <summary>
+    /// The vulnerable window is short and may close before the write arrives, so the trial is repeated unless a write was lost.
+    /// </summary>
     private (int Confirmed, int Lost, string? Trouble) TryMoments(Contestant one)
     {
         int confirmed = 0;
@@ -99,8 +101,8 @@ internal sealed class Comparing(string program, string directory, int port, int 
         AddRow("  next confirmed write: median / max", results.Select(result => result.Next.Count == 0
             ? "none"
             : $"{Text(Figures.Median(result.Next.Select(time => time.TotalMilliseconds)))} / {Text(result.Next.Max().TotalMilliseconds)} ms of {result.Next.Count}"));
-        _verdict.Check($"{name}: {_both[0].Name} lost something, or told something wrong", results[0] is { Lost: 0, Confirmed: > 0, Findings.Count: 0 });
-        _verdict.Check($"{name}: {_both[1].Name} was not tried", results[1].Confirmed > 0);
+        _verdict.Check($"{name}: {_both[0].Name} lost data or returned an incorrect response", results[0] is { Lost: 0, Confirmed: > 0, Findings.Count: 0 });
+        _verdict.Check($"{name}: {_both[1].Name} was not tested", results[1].Confirmed > 0);
     }
 
     private void CompareSpeeds()
@@ -114,9 +116,9 @@ internal sealed class Comparing(string program, string directory, int port, int 
             IReadOnlyList<Speed> one = speeds.Measure(connections: 1, batch: 1, SpeedRounds);
             AddRow("one writer: p50 / p99", one.Select(speed => string.Create(CultureInfo.InvariantCulture, $"{speed.P50Ms:0.0} / {speed.P99Ms:0.0} ms")));
             IReadOnlyList<Speed> many = speeds.Measure(connections: 64, batch: 1, SpeedRounds);
-            AddRow("64 writers, one job a request", many.Select(speed => $"{Text(speed.JobsPerSecond)} jobs/s"));
+            AddRow("64 writers, one job per request", many.Select(speed => $"{Text(speed.JobsPerSecond)} jobs/s"));
             IReadOnlyList<Speed> batches = speeds.Measure(connections: 64, batch: 100, SpeedRounds);
-            AddRow("64 writers, 100 jobs a request", batches.Select(speed => $"{Text(speed.JobsPerSecond)} jobs/s"));
+            AddRow("64 writers, 100 jobs per request", batches.Select(speed => $"{Text(speed.JobsPerSecond)} jobs/s"));
             _verdict.Check("a speed was not measured", one.Concat(many).Concat(batches).All(speed => speed.JobsPerSecond > 0));
         }
         finally

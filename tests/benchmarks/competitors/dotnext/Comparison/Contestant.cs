@@ -3,27 +3,28 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.PeerOnDotNext.Comparison;
 
-/// <summary>One of the two that are compared: makes clusters of it.</summary>
-/// <param name="Name">For the table.</param>
-/// <param name="NewCluster">New nodes, which are not started yet.</param>
+/// <summary>One of the two systems under comparison.</summary>
+/// <param name="Name">The name in the table.</param>
+/// <param name="NewCluster">Creates a cluster whose nodes are not started yet.</param>
 internal sealed record Contestant(string Name, Func<ClusterPlan, Cluster> NewCluster)
 {
-    private const int ElectionMs = 150; // what DotNext recommends
+    private const int ElectionMs = 150; // the value that DotNext recommends
     private const int SlowElectionMs = 4_000;
 
-    /// <summary>The program as users have it, with its own settings.</summary>
+    /// <summary>Returns RaftQueue as shipped, with its default settings.</summary>
     public static Contestant OurCore(string program) =>
         new("RaftQueue", plan => new Cluster(program, plan.Directory, plan.Places, settings: ""));
 
-    /// <param name="name">For the table.</param>
-    /// <param name="asItComes">Without the cure of <see cref="FlushedLog"/>.</param>
+    /// <summary>Returns the job store running on DotNext.</summary>
+    /// <param name="name">The name in the table.</param>
+    /// <param name="asItComes">Whether to omit the fix in <see cref="FlushedLog"/>.</param>
     public static Contestant OnDotNext(string name, bool asItComes) => new(name, plan =>
     {
         Directory.CreateDirectory(plan.Directory);
         return new Cluster([.. Enumerable.Range(1, plan.Nodes).Select(id => new DotNextNode(plan, id, asItComes))]);
     });
 
-    /// <summary>This program as one node.</summary>
+    /// <summary>Runs this program as a node.</summary>
     private sealed class DotNextNode(ClusterPlan plan, int id, bool asItComes)
         : ProcessNode(Environment.ProcessPath!, plan.Directory, id, plan.Places, settings: "")
     {

@@ -1,14 +1,14 @@
 namespace RaftQueue.PeerOnDotNext.Comparison;
 
-/// <summary>What is done to a cluster under load.</summary>
+/// <summary>A fault that is injected into a cluster under load.</summary>
 internal enum Fault
 {
-    /// <summary>The leader ends by kill -9, and is started again once others have confirmed a write.</summary>
+    /// <summary>The leader is killed with SIGKILL and restarted once the other nodes have confirmed a write.</summary>
     LeaderKilled,
 
-    /// <summary>All nodes end by kill -9 at once, and are started again at once.</summary>
+    /// <summary>All nodes are killed with SIGKILL simultaneously and restarted immediately.</summary>
     AllKilled,
 
-    /// <summary>The leader hangs, and goes on later as if nothing had happened.</summary>
+    /// <summary>The leader is suspended and later resumed.</summary>
     LeaderFrozen,
 }

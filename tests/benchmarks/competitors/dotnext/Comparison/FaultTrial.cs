@@ -6,13 +6,16 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.PeerOnDotNext.Comparison;
 
-/// <summary>Some rounds of one fault under load; afterwards every node is asked for every job, and the simulator's judges look at all that was told.</summary>
+/// <summary>
+/// Injects one kind of fault for several rounds under load. Afterwards it reads every job from every node and runs the
+/// simulator's checkers on the history.
+/// </summary>
 internal sealed class FaultTrial(Contestant contestant, Fault fault, ClusterPlan plan)
 {
     private static readonly TimeSpan LeadIn = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan Frozen = TimeSpan.FromSeconds(1);
 
-    /// <summary>On a busy machine there are fewer rounds rather than a longer run.</summary>
+    /// <summary>Limits the duration of a trial, so that a busy machine runs fewer rounds instead of taking longer.</summary>
     private static readonly TimeSpan MostTime = TimeSpan.FromSeconds(12);
 
     private readonly List<TimeSpan> _next = [];
@@ -35,7 +38,7 @@ internal sealed class FaultTrial(Contestant contestant, Fault fault, ClusterPlan
         }
         catch (IOException exception)
         {
-            // That a cluster does not recover is a result as well.
+            // A failure to recover is also a result.
             return new FaultResult(fault, calls is null ? 0 : Confirmed(calls).Count, Lost: null, _next, [exception.Message]);
         }
     }
@@ -86,10 +89,10 @@ internal sealed class FaultTrial(Contestant contestant, Fault fault, ClusterPlan
             found[at] = caller.ReadAll(cluster.All[at], jobs);
         });
         var byNode = cluster.All.Zip(found).ToDictionary(pair => pair.First.Id, pair => pair.Second);
-        // Jobs are left in the queue, so it is not asked whether all work got done (P11).
+        // Jobs remain in the queue, so skip the check that all work was completed (P11).
         List<string> findings = [.. JudgedHistory.Judge(new History(calls.Calls()), byNode, healedNs: null, new Dictionary<int, IReadOnlyList<LogEntry>>())
             .Where(one => one is { Finding: not null, Property: not "P11" }).Select(one => one.Finding!)];
-        if (!same) findings.Add("the nodes' states stayed different");
+        if (!same) findings.Add("the nodes' states did not converge");
         List<JobId> confirmed = Confirmed(calls);
         return new FaultResult(fault, confirmed.Count, confirmed.Count(job => found.Any(node => !node.ContainsKey(job))), _next, findings);
     }

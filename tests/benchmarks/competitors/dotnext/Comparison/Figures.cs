@@ -1,9 +1,9 @@
 namespace RaftQueue.PeerOnDotNext.Comparison;
 
-/// <summary>What a table says of many numbers.</summary>
+/// <summary>Statistics for the results table.</summary>
 internal static class Figures
 {
-    /// <summary>The middle one, the upper of two; not a number where there is none.</summary>
+    /// <summary>Returns the median (the upper one for an even count), or NaN if there are no numbers.</summary>
     public static double Median(IEnumerable<double> numbers)
     {
         double[] ordered = [.. numbers.Order()];

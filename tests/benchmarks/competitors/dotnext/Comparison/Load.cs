@@ -4,7 +4,9 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.PeerOnDotNext.Comparison;
 
-/// <summary>At each node some clients that enqueue jobs and one that takes and finishes some, until it is stopped.</summary>
+/// <summary>
+/// Generates load until it is disposed. Each node gets several clients that enqueue jobs and one that leases and acks them.
+/// </summary>
 internal sealed class Load : IDisposable
 {
     private const string Queue = "load";
@@ -28,7 +30,10 @@ internal sealed class Load : IDisposable
 
     public SharedHistory Calls { get; } = new();
 
-    /// <summary>How long it took from a moment on until an enqueue was confirmed that had been sent after it; null when there is none yet.</summary>
+    /// <summary>
+    /// Returns the time from <paramref name="ns"/> until the first confirmation of an enqueue that was sent after it, or null if
+    /// there is none yet.
+    /// </summary>
     public TimeSpan? NextWriteAfter(long ns)
     {
         long next = Calls.Calls().Where(call => call.InvokedNs >= ns && call is { Kind: OperationKind.Enqueue, End: OperationEnd.Applied })
@@ -66,7 +71,7 @@ internal sealed class Load : IDisposable
         caller.Enqueue(node, Queue, new AskedJob { Payload = payload }, key: null);
     }
 
-    /// <summary>One job in ten is forgotten, and comes again when its lease is over.</summary>
+    /// <summary>Abandons one job in ten, which is redelivered when its lease expires.</summary>
     private static void Work(HistoryCaller caller, ClusterNode node, Random random)
     {
         foreach (Grant grant in caller.Lease(node, Queue, MostJobs, LeaseMs, waitMs: 0).Grants)

@@ -1,4 +1,4 @@
 namespace RaftQueue.PeerOnDotNext.Comparison;
 
-/// <summary>How fast enqueues were confirmed.</summary>
+/// <summary>The throughput and latency of confirmed enqueues.</summary>
 internal readonly record struct Speed(double JobsPerSecond, double P50Ms, double P99Ms);

@@ -5,14 +5,16 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.PeerOnDotNext.Comparison;
 
-/// <summary>Runs of `raftqueue bench enqueue` on both clusters in turn, because the machine is not the same from one minute to the next.</summary>
-/// <param name="program">The built command.</param>
-/// <param name="clusters">Which run already.</param>
+/// <summary>
+/// Runs <c>raftqueue bench enqueue</c> on the clusters alternately, because the machine's performance varies over time.
+/// </summary>
+/// <param name="program">The path of the raftqueue executable.</param>
+/// <param name="clusters">The clusters, which must be running.</param>
 internal sealed class Speeds(string program, IReadOnlyList<Cluster> clusters)
 {
     private const int SecondsARun = 2;
 
-    /// <summary>For each cluster the median of all rounds.</summary>
+    /// <summary>Returns the median of all rounds for each cluster.</summary>
     public IReadOnlyList<Speed> Measure(int connections, int batch, int rounds)
     {
         var runs = clusters.Select(_ => new List<Speed>()).ToList();
@@ -40,7 +42,7 @@ internal sealed class Speeds(string program, IReadOnlyList<Cluster> clusters)
         using Process bench = Process.Start(start)!;
         string output = bench.StandardOutput.ReadToEnd();
         bench.WaitForExit();
-        if (output.Length == 0) throw new IOException($"A bench run ended with {bench.ExitCode} and printed nothing.");
+        if (output.Length == 0) throw new IOException($"A bench run exited with code {bench.ExitCode} and printed nothing.");
         using JsonDocument report = JsonDocument.Parse(output);
         JsonElement latencies = report.RootElement.GetProperty("enqueue");
         return new Speed(

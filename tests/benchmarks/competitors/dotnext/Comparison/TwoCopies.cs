@@ -6,8 +6,9 @@ using RaftQueue.Harness;
 namespace RaftQueue.PeerOnDotNext.Comparison;
 
 /// <summary>
-/// Five nodes, of which any two may be lost. One was away and is brought up to date, two hang for a moment, and in this moment a job is enqueued. Then
-/// all end, and the leader and the other one that was there all the time never come back. If the job was confirmed, the other three must have it.
+/// Checks that a five-node cluster tolerates the loss of two nodes. A job is enqueued while one node is catching up after an
+/// outage and two others are suspended. Then all nodes are killed, and the leader and the follower that was always up never
+/// return. If the job was confirmed, the remaining three nodes must have it.
 /// </summary>
 internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
 {
@@ -16,7 +17,7 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
     private readonly ClusterPlan _plan = plan with { Nodes = 5, SnapshotEvery = 50 };
     private readonly SharedHistory _calls = new();
 
-    /// <summary>Whether the job was confirmed, and whether it is lost.</summary>
+    /// <summary>Runs the trial and returns whether the job was confirmed and whether it was lost.</summary>
     public (bool Confirmed, bool Lost) Run()
     {
         Operation call;
@@ -31,10 +32,10 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
             away.WaitForEnd();
             for (int job = 0; job < JobsMeanwhile; job++) Enqueue(leader);
 
-            // The other node learns from a heartbeat that the last job is committed. The next heartbeat is far away then.
+            // The second node learns from a heartbeat that the last job is committed, so the next heartbeat is seconds away.
             Waiting.ForSameState([leader, second]);
             away.Start();
-            Waiting.Until(() => away.TryGet("/healthz/live", out _), "the node that was away did not start");
+            Waiting.Until(() => away.TryGet("/healthz/live", out _), "the stopped node did not restart");
             foreach (ClusterNode node in followers.Skip(2)) node.Send(Signals.Stop);
             call = Enqueue(leader);
             cluster.KillAll();
@@ -49,7 +50,7 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
         return (confirmed, confirmed && !IsThere(rest, call.Jobs[0]));
     }
 
-    /// <summary>Gives the leader that confirmed it.</summary>
+    /// <summary>Waits until a write is confirmed and returns the leader that confirmed it.</summary>
     private ClusterNode AwaitWrite(Cluster cluster, IReadOnlyCollection<ClusterNode> among)
     {
         ClusterNode? leader = null;
@@ -63,7 +64,7 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
         return caller.Enqueue(node, "five", new AskedJob { Payload = string.Create(CultureInfo.InvariantCulture, $"\"job {_calls.Calls().Count}\"") }, key: null);
     }
 
-    /// <summary>Another job may have the same id, if the first one is lost.</summary>
+    /// <summary>Compares the payload too, because another job may reuse the id of a lost job.</summary>
     private bool IsThere(IReadOnlyCollection<ClusterNode> nodes, AskedJob asked)
     {
         Waiting.ForSameState(nodes);

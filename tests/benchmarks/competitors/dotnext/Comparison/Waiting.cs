@@ -3,29 +3,29 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.PeerOnDotNext.Comparison;
 
-/// <summary>Waits for what a cluster should come to.</summary>
+/// <summary>Helpers that wait for a cluster to reach a state.</summary>
 internal static class Waiting
 {
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Longer than anything takes that goes well.</summary>
+    /// <summary>Gets a timeout that is longer than any successful operation takes.</summary>
     public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Throws <see cref="IOException"/> when it does not come.</summary>
+    /// <summary>Waits until the condition holds. Throws <see cref="IOException"/> on timeout.</summary>
     public static void Until(Func<bool> holds, string otherwise)
     {
         if (!Comes(holds)) throw new IOException($"{otherwise} within {Patience.TotalSeconds} s");
     }
 
-    /// <summary>Whom these nodes take for the leader, if it is one of them.</summary>
+    /// <summary>Waits until the given nodes report one of themselves as the leader, and returns that node.</summary>
     public static ClusterNode ForLeader(Cluster cluster, IReadOnlyCollection<ClusterNode> among)
     {
         ClusterNode? leader = null;
-        Until(() => (leader = cluster.Leader(among)) is not null && among.Contains(leader), "no node led");
+        Until(() => (leader = cluster.Leader(among)) is not null && among.Contains(leader), "no leader was elected");
         return leader!;
     }
 
-    /// <summary>Whether all nodes apply their whole logs and come to the same state.</summary>
+    /// <summary>Waits until all nodes have applied their entire logs and have the same state. Returns false on timeout.</summary>
     public static bool ForSameState(IReadOnlyCollection<ClusterNode> nodes) => Comes(() =>
     {
         List<(long Last, long Applied, string Hash)?> states = [.. nodes.Select(node => node.State())];

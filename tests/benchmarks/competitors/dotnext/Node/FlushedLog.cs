@@ -5,8 +5,8 @@ using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
 namespace RaftQueue.PeerOnDotNext.Node;
 
 /// <summary>
-/// DotNext's log, with the cure for its followers' habit to acknowledge entries before they are flushed: without it, confirmed writes are lost when
-/// all processes end at once.
+/// DotNext's log, changed so that followers flush entries before acknowledging them. Without this fix, confirmed writes are lost
+/// when all processes die simultaneously.
 /// </summary>
 internal sealed class FlushedLog(WriteAheadLog.Options options, IStateMachine state) : WriteAheadLog(options, state), IAuditTrail<IRaftLogEntry>
 {

@@ -3,8 +3,8 @@ using Microsoft.AspNetCore.Http;
 namespace RaftQueue.PeerOnDotNext.Node;
 
 /// <summary>
-/// Hands requests to the leader, as RaftQueue's nodes do. When another node leads, who waits for the old one is told that the outcome is unknown, and
-/// can come again at once.
+/// Forwards requests to the leader, as RaftQueue nodes do. When the leader changes, requests that are waiting for the old leader
+/// fail with an unknown outcome, so that clients can retry immediately.
 /// </summary>
 internal sealed class Forwarding
 {
@@ -21,7 +21,9 @@ internal sealed class Forwarding
         peer.LeaderChanged += () => Interlocked.Exchange(ref _reign, new CancellationTokenSource()).Cancel();
     }
 
-    /// <summary>False when there is nobody to hand it to: this node leads now, or none does.</summary>
+    /// <summary>
+    /// Forwards a request to the leader. Returns false if this node has become the leader or there is no leader.
+    /// </summary>
     public async Task<bool> TryForwardAsync(HttpContext http)
     {
         try

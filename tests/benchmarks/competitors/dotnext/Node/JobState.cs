@@ -11,12 +11,14 @@ using RaftQueue.Primitives;
 namespace RaftQueue.PeerOnDotNext.Node;
 
 /// <summary>
-/// RaftQueue's job store as a state machine of DotNext. Entries are RaftQueue's own, but for their index: DotNext does not tell it before an entry
-/// stands in the log, and counts entries of its own.
+/// RaftQueue's job store as a DotNext state machine. Entries use RaftQueue's format, but their index is assigned on apply,
+/// because DotNext reveals the index only after the append and also counts its own internal entries.
 /// </summary>
-/// <param name="directory">Of snapshots.</param>
-/// <param name="self">Whose commands' results are kept for who asked.</param>
-/// <param name="snapshotEvery">After so many entries a snapshot is taken, which holds all entries so far; 0: never.</param>
+/// <param name="directory">The snapshot directory.</param>
+/// <param name="self">The incarnation whose command results are kept for waiting requests.</param>
+/// <param name="snapshotEvery">
+/// The number of entries between snapshots, or 0 for none. A snapshot contains all entries so far.
+/// </param>
 internal sealed class JobState(DirectoryInfo directory, Incarnation self, int snapshotEvery) : SimpleStateMachine(directory)
 {
     private readonly Lock _gate = new();
@@ -25,7 +27,7 @@ internal sealed class JobState(DirectoryInfo directory, Incarnation self, int sn
     private readonly List<byte[]> _entries = [];
     private JobStore _store = NewStore();
 
-    /// <summary>The last entry of the job store, and its state hash there.</summary>
+    /// <summary>Gets the job store's applied index and its state hash at that index.</summary>
     public (long Index, ulong Hash) Applied
     {
         get
@@ -36,7 +38,7 @@ internal sealed class JobState(DirectoryInfo directory, Incarnation self, int sn
 
     public void Expect(ulong request) => _results[request] = null;
 
-    /// <summary>What the command of a request came to; null when it was not applied here.</summary>
+    /// <summary>Removes and returns the result of a request's command, or null if it was not applied on this node.</summary>
     public byte[]? Take(ulong request) => _results.TryRemove(request, out byte[]? result) ? result : null;
 
     public bool CanLease(IReadOnlyList<byte[]> queues)
@@ -51,7 +53,7 @@ internal sealed class JobState(DirectoryInfo directory, Incarnation self, int sn
 
     protected override ValueTask<bool> ApplyAsync(LogEntry entry, CancellationToken token)
     {
-        // DotNext's own entries are empty here.
+        // DotNext's internal entries have no payload.
         if (!entry.TryGetPayload(out ReadOnlySequence<byte> payload) || payload.IsEmpty) return new(false);
         byte[] bytes = payload.ToArray();
         lock (_gate) Apply(bytes);
@@ -60,7 +62,7 @@ internal sealed class JobState(DirectoryInfo directory, Incarnation self, int sn
         return new(_entries.Count % snapshotEvery == 0);
     }
 
-    /// <summary>DotNext applies nothing meanwhile.</summary>
+    /// <summary>Needs no lock, because DotNext applies no entries while it writes a snapshot.</summary>
     protected override async ValueTask PersistAsync(IAsyncBinaryWriter writer, CancellationToken token)
     {
         byte[] length = new byte[sizeof(int)];
@@ -94,7 +96,7 @@ internal sealed class JobState(DirectoryInfo directory, Incarnation self, int sn
 
     private void Apply(byte[] entry)
     {
-        Invariant.That(EntryHeader.TryRead(entry, out EntryHeader header), "an entry of the log can be read");
+        Invariant.That(EntryHeader.TryRead(entry, out EntryHeader header), "a log entry is readable");
         _output.Clear();
         _store.Apply(header with { Index = _store.AppliedIndex.Next }, entry, _output);
         foreach (CommandResult result in _output.Results) _results.TryUpdate(result.RequestNumber, _output.Take(result), null);

@@ -8,7 +8,7 @@ using Entry = RaftQueue.Consensus.LogEntry;
 
 namespace RaftQueue.PeerOnDotNext.Node;
 
-/// <summary>One node of a cluster whose consensus, log and network are DotNext's.</summary>
+/// <summary>A node of a cluster that uses DotNext for consensus, log and networking.</summary>
 internal sealed class Peer
 {
     private const int LogChunkBytes = 16 << 20;
@@ -26,7 +26,7 @@ internal sealed class Peer
         {
             Location = Path.Combine(settings.Directory, "log"),
             ChunkSize = LogChunkBytes,
-            // Twice as fast here as the other strategy.
+            // This strategy measured twice as fast as the alternative.
             MemoryManagement = WriteAheadLog.MemoryManagementStrategy.PrivateMemory,
         };
         _log = settings.AsItComes ? new WriteAheadLog(options, state) : new FlushedLog(options, state);
@@ -40,23 +40,23 @@ internal sealed class Peer
 
     public bool Leads => !_cluster.LeadershipToken.IsCancellationRequested;
 
-    /// <summary>The id of the leader that this node knows; 0 for none.</summary>
+    /// <summary>Gets the id of the known leader, or 0 if there is none.</summary>
     public int Leader => Leads ? _settings.Id : _cluster.Leader?.EndPoint is IPEndPoint place ? _settings.IdOf(place) : 0;
 
-    /// <summary>The last entry of the log, counted as the job store does.</summary>
+    /// <summary>Gets the index of the last log entry, in the job store's numbering.</summary>
     public long LastIndex => State.Applied.Index + _log.LastEntryIndex - _log.LastAppliedIndex;
 
     public long CommitIndex => State.Applied.Index + _log.LastCommittedEntryIndex - _log.LastAppliedIndex;
 
-    /// <summary>Whether the others may find it.</summary>
+    /// <summary>Gets whether the node has started its cluster transport and is reachable by its peers.</summary>
     public bool HasJoined { get; private set; }
 
-    /// <summary>With the state that it had, but alone.</summary>
+    /// <summary>Opens the node with its saved state, without joining the cluster.</summary>
     public static async Task<Peer> OpenAsync(PeerSettings settings)
     {
         var self = new Incarnation((ulong)Random.Shared.NextInt64(1, long.MaxValue));
         var state = new JobState(new DirectoryInfo(Path.Combine(settings.Directory, "snapshots")), self, settings.SnapshotEvery);
-        await state.RestoreAsync(); // the log asks for its snapshot when it is made
+        await state.RestoreAsync(); // the log's constructor needs the snapshot
         return new Peer(settings, self, state);
     }
 
@@ -66,13 +66,15 @@ internal sealed class Peer
         HasJoined = true;
     }
 
-    /// <summary>Throws <see cref="TimeoutException"/>.</summary>
+    /// <summary>Waits until a leader is known. Throws <see cref="TimeoutException"/> on timeout.</summary>
     public async Task WaitForLeaderAsync(TimeSpan patience, CancellationToken token)
     {
         if (Leader == 0) await _cluster.WaitForLeaderAsync(patience, token);
     }
 
-    /// <summary>Gives what the command came to once it is committed and applied here; null where nobody knows what becomes of it.</summary>
+    /// <summary>
+    /// Returns the command's result once it is committed and applied on this node, or null if the outcome is unknown.
+    /// </summary>
     public async Task<byte[]?> SubmitAsync(CommandType type, ReadOnlyMemory<byte> body)
     {
         ulong request = (ulong)Interlocked.Increment(ref _requests);
@@ -93,7 +95,9 @@ internal sealed class Peer
         return State.Take(request);
     }
 
-    /// <summary>All members are named from the start: a founder that adds the others would forget them with its first snapshot.</summary>
+    /// <summary>
+    /// Configures all members statically, because a bootstrap node that adds the others would lose them with its first snapshot.
+    /// </summary>
     private static RaftCluster.TcpConfiguration Configuration(PeerSettings settings)
     {
         var configuration = new RaftCluster.TcpConfiguration(settings.PlaceOf(settings.Id))

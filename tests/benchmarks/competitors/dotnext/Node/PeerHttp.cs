@@ -17,7 +17,8 @@ using RaftQueue.Server.Contracts;
 namespace RaftQueue.PeerOnDotNext.Node;
 
 /// <summary>
-/// The part of RaftQueue's interface that the load and the judge use, with RaftQueue's own reading of requests and writing of replies.
+/// The subset of RaftQueue's HTTP API that the load generator and the checker use, built on RaftQueue's own request parsers and
+/// reply writers.
 /// </summary>
 internal sealed class PeerHttp(Peer peer, PeerSettings settings)
 {
@@ -85,7 +86,7 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
             return;
         }
 
-        // As in RaftQueue, a request for which there is nothing does not come into the log.
+        // As in RaftQueue, a lease request that finds no job is not written to the log.
         LeaseOrder order = request.ToOrder(_limits.LeaseBytes, request.WaitMs);
         if (!peer.State.CanLease(order.Queues))
         {
@@ -144,7 +145,7 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
         {
             if (!CommandResultReader.TryRead(encoded, out CommandResultReader result)) return false;
             SetIndex(http, result.Index.Value);
-            // Somebody else was quicker.
+            // An empty result means that another request leased the jobs first.
             return result.Code == ResultCode.Empty ? WriteNoJobs(reply) : result.Code == ResultCode.Ok && write(reply, ref result.Body);
         });
     }
@@ -152,12 +153,12 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
     private async Task ReadJobAsync(HttpContext http)
     {
         using var job = new PooledBuffer();
-        // With a place in the log, that there is no such job counts as an answer, and not as a refusal to give one.
+        // With a log index, the checker treats "not found" as a definite result and not as a rejected request.
         SetIndex(http, peer.State.Applied.Index);
         bool isId = JobId.TryParse(Encoding.ASCII.GetBytes((string)http.Request.RouteValues["job"]!), out JobId id);
         if (!isId || !peer.State.TryWriteJob(id, job))
         {
-            await RefuseAsync(http, new Problem(ProblemCode.JobNotFound, "There is no job of this id."));
+            await RefuseAsync(http, new Problem(ProblemCode.JobNotFound, "No job has this id."));
             return;
         }
 
@@ -202,7 +203,7 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
             reply.BeginObject();
             reply.Member("id"u8, (long)id);
             reply.Member("http"u8, settings.HttpOf(id).GetLeftPart(UriPartial.Authority));
-            // DotNext does not tell how far each member is.
+            // DotNext does not expose the replication progress of its members.
             reply.Member("reachable"u8, false);
             reply.EndObject();
         }

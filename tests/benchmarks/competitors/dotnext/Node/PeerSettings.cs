@@ -3,16 +3,16 @@ using System.Net;
 
 namespace RaftQueue.PeerOnDotNext.Node;
 
-/// <summary>How one node on DotNext is started.</summary>
-/// <param name="Directory">Of its data.</param>
-/// <param name="Id">Its number, from 1.</param>
-/// <param name="Nodes">How many there are.</param>
-/// <param name="HttpPort">Of the first node; the others follow.</param>
-/// <param name="PeerPort">The same for what nodes tell each other.</param>
-/// <param name="ElectionMs">The shortest election timeout; the longest is twice that.</param>
-/// <param name="HeartbeatThreshold">The time between two heartbeats, as part of the shortest election timeout.</param>
-/// <param name="SnapshotEvery">So many entries; 0 for never.</param>
-/// <param name="AsItComes">Without the cure of <see cref="FlushedLog"/>.</param>
+/// <summary>The startup settings of a DotNext node.</summary>
+/// <param name="Directory">The data directory.</param>
+/// <param name="Id">The node id, starting at 1.</param>
+/// <param name="Nodes">The number of nodes.</param>
+/// <param name="HttpPort">The HTTP port of the first node. The other nodes use the following ports.</param>
+/// <param name="PeerPort">The peer port of the first node. The other nodes use the following ports.</param>
+/// <param name="ElectionMs">The minimum election timeout. The maximum is twice as long.</param>
+/// <param name="HeartbeatThreshold">The heartbeat interval as a fraction of the minimum election timeout.</param>
+/// <param name="SnapshotEvery">The number of entries between snapshots, or 0 for none.</param>
+/// <param name="AsItComes">Whether to omit the fix in <see cref="FlushedLog"/>.</param>
 internal sealed record PeerSettings(
     string Directory, int Id, int Nodes, int HttpPort, int PeerPort, int ElectionMs, double HeartbeatThreshold, int SnapshotEvery, bool AsItComes)
 {

@@ -3,7 +3,10 @@ using Microsoft.Playwright;
 
 namespace RaftQueue.Dashboard.Tests;
 
-/// <summary>The machine's own Chromium: `chromium` on the PATH, or what the variable CHROMIUM names. Nothing is downloaded.</summary>
+/// <summary>
+/// Launches the locally installed Chromium, from the CHROMIUM environment variable or as <c>chromium</c> on the PATH. Nothing is
+/// downloaded.
+/// </summary>
 public sealed class Chromium : IAsyncLifetime
 {
     private IPlaywright? _playwright;
@@ -26,7 +29,10 @@ public sealed class Chromium : IAsyncLifetime
         _playwright?.Dispose();
     }
 
-    /// <summary>Opens the page, does something with it, and fails on whatever the page itself complains of: exceptions, and what its security policy refuses.</summary>
+    /// <summary>
+    /// Opens the dashboard and runs an action on it. Fails if the page reports an exception or a content security policy
+    /// violation.
+    /// </summary>
     internal async Task VisitAsync(Uri node, string view, Func<IPage, Task> visit)
     {
         await using IBrowserContext context = await _browser!.NewContextAsync(new() { TimezoneId = "Europe/Berlin", Locale = "en-GB" });
@@ -35,7 +41,7 @@ public sealed class Chromium : IAsyncLifetime
         page.PageError += (_, error) => complaints.Enqueue(error);
         page.Console += (_, message) =>
         {
-            // The browser says this of every answer that is no success, also of those that the page expects.
+            // The browser logs this message for every unsuccessful response, including those that the dashboard expects.
             if (message.Type == "error" && !message.Text.StartsWith("Failed to load resource", StringComparison.Ordinal)) complaints.Enqueue(message.Text);
         };
         await page.GotoAsync(new Uri(node, $"#/{view}").AbsoluteUri);
@@ -48,11 +54,11 @@ public sealed class Chromium : IAsyncLifetime
         if (Environment.GetEnvironmentVariable("CHROMIUM") is { Length: > 0 } named) return named;
         IEnumerable<string> places = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Select(directory => Path.Combine(directory, "chromium"));
         return places.FirstOrDefault(File.Exists)
-            ?? throw new InvalidOperationException("There is no chromium on the PATH: install it, or name one in the variable CHROMIUM.");
+            ?? throw new InvalidOperationException("chromium was not found on the PATH. Install it, or set the CHROMIUM environment variable to its path.");
     }
 }
 
-/// <summary>One browser for all, and one class after the other: each has a cluster of its own.</summary>
+/// <summary>Shares one browser among all test classes and runs them sequentially. Each class has its own cluster.</summary>
 [CollectionDefinition(Name)]
 public sealed class InChromium : ICollectionFixture<Chromium>
 {

@@ -7,7 +7,7 @@ using static Microsoft.Playwright.Assertions;
 
 namespace RaftQueue.Dashboard.Tests;
 
-/// <summary>What people do with the dashboard, in a browser on a cluster of three nodes.</summary>
+/// <summary>Tests the dashboard in a browser against a three-node cluster.</summary>
 [Trait("Category", "Long")]
 [Collection(InChromium.Name)]
 public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IClassFixture<LocalCluster>
@@ -43,7 +43,7 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
         await form.GetByLabel("Cron expression").FillAsync("0 25 * * *");
         await form.GetByLabel("Payload").FillAsync("""{"id":12345678901234567890}""");
         await form.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
-        await Expect(form.GetByLabel("Cron expression")).ToHaveAccessibleDescriptionAsync("25 is no hour: 0 to 23.");
+        await Expect(form.GetByLabel("Cron expression")).ToHaveAccessibleDescriptionAsync("25 is not a valid hour: use 0 to 23.");
         await form.GetByLabel("Cron expression").FillAsync("0 23 * * *");
         await form.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
         await Expect(form).ToHaveCountAsync(0);
@@ -119,13 +119,13 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
             await Expect(page.GetByText("Loading failure reasons…")).ToHaveCountAsync(0);
             foreach (ColorScheme colours in new[] { ColorScheme.Light, ColorScheme.Dark })
             {
-                // Without motion the new colours are there at once.
+                // With reduced motion, the new colors apply immediately.
                 await page.EmulateMediaAsync(new() { ColorScheme = colours, ReducedMotion = ReducedMotion.Reduce });
                 AxeResult result = await page.RunAxe();
                 Assert.True(result.Violations.Length == 0, string.Join('\n', result.Violations.Select(wrong => $"{colours}: {wrong.Help}: {wrong.Nodes[0].Html}")));
             }
 
-            // More than once, because what draws itself anew may be a moment late.
+            // Repeat the check, because elements that redraw on resize may lag behind.
             for (int turn = 0; turn < 10; turn++)
             {
                 await page.SetViewportSizeAsync(1280, 800);

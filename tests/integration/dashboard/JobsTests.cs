@@ -5,7 +5,7 @@ using static Microsoft.Playwright.Assertions;
 
 namespace RaftQueue.Dashboard.Tests;
 
-/// <summary>Why jobs died, and how they and their queues are steered.</summary>
+/// <summary>Tests inspecting dead jobs and managing jobs and queues in the dashboard.</summary>
 [Trait("Category", "Long")]
 [Collection(InChromium.Name)]
 public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassFixture<LocalCluster>
@@ -108,7 +108,8 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
         {
             ILocator rows = page.GetByRole(AriaRole.Row).Filter(new() { HasText = "RefundRefused" });
             await rows.First.GetByRole(AriaRole.Button, new() { Name = "Retry" }).ClickAsync();
-            await Expect(page.GetByText("The list has changed.")).ToBeVisibleAsync(); // without the job that was retried
+            // the new list no longer contains the retried job
+            await Expect(page.GetByText("The list has changed.")).ToBeVisibleAsync();
             await Expect(rows.First).ToContainTextAsync("Retried");
             await Expect(rows).ToHaveCountAsync(3);
             await page.Mouse.MoveAsync(0, 0);
@@ -164,7 +165,7 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
         });
     }
 
-    /// <summary>A job whose only attempt fails.</summary>
+    /// <summary>Creates a dead job by failing its only attempt.</summary>
     private async Task DieAsync(string error, string queue = "billing")
     {
         await cluster.PostAsync($"v1/queues/{queue}/jobs", """{"type":"ChargeCard","payload":{"customerId":17},"maxAttempts":1}""");

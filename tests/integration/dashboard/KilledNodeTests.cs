@@ -5,7 +5,7 @@ using static Microsoft.Playwright.Assertions;
 
 namespace RaftQueue.Dashboard.Tests;
 
-/// <summary>What the dashboard tells when nodes die, and that it goes on.</summary>
+/// <summary>Checks that the dashboard reports node failures and keeps working.</summary>
 [Trait("Category", "Long")]
 [Collection(InChromium.Name)]
 public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
@@ -30,7 +30,7 @@ public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
             await Expect(Node(leader)).ToContainTextAsync("leader");
             await Expect(page.GetByText("All nodes are responding.")).ToBeVisibleAsync();
 
-            // Only the leader knows how far the others are.
+            // Only the leader knows the replication progress of the other nodes.
             await page.GetByRole(AriaRole.Link, new() { Name = $"view on node {leader}" }).ClickAsync();
             await Expect(page).ToHaveURLAsync(new Uri(_cluster.Http(leader), "#/cluster").AbsoluteUri);
             await Expect(Node(others[0])).ToContainTextAsync("Up to date");
@@ -43,7 +43,10 @@ public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
         });
     }
 
-    /// <summary>The page is asked for the token once, for all nodes and tabs, and it stands in no address and nowhere that a script can read.</summary>
+    /// <summary>
+    /// The dashboard prompts for the token once for all nodes and tabs. The token never appears in a URL or in storage that
+    /// scripts can read.
+    /// </summary>
     [Fact]
     public async Task ThePageGoesOnAtAnotherNodeAndKeepsNoToken()
     {

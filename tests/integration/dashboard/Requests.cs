@@ -4,7 +4,7 @@ using RaftQueue.Cli.Tests;
 
 namespace RaftQueue.Dashboard.Tests;
 
-/// <summary>What a test prepares over HTTP.</summary>
+/// <summary>HTTP helpers for setting up test data.</summary>
 internal static class Requests
 {
     public static Task<JsonElement> PostAsync(this LocalCluster cluster, string path, string json) => SendAsync(cluster, HttpMethod.Post, path, json);

@@ -3,7 +3,7 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Orders;
 
-/// <summary>Compares the orders in the database with the jobs in the cluster: they must agree exactly.</summary>
+/// <summary>Checks that the orders in the database and the jobs in the cluster match exactly.</summary>
 internal sealed class Judge(DbDataSource database, RaftQueueClient client)
 {
     public async Task<bool> RunAsync()
@@ -18,7 +18,7 @@ internal sealed class Judge(DbDataSource database, RaftQueueClient client)
             long[] extra = [.. jobs.Except(queue)];
             int doubled = jobs.Count - jobs.Distinct().Count();
             bool isInOrder = queue.Key != Writer.OneByOne || jobs.SequenceEqual(jobs.Order());
-            Console.WriteLine($"{queue.Key}: {queue.Count()} orders, {jobs.Count} jobs; {missing.Length} missing, {extra.Length} without an order, {doubled} doubled{(isInOrder ? "" : ", not in order")}");
+            Console.WriteLine($"{queue.Key}: {queue.Count()} orders, {jobs.Count} jobs; {missing.Length} missing, {extra.Length} without an order, {doubled} duplicated{(isInOrder ? "" : ", not in order")}");
             foreach (long number in missing.Concat(extra).Take(5)) Console.WriteLine($"  order {number}");
             isRight &= missing.Length + extra.Length + doubled == 0 && isInOrder;
         }

@@ -7,14 +7,17 @@ using RaftQueue.Outbox;
 
 namespace RaftQueue.Orders;
 
-/// <summary>How much longer it takes to move rows so that none is lost or doubled than to delete them and then to enqueue them.</summary>
+/// <summary>
+/// Measures the overhead of the relay, which neither loses nor duplicates rows, compared with simply deleting the rows and then
+/// enqueuing them.
+/// </summary>
 internal sealed class Measurement(DbDataSource database, RaftQueueClient client)
 {
     private const int Step = 500;
 
     public async Task RunAsync(int rows)
     {
-        await MeasureAsync(rows / 20); // until the code is compiled
+        await MeasureAsync(rows / 20); // JIT warm-up
         (TimeSpan plain, TimeSpan relay) = await MeasureAsync(rows);
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,

@@ -1,5 +1,5 @@
 namespace RaftQueue.Orders;
 
-/// <summary>What an order's job has to say. Numbers rise in the order in which a writer makes them.</summary>
-/// <param name="Number">The order's own.</param>
+/// <summary>The payload of an order's job.</summary>
+/// <param name="Number">The order number, which increases with each order of a writer.</param>
 internal sealed record Order(long Number);

@@ -6,8 +6,9 @@ using Npgsql;
 using RaftQueue.Client;
 using RaftQueue.Orders;
 
-// A shop whose orders are jobs as well. Usage: Orders write|relay|judge|measure CONNECTION-STRING SERVERS [SECONDS or ROWS]. PostgreSQL where the string has a Host,
-// else MariaDB.
+// A sample shop that enqueues a job for each order. Usage:
+//   Orders write|relay|judge|measure CONNECTION-STRING SERVERS [SECONDS or ROWS]
+// Uses PostgreSQL if the connection string starts with "Host=", and MariaDB otherwise.
 string connection = args[1];
 bool isPostgreSql = connection.StartsWith("Host=", StringComparison.Ordinal);
 await using DbDataSource database = isPostgreSql ? NpgsqlDataSource.Create(connection) : new MySqlDataSource(connection);

@@ -1,6 +1,6 @@
 namespace RaftQueue.Orders;
 
-/// <summary>A row of the table <c>orders</c>: the order's number, and the queue that has its job.</summary>
+/// <summary>A row of the <c>orders</c> table, with the order number and the queue of its job.</summary>
 internal sealed class StoredOrder
 {
     public long Number { get; set; }

@@ -7,18 +7,16 @@ using RaftQueue.Outbox;
 namespace RaftQueue.Orders;
 
 /// <summary>
-/// Writes orders, each with its job, in the ways that applications have, and rolls some back. What a database that was killed has made of a commit is not asked:
-/// its table says it.
+/// Writes orders with their jobs through each of the outbox APIs, and rolls some of them back. If the database is killed during a
+/// commit, the writer does not track the outcome, because the table is the source of truth.
 /// </summary>
-/// <param name="database">Where the orders go.</param>
-/// <param name="entityFramework">The connection string for Entity Framework Core; null where that is left out.</param>
-/// <param name="client">For the outbox.</param>
+/// <param name="entityFramework">The connection string for Entity Framework Core, or null to skip it.</param>
 internal sealed class Writer(DbDataSource database, string? entityFramework, RaftQueueClient client)
 {
-    /// <summary>Its orders are written one after the other: their jobs must come in this order.</summary>
+    /// <summary>The queue whose orders are written sequentially, so that its jobs must arrive in the same order.</summary>
     public const string OneByOne = "one-by-one";
 
-    /// <summary>Whose jobs no cluster takes.</summary>
+    /// <summary>The queue whose jobs are invalid and rejected by the cluster.</summary>
     public const string Wrong = "wrong";
 
     private readonly JobOutbox _outbox = new(client);
@@ -32,7 +30,7 @@ internal sealed class Writer(DbDataSource database, string? entityFramework, Raf
         long end = Environment.TickCount64 + (long)time.TotalMilliseconds;
         string[] queues = [OneByOne, "orders", "orders", "gifts", Wrong];
         await Task.WhenAll(queues.Select((queue, writer) => Task.Run(() => WriteAsync(queue, writer * 1_000_000_000L, end))));
-        Console.WriteLine($"{_committed} orders committed, {_rolledBack} rolled back, {_broken} broken off");
+        Console.WriteLine($"{_committed} orders committed, {_rolledBack} rolled back, {_broken} interrupted");
     }
 
     private async Task WriteAsync(string queue, long number, long end)
@@ -50,7 +48,7 @@ internal sealed class Writer(DbDataSource database, string? entityFramework, Raf
             }
             catch (Exception exception) when (exception is DbException or DbUpdateException or InvalidOperationException or IOException or SocketException)
             {
-                // The database is down: this order is there or not, and so is its job.
+                // The database is down. The order and its job were either both committed or both lost.
                 Interlocked.Increment(ref _broken);
                 await Task.Delay(50);
             }

@@ -7,7 +7,7 @@ public sealed record Export(int Customer);
 
 public sealed record ExportResult(string File, int Rows);
 
-/// <summary>Made anew for each job; it can take a database context like any other service.</summary>
+/// <summary>A new handler is created for each job, so it can depend on scoped services such as a database context.</summary>
 public sealed class ExportHandler(ILogger<ExportHandler> logger) : IJobHandler<Export>
 {
     private const int Steps = 20;

@@ -1,6 +1,6 @@
-// A web application that answers at once and does the work behind it, as a storage service does with long exports:
-//   POST /exports {"customer":7}  → 202 with the address to look at
-//   GET /exports/ID               → how far it is, and in the end its result
+// A web application that responds immediately and does the work in the background, as a storage service does for long exports:
+//   POST /exports {"customer":7}  → 202 with the URL to poll
+//   GET /exports/ID               → the progress, and finally the result
 using Exports;
 using RaftQueue.Client;
 
@@ -21,7 +21,7 @@ app.Use(async (context, next) =>
     }
     catch (RaftQueueException exception) when (exception.Status is 0 or >= 500)
     {
-        app.Logger.LogError("The job queue does not answer: {Error}", exception.Message);
+        app.Logger.LogError("The job queue is unavailable: {Error}", exception.Message);
         await Results.Problem("Exports are not available at the moment. Please try again in a minute.", statusCode: 503).ExecuteAsync(context);
     }
 });

@@ -1,5 +1,6 @@
-// A reminder a day for each of many users, at a time of day that is the user's own. Each is one small job that schedules itself again when it has
-// run, so there is no table of users to scan, and no moment at which all are due. A cluster holds tens of millions of them.
+// Sends one reminder a day to each of many users, each at their own time of day. A reminder is a small job that reschedules
+// itself after it runs, so there is no user table to scan and the reminders are never all due together. A cluster can hold tens
+// of millions of them.
 //   dotnet run -c Release -- [USERS [SERVERS]]
 using System.Globalization;
 using RaftQueue.Client;
@@ -9,7 +10,7 @@ string servers = args.Length > 1 ? args[1] : "http://127.0.0.1:8001";
 var day = TimeSpan.FromDays(1);
 using var queue = new RaftQueueClient([.. servers.Split(',').Select(server => new Uri(server))]);
 
-// The unique key makes it safe to run this again: a user who has a reminder does not get another.
+// The unique key makes it safe to run this again, because a user who has a reminder does not get a second one.
 await Parallel.ForEachAsync(Enumerable.Range(1, users).Chunk(1000), async (chunk, cancel) => await queue.EnqueueBatchAsync(
     "reminders",
     [.. chunk.Select(user => new NewJob

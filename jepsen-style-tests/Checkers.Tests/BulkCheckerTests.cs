@@ -48,11 +48,11 @@ public sealed class BulkCheckerTests
     {
         var cancel = new ModelOperation { Action = BulkAction.Cancel, AcceptedAt = 3, FenceBefore = 1 };
         cancel.Selected.Add(new ModelJob { Sequence = 1, Queue = Queue });
-        Made made = new();
-        made.Enqueue(1, (10, 11), 1);
-        if (isRetried) made.OnLease(OperationKind.Retry, 1, (40, 41), 4, 0);
-        made.Lease(1, (20, 51), fence == 1 ? 2 : 5, fence);
-        Expect(holds, "matched the job", () => BulkChecker.CheckNoNewLease(made.Record(), default, cancel));
+        HistoryBuilder history = new();
+        history.Enqueue(1, (10, 11), 1);
+        if (isRetried) history.OnLease(OperationKind.Retry, 1, (40, 41), 4, 0);
+        history.Lease(1, (20, 51), fence == 1 ? 2 : 5, fence);
+        Expect(holds, "matched the job", () => BulkChecker.CheckNoNewLease(history.Record(), default, cancel));
     }
 
     private static void Expect(bool holds, string finding, Action check)

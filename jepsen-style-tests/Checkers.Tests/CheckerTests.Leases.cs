@@ -6,111 +6,111 @@ namespace RaftQueue.Checkers.Tests;
 public sealed partial class CheckerTests
 {
     [Fact]
-    public void P2FencesRiseAlongTheLog()
+    public void P2FencesIncreaseAlongTheLog()
     {
-        Made made = WholeLife();
-        made.Enqueue(2, (50, 60), 9);
-        made.Lease(2, (70, 80), 10, fence: 1);
-        Fails("P2", "does not rise", FenceChecker.Check, made);
+        HistoryBuilder history = FullLifecycle();
+        history.Enqueue(2, (50, 60), 9);
+        history.Lease(2, (70, 80), 10, fence: 1);
+        Fails("P2", "does not rise", FenceChecker.Check, history);
     }
 
     [Fact]
-    public void P2NothingWorksWithAnOldFence()
+    public void P2NoCallTakesEffectWithAStaleFence()
     {
         foreach (OperationKind kind in new[] { OperationKind.Ack, OperationKind.Nack, OperationKind.Extend })
         {
-            Made made = TwoLeases(secondAtMs: 400);
-            made.OnLease(kind, 2, (410, 420), 12, fence: 2, delayMs: 10);
-            Fails("P2", "took effect after", FenceChecker.Check, made);
+            HistoryBuilder history = TwoLeases(secondAtMs: 400);
+            history.OnLease(kind, 2, (410, 420), 12, fence: 2, delayMs: 10);
+            Fails("P2", "took effect after", FenceChecker.Check, history);
         }
 
-        Made lost = TwoLeases(secondAtMs: 400);
+        HistoryBuilder lost = TwoLeases(secondAtMs: 400);
         lost.Ack(2, (410, 420), 12, fence: 2, status: TokenStatus.LeaseLost);
         FenceChecker.Check(lost.Record());
     }
 
     [Fact]
-    public void P2ALeaseLastsNineTenthsOfItsTimeByTheHarness()
+    public void P2ALeaseLastsAtLeastNineTenthsOfItsDuration()
     {
         FenceChecker.Check(TwoLeases(secondAtMs: 160).Record());
         Fails("P2", "too early", FenceChecker.Check, TwoLeases(secondAtMs: 120));
     }
 
     [Fact]
-    public void P2OfTwoExtendsInOneEntryEitherMayBeTheLast() => FenceChecker.Check(TwoLeases(secondAtMs: 300, beforeSecond: made =>
+    public void P2EitherOfTwoExtendsInOneEntryMayBeTheLast() => FenceChecker.Check(TwoLeases(secondAtMs: 300, beforeSecond: history =>
     {
-        made.OnLease(OperationKind.Extend, 2, (86, 88), 10, 2, delayMs: 5);
-        made.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, delayMs: 1_000);
+        history.OnLease(OperationKind.Extend, 2, (86, 88), 10, 2, delayMs: 5);
+        history.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, delayMs: 1_000);
     }).Record());
 
     [Fact]
     public void P2AnExtendedLeaseLastsLongerAndAShortenedOneDoesNot()
     {
-        Made longer = TwoLeases(secondAtMs: 300, beforeSecond: made => made.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, delayMs: 1_000));
+        HistoryBuilder longer = TwoLeases(secondAtMs: 300, beforeSecond: history => history.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, delayMs: 1_000));
         Fails("P2", "too early", FenceChecker.Check, longer);
         FenceChecker.Check(TwoLeases(
-            secondAtMs: 120, beforeSecond: made => made.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, delayMs: 5)).Record());
+            secondAtMs: 120, beforeSecond: history => history.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, delayMs: 5)).Record());
         // An extend with an unknown outcome may have shortened the lease.
         FenceChecker.Check(TwoLeases(
-            secondAtMs: 120, beforeSecond: made => made.OnLease(OperationKind.Extend, 2, (90, 95), null, 2, delayMs: 5)).Record());
+            secondAtMs: 120, beforeSecond: history => history.OnLease(OperationKind.Extend, 2, (90, 95), null, 2, delayMs: 5)).Record());
     }
 
     [Fact]
-    public void P2WhatWasHandedBackMayBeGrantedAtOnce()
+    public void P2AReturnedJobMayBeLeasedAgainImmediately()
     {
         foreach (OperationKind kind in new[] { OperationKind.Nack, OperationKind.Release, OperationKind.Reschedule })
         {
-            FenceChecker.Check(TwoLeases(secondAtMs: 110, beforeSecond: made => made.OnLease(kind, 2, (90, 95), 10, 2)).Record());
-            FenceChecker.Check(TwoLeases(secondAtMs: 110, beforeSecond: made => made.OnLease(kind, 2, (90, 95), null, 2)).Record());
+            FenceChecker.Check(TwoLeases(secondAtMs: 110, beforeSecond: history => history.OnLease(kind, 2, (90, 95), 10, 2)).Record());
+            FenceChecker.Check(TwoLeases(secondAtMs: 110, beforeSecond: history => history.OnLease(kind, 2, (90, 95), null, 2)).Record());
         }
 
-        Made refused = TwoLeases(
-            secondAtMs: 110, beforeSecond: made => made.OnLease(OperationKind.Nack, 2, (90, 95), 10, 2, TokenStatus.LeaseLost));
+        HistoryBuilder refused = TwoLeases(
+            secondAtMs: 110, beforeSecond: history => history.OnLease(OperationKind.Nack, 2, (90, 95), 10, 2, TokenStatus.LeaseLost));
         Fails("P2", "too early", FenceChecker.Check, refused);
     }
 
     [Fact]
-    public void P2AfterALeaseThatRanOutComesTheBackOff()
+    public void P2AnExpiredLeaseIsFollowedByTheBackoff()
     {
         // By the harness's clock, at least nine tenths of the 100 ms lease and the 5 s backoff must pass.
         Fails("P2", "too early", FenceChecker.Check, TwoLeases(secondAtMs: 4_600, backsOff: true));
         FenceChecker.Check(TwoLeases(secondAtMs: 4_700, backsOff: true).Record());
-        Made replaced = TwoLeases(
-            secondAtMs: 300, beforeSecond: made => made.Enqueue(2, (200, 210), 10, unique: "u", created: false).Jobs[0].Replaced = true, backsOff: true);
+        HistoryBuilder replaced = TwoLeases(
+            secondAtMs: 300, beforeSecond: history => history.Enqueue(2, (200, 210), 10, unique: "u", created: false).Jobs[0].Replaced = true, backsOff: true);
         FenceChecker.Check(replaced.Record());
     }
 
     [Fact]
-    public void P2WhoHadAJobBeforeItWasReplacedHasNothingToSayOfTheOtherWork()
+    public void P2AnOldLeaseHasNoEffectAfterTheJobWasReplaced()
     {
         foreach ((int ackAt, bool holds) in new[] { (9, true), (11, false) })
         {
-            Made made = new();
-            made.Enqueue(2, (50, 60), 7, unique: "u");
-            made.Lease(2, (70, 80), 8, 2);
-            made.Enqueue(2, (300, 310), 10, payload: "other", unique: "u", created: false).Jobs[0].Replaced = true;
-            made.Ack(2, (250, 350), ackAt, 2);
-            if (holds) FenceChecker.Check(made.Record());
-            else Fails("P2", "took effect after", FenceChecker.Check, made);
+            HistoryBuilder history = new();
+            history.Enqueue(2, (50, 60), 7, unique: "u");
+            history.Lease(2, (70, 80), 8, 2);
+            history.Enqueue(2, (300, 310), 10, payload: "other", unique: "u", created: false).Jobs[0].Replaced = true;
+            history.Ack(2, (250, 350), ackAt, 2);
+            if (holds) FenceChecker.Check(history.Record());
+            else Fails("P2", "took effect after", FenceChecker.Check, history);
         }
     }
 
     [Fact]
     public void P3NothingFollowsAnAck()
     {
-        Made granted = WholeLife();
+        HistoryBuilder granted = FullLifecycle();
         granted.Lease(1, (400, 410), 20, 9);
         Fails("P3", "after", AckFinalChecker.Check, granted);
-        Made seen = WholeLife();
+        HistoryBuilder seen = FullLifecycle();
         seen.Read(1, (400, 410), 20, JobState.Ready, 5);
         Fails("P3", "sees Ready", AckFinalChecker.Check, seen);
-        Made nacked = WholeLife();
+        HistoryBuilder nacked = FullLifecycle();
         nacked.OnLease(OperationKind.Nack, 1, (400, 410), 20, 1);
         Fails("P3", "took effect", AckFinalChecker.Check, nacked);
-        Made stored = WholeLife();
+        HistoryBuilder stored = FullLifecycle();
         stored.Final(2, (1, JobState.Ready, "p1"));
         Fails("P3", "is Ready on node 2", AckFinalChecker.Check, stored);
-        Made again = WholeLife();
+        HistoryBuilder again = FullLifecycle();
         again.Ack(1, (400, 410), 20, 1);
         AckFinalChecker.Check(again.Record());
     }

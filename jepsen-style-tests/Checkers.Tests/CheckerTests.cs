@@ -6,139 +6,139 @@ namespace RaftQueue.Checkers.Tests;
 public sealed partial class CheckerTests
 {
     [Fact]
-    public void AJobThatWasMadeLeasedAndFinishedBreaksNothing()
+    public void AJobThatWasEnqueuedLeasedAndFinishedViolatesNothing()
     {
-        Made made = WholeLife();
-        Verdicts.Require(made.Record(healedMs: 0, recoveryMs: 1_000));
-        Assert.All(Verdicts.Of(made.Record()), verdict => Assert.Null(verdict.Finding));
+        HistoryBuilder history = FullLifecycle();
+        Verdicts.Require(history.Record(healedMs: 0, recoveryMs: 1_000));
+        Assert.All(Verdicts.Of(history.Record()), verdict => Assert.Null(verdict.Finding));
     }
 
     [Fact]
     public void P1AJobThatWasAcknowledgedAndIsOnNoNodeIsLost()
     {
-        Made made = WholeLife();
-        made.Enqueue(2, (50, 60), 9);
-        made.Final(2, (1, JobState.Succeeded, "p1"));
-        Fails("P1", "node 1 lost", LossChecker.Check, made);
+        HistoryBuilder history = FullLifecycle();
+        history.Enqueue(2, (50, 60), 9);
+        history.Final(2, (1, JobState.Succeeded, "p1"));
+        Fails("P1", "node 1 lost", LossChecker.Check, history);
     }
 
     [Fact]
     public void P1OneNodeIsEnoughToLoseAJob()
     {
-        Made made = WholeLife();
-        made.Enqueue(2, (50, 60), 9);
-        made.Final(1, (1, JobState.Succeeded, "p1"), (2, JobState.Dead, "p2"));
-        Fails("P1", "node 2 lost", LossChecker.Check, made);
+        HistoryBuilder history = FullLifecycle();
+        history.Enqueue(2, (50, 60), 9);
+        history.Final(1, (1, JobState.Succeeded, "p1"), (2, JobState.Dead, "p2"));
+        Fails("P1", "node 2 lost", LossChecker.Check, history);
     }
 
     [Fact]
-    public void P1AJobWhoseAckIsOpenMayBeForgotten()
+    public void P1AJobWhoseAckHasAnUnknownOutcomeMayBeGone()
     {
-        Made made = WholeLife();
-        made.Enqueue(2, (50, 60), 9);
-        made.Ack(2, (70, 80), null, 7);
-        LossChecker.Check(made.Record());
+        HistoryBuilder history = FullLifecycle();
+        history.Enqueue(2, (50, 60), 9);
+        history.Ack(2, (70, 80), null, 7);
+        LossChecker.Check(history.Record());
     }
 
     [Fact]
-    public void P1WhatNobodyAskedForIsFromNowhere()
+    public void P1AJobThatNoClientEnqueuedIsAViolation()
     {
-        Made made = WholeLife();
-        made.Final(2, (1, JobState.Succeeded, "p1"), (5, JobState.Dead, "ghost"));
-        Fails("P1", "no client requested", LossChecker.Check, made);
-        made = WholeLife();
-        made.Lease(3, (90, 95), 12, 5, payload: "ghost");
-        Fails("P1", "no client requested", LossChecker.Check, made);
+        HistoryBuilder history = FullLifecycle();
+        history.Final(2, (1, JobState.Succeeded, "p1"), (5, JobState.Dead, "ghost"));
+        Fails("P1", "no client requested", LossChecker.Check, history);
+        history = FullLifecycle();
+        history.Lease(3, (90, 95), 12, 5, payload: "ghost");
+        Fails("P1", "no client requested", LossChecker.Check, history);
     }
 
     [Fact]
-    public void P1WhatWasRefusedNeverHappens()
+    public void P1ARejectedEnqueueNeverTakesEffect()
     {
-        Made made = WholeLife();
-        made.Enqueue(2, (50, 60), null).End = OperationEnd.NotApplied;
-        made.Final(2, (1, JobState.Succeeded, "p1"), (2, JobState.Dead, "p2"));
-        Fails("P1", "although the request was rejected", LossChecker.Check, made);
-        made = WholeLife();
-        made.Enqueue(2, (50, 60), 9).Code = ResultCode.UniqueConflict;
-        made.Final(2, (1, JobState.Succeeded, "p1"), (2, JobState.Dead, "p2"));
-        Fails("P1", "although the request was rejected", LossChecker.Check, made);
+        HistoryBuilder history = FullLifecycle();
+        history.Enqueue(2, (50, 60), null).End = OperationEnd.NotApplied;
+        history.Final(2, (1, JobState.Succeeded, "p1"), (2, JobState.Dead, "p2"));
+        Fails("P1", "although the request was rejected", LossChecker.Check, history);
+        history = FullLifecycle();
+        history.Enqueue(2, (50, 60), 9).Code = ResultCode.UniqueConflict;
+        history.Final(2, (1, JobState.Succeeded, "p1"), (2, JobState.Dead, "p2"));
+        Fails("P1", "although the request was rejected", LossChecker.Check, history);
     }
 
     [Fact]
-    public void P1APayloadChangesOnlyAsAsked()
+    public void P1APayloadChangesOnlyOnRequest()
     {
-        Made made = WholeLife();
-        made.Enqueue(2, (50, 60), 9);
-        made.OnLease(OperationKind.Reschedule, 2, (70, 80), 10, 4, newPayload: "new");
-        made.Final(1, (1, JobState.Succeeded, "p1"), (2, JobState.Dead, "new"));
-        made.Final(2, (1, JobState.Succeeded, "p1"), (2, JobState.Dead, "new"));
-        LossChecker.Check(made.Record());
-        made.Final(2, (1, JobState.Succeeded, "new"), (2, JobState.Dead, "new"));
-        Fails("P1", "holds new", LossChecker.Check, made);
+        HistoryBuilder history = FullLifecycle();
+        history.Enqueue(2, (50, 60), 9);
+        history.OnLease(OperationKind.Reschedule, 2, (70, 80), 10, 4, newPayload: "new");
+        history.Final(1, (1, JobState.Succeeded, "p1"), (2, JobState.Dead, "new"));
+        history.Final(2, (1, JobState.Succeeded, "p1"), (2, JobState.Dead, "new"));
+        LossChecker.Check(history.Record());
+        history.Final(2, (1, JobState.Succeeded, "new"), (2, JobState.Dead, "new"));
+        Fails("P1", "holds new", LossChecker.Check, history);
     }
 
     [Fact]
     public void P1SucceededAndCancelledComeFromAnAckAndACancel()
     {
-        Made made = WholeLife();
-        made.Enqueue(2, (50, 60), 9);
-        made.Final(1, (1, JobState.Succeeded, "p1"), (2, JobState.Succeeded, "p2"));
-        made.Final(2);
-        Fails("P1", "although no client requested it", LossChecker.Check, Without(made, 2));
+        HistoryBuilder history = FullLifecycle();
+        history.Enqueue(2, (50, 60), 9);
+        history.Final(1, (1, JobState.Succeeded, "p1"), (2, JobState.Succeeded, "p2"));
+        history.Final(2);
+        Fails("P1", "although no client requested it", LossChecker.Check, Without(history, 2));
     }
 
     [Fact]
     public void P4TwoJobsDoNotHoldAKeyAtOnce()
     {
-        Made made = new();
-        made.Enqueue(1, (0, 10), 1, unique: "u");
-        made.Enqueue(2, (20, 30), 2, unique: "u");
-        Fails("P4", "holds the key", UniqueChecker.Check, made);
-        made = new();
-        made.Enqueue(1, (0, 10), 1, unique: "u");
-        made.Enqueue(2, (20, 30), 2, unique: "u", queue: "other");
-        UniqueChecker.Check(made.Record());
+        HistoryBuilder history = new();
+        history.Enqueue(1, (0, 10), 1, unique: "u");
+        history.Enqueue(2, (20, 30), 2, unique: "u");
+        Fails("P4", "holds the key", UniqueChecker.Check, history);
+        history = new();
+        history.Enqueue(1, (0, 10), 1, unique: "u");
+        history.Enqueue(2, (20, 30), 2, unique: "u", queue: "other");
+        UniqueChecker.Check(history.Record());
     }
 
     [Fact]
-    public void P4ACallThatWasGivenUpMayBeAppliedLater()
+    public void P4AnAbandonedCallMayBeAppliedLater()
     {
-        Made made = new();
-        made.Enqueue(1, (0, 10), 1, unique: "u", until: UniqueUntil.Window, windowMs: 1_000);
-        Operation open = made.Enqueue(2, (20, 30), 2, unique: "u");
-        Fails("P4", "holds the key", UniqueChecker.Check, made);
+        HistoryBuilder history = new();
+        history.Enqueue(1, (0, 10), 1, unique: "u", until: UniqueUntil.Window, windowMs: 1_000);
+        Operation open = history.Enqueue(2, (20, 30), 2, unique: "u");
+        Fails("P4", "holds the key", UniqueChecker.Check, history);
         open.End = OperationEnd.Info;
         open.FoundInLog = true;
-        UniqueChecker.Check(made.Record());
+        UniqueChecker.Check(history.Record());
     }
 
     [Fact]
-    public void P4ALeaseRequestWithoutAnAnswerEndsNoHoldWhereTheLogShowsThatItGotNothing()
+    public void P4AnUnansweredLeaseRequestReleasesNoKeyIfTheLogGrantedItNothing()
     {
-        Made made = new();
-        made.Enqueue(1, (0, 10), 1, unique: "u");
-        made.Lease(9, (12, 14), null, 1);
-        made.Enqueue(2, (20, 30), 2, unique: "u");
-        RunRecord unknown = made.Record();
+        HistoryBuilder history = new();
+        history.Enqueue(1, (0, 10), 1, unique: "u");
+        history.Lease(9, (12, 14), null, 1);
+        history.Enqueue(2, (20, 30), 2, unique: "u");
+        RunRecord unknown = history.Record();
         UniqueChecker.Check(unknown);
-        var known = new RunRecord(unknown.History) { Truth = Truth.Replay(unknown.History, [[]]) };
+        var known = new RunRecord(unknown.History) { Truth = GroundTruth.Replay(unknown.History, [[]]) };
         Assert.Contains("holds the key", Assert.Throws<PropertyViolatedException>(() => UniqueChecker.Check(known)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void P4HowLongAKeyIsHeldIsTheHoldersChoice()
+    public void P4TheHolderDeterminesHowLongAKeyIsHeld()
     {
-        Made leased = new();
+        HistoryBuilder leased = new();
         leased.Enqueue(1, (0, 10), 1, unique: "u", until: UniqueUntil.Leased);
         leased.Lease(1, (20, 30), 2, 1);
         leased.Enqueue(2, (40, 50), 3, unique: "u");
         UniqueChecker.Check(leased.Record());
-        Made finished = new();
+        HistoryBuilder finished = new();
         finished.Enqueue(1, (0, 10), 1, unique: "u");
         finished.Lease(1, (20, 30), 2, 1, leaseMs: 1_000);
         finished.Enqueue(2, (40, 50), 3, unique: "u");
         Fails("P4", "holds the key", UniqueChecker.Check, finished);
-        Made acked = new();
+        HistoryBuilder acked = new();
         acked.Enqueue(1, (0, 10), 1, unique: "u");
         acked.Lease(1, (20, 30), 2, 1, leaseMs: 1_000);
         acked.Ack(1, (32, 45), 3, 1);
@@ -146,7 +146,7 @@ public sealed partial class CheckerTests
         UniqueChecker.Check(acked.Record());
         foreach (int at in new[] { 300, 1_000 })
         {
-            Made window = new();
+            HistoryBuilder window = new();
             window.Enqueue(1, (0, 10), 1, unique: "u", until: UniqueUntil.Window, windowMs: 1_000);
             window.Lease(1, (20, 30), 2, 1);
             window.Ack(1, (32, 45), 3, 1);
@@ -161,16 +161,16 @@ public sealed partial class CheckerTests
     {
         foreach ((long extendMs, bool holds) in new[] { (20L, true), (5_000L, false) })
         {
-            Made made = new();
-            made.Enqueue(1, (0, 10), 1, unique: "u");
-            made.Lease(1, (20, 30), 2, 1, leaseMs: 5_000);
-            made.OnLease(OperationKind.Extend, 1, (40, 50), 3, 1, delayMs: extendMs);
-            made.Enqueue(2, (300, 310), 4, unique: "u");
-            if (holds) UniqueChecker.Check(made.Record());
-            else Fails("P4", "holds the key", UniqueChecker.Check, made);
+            HistoryBuilder history = new();
+            history.Enqueue(1, (0, 10), 1, unique: "u");
+            history.Lease(1, (20, 30), 2, 1, leaseMs: 5_000);
+            history.OnLease(OperationKind.Extend, 1, (40, 50), 3, 1, delayMs: extendMs);
+            history.Enqueue(2, (300, 310), 4, unique: "u");
+            if (holds) UniqueChecker.Check(history.Record());
+            else Fails("P4", "holds the key", UniqueChecker.Check, history);
         }
 
-        Made open = new();
+        HistoryBuilder open = new();
         open.Enqueue(1, (0, 10), 1, unique: "u");
         open.Lease(1, (20, 30), 2, 1, leaseMs: 5_000);
         open.OnLease(OperationKind.Extend, 1, (40, 50), null, 1, delayMs: 5_000);
@@ -181,13 +181,13 @@ public sealed partial class CheckerTests
     [Fact]
     public void P4ADuplicateNamesTheHolder()
     {
-        Made made = new();
-        made.Enqueue(1, (0, 10), 1, unique: "u");
-        made.Enqueue(1, (20, 30), 2, payload: "other", unique: "u", created: false);
-        UniqueChecker.Check(made.Record());
-        made.Enqueue(7, (40, 50), 3, payload: "third", unique: "u", created: false);
-        Fails("P4", "no call created", UniqueChecker.Check, made);
-        Made finished = new();
+        HistoryBuilder history = new();
+        history.Enqueue(1, (0, 10), 1, unique: "u");
+        history.Enqueue(1, (20, 30), 2, payload: "other", unique: "u", created: false);
+        UniqueChecker.Check(history.Record());
+        history.Enqueue(7, (40, 50), 3, payload: "third", unique: "u", created: false);
+        Fails("P4", "no call created", UniqueChecker.Check, history);
+        HistoryBuilder finished = new();
         finished.Enqueue(1, (0, 10), 1, unique: "u");
         finished.Lease(1, (20, 30), 2, 1);
         finished.Ack(1, (32, 45), 3, 1);
@@ -196,32 +196,32 @@ public sealed partial class CheckerTests
     }
 
     [Fact]
-    public void P5NoGrantBeforeItsTime()
+    public void P5AJobIsNotLeasedBeforeItIsDue()
     {
         foreach ((int at, bool holds) in new[] { (100, false), (1_000, true) })
         {
-            Made made = new();
-            made.Enqueue(1, (0, 10), 1, delayMs: 1_000);
-            made.Lease(1, (at, at + 10), 2, 1);
-            if (holds) EarlyChecker.Check(made.Record());
-            else Fails("P5", "too early", record => EarlyChecker.Check(record), made);
+            HistoryBuilder history = new();
+            history.Enqueue(1, (0, 10), 1, delayMs: 1_000);
+            history.Lease(1, (at, at + 10), 2, 1);
+            if (holds) EarlyChecker.Check(history.Record());
+            else Fails("P5", "too early", record => EarlyChecker.Check(record), history);
         }
 
-        Made ahead = new();
+        HistoryBuilder ahead = new();
         ahead.Enqueue(1, (0, 10), 1, delayMs: 1_000);
         ahead.Lease(1, (100, 110), 2, 1, pullAheadMs: 2_000);
         EarlyChecker.Check(ahead.Record());
     }
 
     [Fact]
-    public void P5AJobIsLeftAloneAfterANackReleaseOrRescheduleWithADelay()
+    public void P5AJobIsNotLeasedDuringTheDelayOfANackReleaseOrReschedule()
     {
         foreach (OperationKind kind in new[] { OperationKind.Nack, OperationKind.Release, OperationKind.Reschedule })
         {
-            Made made = TwoLeases(secondAtMs: 300, beforeSecond: made => made.OnLease(kind, 2, (90, 95), 10, 2, delayMs: 1_000));
-            Fails("P5", "too early", record => EarlyChecker.Check(record), made);
-            made = TwoLeases(secondAtMs: 1_100, beforeSecond: made => made.OnLease(kind, 2, (90, 95), 10, 2, delayMs: 1_000));
-            EarlyChecker.Check(made.Record());
+            HistoryBuilder history = TwoLeases(secondAtMs: 300, beforeSecond: history => history.OnLease(kind, 2, (90, 95), 10, 2, delayMs: 1_000));
+            Fails("P5", "too early", record => EarlyChecker.Check(record), history);
+            history = TwoLeases(secondAtMs: 1_100, beforeSecond: history => history.OnLease(kind, 2, (90, 95), 10, 2, delayMs: 1_000));
+            EarlyChecker.Check(history.Record());
         }
     }
 
@@ -236,56 +236,56 @@ public sealed partial class CheckerTests
         // By the harness's clock, nine tenths of the backoff must pass.
         int secondAtMs = 100 + (backOffMs * 9 / 10);
         var retry = new RetryPolicy(BackoffKind.Exponential, 1_000, 5_000, 200_000);
-        Made made = new();
-        made.Enqueue(2, (50, 60), 8, retry: retry);
-        made.Lease(2, (70, 80), 9, 2, attempt: attempt);
-        made.OnLease(OperationKind.Nack, 2, (95, 98), 10, 2);
-        made.Lease(2, (secondAtMs, secondAtMs + 5), 11, 3, attempt: attempt + 1, pullAheadMs: 10_000);
-        if (holds) EarlyChecker.Check(made.Record());
-        else Fails("P5", "too early", record => EarlyChecker.Check(record), made);
+        HistoryBuilder history = new();
+        history.Enqueue(2, (50, 60), 8, retry: retry);
+        history.Lease(2, (70, 80), 9, 2, attempt: attempt);
+        history.OnLease(OperationKind.Nack, 2, (95, 98), 10, 2);
+        history.Lease(2, (secondAtMs, secondAtMs + 5), 11, 3, attempt: attempt + 1, pullAheadMs: 10_000);
+        if (holds) EarlyChecker.Check(history.Record());
+        else Fails("P5", "too early", record => EarlyChecker.Check(record), history);
     }
 
     [Fact]
     public void P5AJobWithoutAPolicyHasTheBuiltInOneUnlessItsQueueMayHaveOne()
     {
-        Made made = TwoLeases(secondAtMs: 4_000, beforeSecond: made => made.OnLease(OperationKind.Nack, 2, (90, 95), 10, 2), backsOff: true);
-        Fails("P5", "too early", record => EarlyChecker.Check(record), made);
-        made.Add(new Operation { Id = 9, Kind = OperationKind.PutQueue, Shard = default, InvokedNs = 1, ReturnedNs = 2, Queue = "q" }, 1);
-        EarlyChecker.Check(made.Record());
+        HistoryBuilder history = TwoLeases(secondAtMs: 4_000, beforeSecond: history => history.OnLease(OperationKind.Nack, 2, (90, 95), 10, 2), backsOff: true);
+        Fails("P5", "too early", record => EarlyChecker.Check(record), history);
+        history.Add(new Operation { Id = 9, Kind = OperationKind.PutQueue, Shard = default, InvokedNs = 1, ReturnedNs = 2, Queue = "q" }, 1);
+        EarlyChecker.Check(history.Record());
     }
 
     [Fact]
-    public void P6ACallIsNotBehindOneThatHadReturned()
+    public void P6ACallSeesEveryCallThatReturnedBeforeIt()
     {
-        Made made = WholeLife();
-        made.Read(1, (400, 410), 2, JobState.Leased, 2);
-        Fails("P6", "had returned", ReadChecker.Check, made);
-        made = WholeLife();
-        made.Read(1, (400, 410), 2, JobState.Leased, 2, stale: true);
-        ReadChecker.Check(made.Record());
-        made = WholeLife();
-        made.Read(1, (1, 410), 1, JobState.Ready, 1);
-        ReadChecker.Check(made.Record());
-        made = WholeLife();
-        made.Read(1, (400, 410), 0, JobState.Succeeded, 3);
-        Fails("P6", "no index", ReadChecker.Check, made);
+        HistoryBuilder history = FullLifecycle();
+        history.Read(1, (400, 410), 2, JobState.Leased, 2);
+        Fails("P6", "had returned", ReadChecker.Check, history);
+        history = FullLifecycle();
+        history.Read(1, (400, 410), 2, JobState.Leased, 2, stale: true);
+        ReadChecker.Check(history.Record());
+        history = FullLifecycle();
+        history.Read(1, (1, 410), 1, JobState.Ready, 1);
+        ReadChecker.Check(history.Record());
+        history = FullLifecycle();
+        history.Read(1, (400, 410), 0, JobState.Succeeded, 3);
+        Fails("P6", "no index", ReadChecker.Check, history);
     }
 
     [Fact]
-    public void P6AListingOverPagesNamesEachQueueOnce()
+    public void P6APaginatedListingNamesEachQueueOnce()
     {
-        static Made Made(params string[][] pages)
+        static HistoryBuilder BuildHistory(params string[][] pages)
         {
-            Made made = new();
-            foreach ((int at, string name) in new[] { (0, "a"), (20, "b"), (40, "c") }) made.Enqueue(at + 1, (at, at + 5), at + 1, queue: name);
+            HistoryBuilder history = new();
+            foreach ((int at, string name) in new[] { (0, "a"), (20, "b"), (40, "c") }) history.Enqueue(at + 1, (at, at + 5), at + 1, queue: name);
             // A queue may have been removed if its only job was never seen again.
-            made.Enqueue(80, (50, 55), 60, queue: "bygone");
-            made.Enqueue(90, (110, 120), 99, queue: "d");
-            made.Final(1, (1, JobState.Succeeded, "p1"), (21, JobState.Dead, "p21"), (90, JobState.Dead, "p90"));
-            made.Lease(41, (500, 510), 200, 3, queue: "c");
+            history.Enqueue(80, (50, 55), 60, queue: "bygone");
+            history.Enqueue(90, (110, 120), 99, queue: "d");
+            history.Final(1, (1, JobState.Succeeded, "p1"), (21, JobState.Dead, "p21"), (90, JobState.Dead, "p90"));
+            history.Lease(41, (500, 510), 200, 3, queue: "c");
             for (int i = 0; i < pages.Length; i++)
             {
-                made.Add(new Operation
+                history.Add(new Operation
                 {
                     Id = 10 + i,
                     Kind = OperationKind.ListQueues,
@@ -299,17 +299,17 @@ public sealed partial class CheckerTests
                 }, 70 + i);
             }
 
-            return made;
+            return history;
         }
 
-        ListingChecker.Check(Made(["a", "b"], ["c"]).Record());
-        ListingChecker.Check(Made(["a", "b"], ["c", "d"], []).Record());
+        ListingChecker.Check(BuildHistory(["a", "b"], ["c"]).Record());
+        ListingChecker.Check(BuildHistory(["a", "b"], ["c", "d"], []).Record());
         // The listing is not complete yet, because its last page is full.
-        ListingChecker.Check(Made(["a", "b"]).Record());
-        Fails("P6", "is not listed", ListingChecker.Check, Made(["a", "c"], []));
-        Fails("P6", "is not listed", ListingChecker.Check, Made(["a"]));
-        Fails("P6", "the listing was at b", ListingChecker.Check, Made(["a", "b"], ["b", "c"], []));
-        Fails("P6", "2 at most", ListingChecker.Check, Made(["a", "b", "c"]));
+        ListingChecker.Check(BuildHistory(["a", "b"]).Record());
+        Fails("P6", "is not listed", ListingChecker.Check, BuildHistory(["a", "c"], []));
+        Fails("P6", "is not listed", ListingChecker.Check, BuildHistory(["a"]));
+        Fails("P6", "the listing was at b", ListingChecker.Check, BuildHistory(["a", "b"], ["b", "c"], []));
+        Fails("P6", "2 at most", ListingChecker.Check, BuildHistory(["a", "b", "c"]));
     }
 
     [Theory]
@@ -318,36 +318,36 @@ public sealed partial class CheckerTests
     [InlineData(1_101, 10, true)]
     public void P5ARescheduleWithATimeIsNotGrantedBeforeIt(long runAtMs, long pullAheadMs, bool holds)
     {
-        Made made = new();
-        made.Enqueue(2, (50, 60), 8);
-        made.Lease(2, (70, 80), 9, 2);
-        made.OnLease(OperationKind.Reschedule, 2, (90, 95), 10, 2, runAtMs: runAtMs);
-        made.Lease(2, (100, 110), 11, 3, pullAheadMs: pullAheadMs);
-        RunRecord record = made.Record(stamps: index => index * 100);
+        HistoryBuilder history = new();
+        history.Enqueue(2, (50, 60), 8);
+        history.Lease(2, (70, 80), 9, 2);
+        history.OnLease(OperationKind.Reschedule, 2, (90, 95), 10, 2, runAtMs: runAtMs);
+        history.Lease(2, (100, 110), 11, 3, pullAheadMs: pullAheadMs);
+        RunRecord record = history.Record(stamps: index => index * 100);
         if (holds) EarlyChecker.Check(record);
         else Fails("P5", "before the time", record => EarlyChecker.Check(record), record);
     }
 
     [Fact]
-    public void P8VersionsNeverFallAndStatesGoWaysThatExist()
+    public void P8VersionsNeverDecreaseAndStateTransitionsAreValid()
     {
-        Made falls = new();
+        HistoryBuilder falls = new();
         falls.Read(1, (0, 10), 5, JobState.Leased, 4);
         falls.Read(1, (20, 30), 6, JobState.Ready, 3);
         Fails("P8", "shows version 3", MonotoneChecker.Check, falls);
-        Made client = new();
+        HistoryBuilder client = new();
         client.Read(1, (0, 10), 6, JobState.Leased, 4, client: 1);
         client.Read(1, (20, 30), 5, JobState.Ready, 3, client: 1);
         Fails("P8", "the same client saw", MonotoneChecker.Check, client);
-        Made two = new();
+        HistoryBuilder two = new();
         two.Read(1, (0, 10), 6, JobState.Leased, 4, client: 1);
         two.Read(1, (20, 30), 5, JobState.Ready, 3, client: 2);
         MonotoneChecker.Check(two.Record());
-        Made same = new();
+        HistoryBuilder same = new();
         same.Read(1, (0, 10), 5, JobState.Leased, 4);
         same.Read(1, (20, 30), 6, JobState.Ready, 4);
         Fails("P8", "version 4 is", MonotoneChecker.Check, same);
-        Made risen = new();
+        HistoryBuilder risen = new();
         risen.Read(1, (0, 10), 5, JobState.Dead, 4);
         risen.Read(1, (20, 30), 6, JobState.Ready, 5);
         Fails("P8", "became Ready", MonotoneChecker.Check, risen);
@@ -359,57 +359,57 @@ public sealed partial class CheckerTests
     [InlineData(OperationKind.Nack, AttemptOutcome.Expired, false)]
     public void P8ADeadJobSucceedsByALateAckOnly(OperationKind kind, AttemptOutcome lastAttempt, bool holds)
     {
-        Made made = new();
-        Operation dead = made.Read(1, (0, 10), 5, JobState.Dead, 4);
+        HistoryBuilder history = new();
+        Operation dead = history.Read(1, (0, 10), 5, JobState.Dead, 4);
         dead.Found = dead.Found! with { Attempts = [new SeenAttempt("w", lastAttempt)] };
-        made.OnLease(kind, 1, (20, 30), 6, 1);
-        made.Read(1, (40, 50), 7, JobState.Succeeded, 5);
-        if (holds) MonotoneChecker.Check(made.Record());
-        else Fails("P8", "became Succeeded", MonotoneChecker.Check, made);
+        history.OnLease(kind, 1, (20, 30), 6, 1);
+        history.Read(1, (40, 50), 7, JobState.Succeeded, 5);
+        if (holds) MonotoneChecker.Check(history.Record());
+        else Fails("P8", "became Succeeded", MonotoneChecker.Check, history);
     }
 
     [Fact]
     public void P9AKeyHasOneOutcome()
     {
-        Made made = new();
-        made.Enqueue(1, (0, 10), 1, key: "k", body: "b");
-        made.Enqueue(1, (20, 30), 2, key: "k", body: "b", created: true, replayed: true);
-        IdempotencyChecker.Check(made.Record());
-        made.Enqueue(2, (40, 50), 3, payload: "p1", key: "k", body: "b");
-        Fails("P9", "was new to", IdempotencyChecker.Check, made);
-        Made other = new();
+        HistoryBuilder history = new();
+        history.Enqueue(1, (0, 10), 1, key: "k", body: "b");
+        history.Enqueue(1, (20, 30), 2, key: "k", body: "b", created: true, replayed: true);
+        IdempotencyChecker.Check(history.Record());
+        history.Enqueue(2, (40, 50), 3, payload: "p1", key: "k", body: "b");
+        Fails("P9", "was new to", IdempotencyChecker.Check, history);
+        HistoryBuilder other = new();
         other.Enqueue(1, (0, 10), 1, key: "k", body: "b");
         other.Enqueue(2, (20, 30), 2, key: "k", body: "b", replayed: true);
         Fails("P9", "other jobs", IdempotencyChecker.Check, other);
-        Made body = new();
+        HistoryBuilder body = new();
         body.Enqueue(1, (0, 10), 1, key: "k", body: "b");
         body.Enqueue(1, (20, 30), 2, key: "k", body: "another", replayed: true);
         Fails("P9", "another body", IdempotencyChecker.Check, body);
 
         // After an hour the key counts as new, even for a copy of the first call that a node resends then. That copy may be
         // replayed.
-        Made late = new();
+        HistoryBuilder late = new();
         late.Enqueue(1, (0, 10), 1, key: "k", body: "b");
         late.Enqueue(2, (3_700_000, 3_700_010), 2, key: "k", body: "b", replayed: true);
         IdempotencyChecker.Check(late.Record());
     }
 
     [Fact]
-    public void P9ARepeatOfACallOnALeaseIsToldTheFirstOutcome()
+    public void P9ARepeatedLeaseCallReturnsTheFirstOutcome()
     {
         foreach (OperationKind kind in new[] { OperationKind.Nack, OperationKind.Extend, OperationKind.Release, OperationKind.Reschedule })
         {
-            Made made = TwoLeases(secondAtMs: 300, beforeSecond: made => made.OnLease(kind, 2, (90, 95), 10, 2, key: "k", body: "b"));
-            made.OnLease(kind, 2, (400, 410), 12, 2, key: "k", body: "b", replayed: true, expiresAtMs: 95);
-            IdempotencyChecker.Check(made.Record());
-            made.OnLease(kind, 2, (420, 430), 13, 2, TokenStatus.LeaseLost, key: "k", body: "b", replayed: true, expiresAtMs: 95);
-            Fails("P9", "a different outcome for its leases", IdempotencyChecker.Check, made);
-            Made twice = TwoLeases(secondAtMs: 300, beforeSecond: made => made.OnLease(kind, 2, (90, 95), 10, 2, key: "k", body: "b"));
+            HistoryBuilder history = TwoLeases(secondAtMs: 300, beforeSecond: history => history.OnLease(kind, 2, (90, 95), 10, 2, key: "k", body: "b"));
+            history.OnLease(kind, 2, (400, 410), 12, 2, key: "k", body: "b", replayed: true, expiresAtMs: 95);
+            IdempotencyChecker.Check(history.Record());
+            history.OnLease(kind, 2, (420, 430), 13, 2, TokenStatus.LeaseLost, key: "k", body: "b", replayed: true, expiresAtMs: 95);
+            Fails("P9", "a different outcome for its leases", IdempotencyChecker.Check, history);
+            HistoryBuilder twice = TwoLeases(secondAtMs: 300, beforeSecond: history => history.OnLease(kind, 2, (90, 95), 10, 2, key: "k", body: "b"));
             twice.OnLease(kind, 2, (400, 410), 12, 2, TokenStatus.LeaseLost, key: "k", body: "b");
             Fails("P9", "was new to", IdempotencyChecker.Check, twice);
         }
 
-        Made extended = TwoLeases(secondAtMs: 300, beforeSecond: made => made.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, key: "k", body: "b"));
+        HistoryBuilder extended = TwoLeases(secondAtMs: 300, beforeSecond: history => history.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, key: "k", body: "b"));
         extended.OnLease(OperationKind.Extend, 2, (400, 410), 12, 2, key: "k", body: "b", replayed: true, expiresAtMs: 900);
         Fails("P9", "a different outcome for its leases", IdempotencyChecker.Check, extended);
     }
@@ -417,66 +417,66 @@ public sealed partial class CheckerTests
     [Fact]
     public void P2ARepeatedExtendDoesNotExtendAgain()
     {
-        Made made = TwoLeases(secondAtMs: 300, beforeSecond: made =>
+        HistoryBuilder history = TwoLeases(secondAtMs: 300, beforeSecond: history =>
         {
-            made.OnLease(OperationKind.Extend, 2, (82, 84), 10, 2, delayMs: 5_000, key: "k", body: "b");
-            made.OnLease(OperationKind.Extend, 2, (86, 88), 10, 2, delayMs: 50);
-            made.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, delayMs: 5_000, key: "k", body: "b", replayed: true);
+            history.OnLease(OperationKind.Extend, 2, (82, 84), 10, 2, delayMs: 5_000, key: "k", body: "b");
+            history.OnLease(OperationKind.Extend, 2, (86, 88), 10, 2, delayMs: 50);
+            history.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, delayMs: 5_000, key: "k", body: "b", replayed: true);
         });
-        FenceChecker.Check(made.Record());
+        FenceChecker.Check(history.Record());
     }
 
     [Fact]
-    public void P9ARequestMakesOneJob()
+    public void P9ARequestCreatesOneJob()
     {
-        Made twice = new();
+        HistoryBuilder twice = new();
         twice.Enqueue(1, (0, 10), 1, payload: "p");
         twice.Enqueue(2, (0, 10), 2, payload: "p");
         Fails("P9", "p is", IdempotencyChecker.Check, twice);
-        Made stored = WholeLife();
+        HistoryBuilder stored = FullLifecycle();
         stored.Final(2, (1, JobState.Succeeded, "p1"), (4, JobState.Dead, "p1"));
         Fails("P9", "was enqueued once", IdempotencyChecker.Check, stored);
     }
 
     [Fact]
-    public void P11LifeComesBackAndAllNodesEndAlike()
+    public void P11TheClusterRecoversAndAllNodesConverge()
     {
-        Fails("P11", "nothing was acknowledged", LivenessChecker.Check, WholeLife().Record(healedMs: 1_000, recoveryMs: 10));
-        Made open = WholeLife();
+        Fails("P11", "nothing was acknowledged", LivenessChecker.Check, FullLifecycle().Record(healedMs: 1_000, recoveryMs: 10));
+        HistoryBuilder open = FullLifecycle();
         open.Final(2, (1, JobState.Leased, "p1"));
         Fails("P11", "still Leased", LivenessChecker.Check, open);
-        Made less = WholeLife();
+        HistoryBuilder less = FullLifecycle();
         less.Final(2);
         Fails("P11", "has 1 jobs", LivenessChecker.Check, less);
-        Made other = WholeLife();
+        HistoryBuilder other = FullLifecycle();
         other.Final(2, (1, JobState.Dead, "p1"));
         Fails("P11", "is Succeeded", LivenessChecker.Check, other);
     }
 
-    private static Made WholeLife()
+    private static HistoryBuilder FullLifecycle()
     {
-        Made made = new();
-        made.Enqueue(1, (0, 10), 1);
-        made.Lease(1, (20, 30), 2, 1);
-        made.Read(1, (32, 34), 2, JobState.Leased, 2);
-        made.Ack(1, (36, 40), 3, 1);
-        made.Final(1, (1, JobState.Succeeded, "p1"));
-        made.Final(2, (1, JobState.Succeeded, "p1"));
-        return made;
+        HistoryBuilder history = new();
+        history.Enqueue(1, (0, 10), 1);
+        history.Lease(1, (20, 30), 2, 1);
+        history.Read(1, (32, 34), 2, JobState.Leased, 2);
+        history.Ack(1, (36, 40), 3, 1);
+        history.Final(1, (1, JobState.Succeeded, "p1"));
+        history.Final(2, (1, JobState.Succeeded, "p1"));
+        return history;
     }
 
     /// <summary>
     /// Builds a history in which job 2 is leased for 100 ms with fence 2 by a call from 70 to 80 ms, and later with fence 3. The
     /// job has either no backoff or the built-in one.
     /// </summary>
-    private static Made TwoLeases(int secondAtMs, Action<Made>? beforeSecond = null, bool backsOff = false)
+    private static HistoryBuilder TwoLeases(int secondAtMs, Action<HistoryBuilder>? beforeSecond = null, bool backsOff = false)
     {
-        Made made = new();
-        made.Enqueue(2, (50, 60), 8, retry: backsOff ? null : new RetryPolicy(BackoffKind.Fixed, 0, 0, 0));
-        made.Lease(2, (70, 80), 9, 2);
-        beforeSecond?.Invoke(made);
-        made.Lease(2, (secondAtMs, secondAtMs + 5), 11, 3, attempt: 2);
-        return made;
+        HistoryBuilder history = new();
+        history.Enqueue(2, (50, 60), 8, retry: backsOff ? null : new RetryPolicy(BackoffKind.Fixed, 0, 0, 0));
+        history.Lease(2, (70, 80), 9, 2);
+        beforeSecond?.Invoke(history);
+        history.Lease(2, (secondAtMs, secondAtMs + 5), 11, 3, attempt: 2);
+        return history;
     }
 
     [Theory]
@@ -484,30 +484,30 @@ public sealed partial class CheckerTests
     [InlineData(10_000L, 500, false)]
     [InlineData(100L, 500, true)]
     [InlineData(100L, 60, false)]
-    public void P4SettingsEndAHoldOnlyByTheAgeThatTheyGive(long? ageMs, int secondAtMs, bool holds)
+    public void P4QueueSettingsReleaseAKeyOnlyAfterTheirExpiryAge(long? ageMs, int secondAtMs, bool holds)
     {
-        var made = new Made();
-        Operation put = made.Add(new Operation { Id = 1, Kind = OperationKind.PutQueue, Shard = default, InvokedNs = 1, ReturnedNs = 2, Queue = "q" }, 1);
+        var history = new HistoryBuilder();
+        Operation put = history.Add(new Operation { Id = 1, Kind = OperationKind.PutQueue, Shard = default, InvokedNs = 1, ReturnedNs = 2, Queue = "q" }, 1);
         put.ExpireAfterMs = ageMs;
-        made.Enqueue(1, (10, 20), 5, unique: "u");
-        made.Enqueue(2, (secondAtMs, secondAtMs + 5), 7, unique: "u");
-        if (holds) UniqueChecker.Check(made.Record());
-        else Fails("P4", "holds the key until", UniqueChecker.Check, made);
+        history.Enqueue(1, (10, 20), 5, unique: "u");
+        history.Enqueue(2, (secondAtMs, secondAtMs + 5), 7, unique: "u");
+        if (holds) UniqueChecker.Check(history.Record());
+        else Fails("P4", "holds the key until", UniqueChecker.Check, history);
     }
 
     /// <summary>Removes one node's final state from the history.</summary>
-    private static Made Without(Made made, int node)
+    private static HistoryBuilder Without(HistoryBuilder history, int node)
     {
-        made.Forget(node);
-        return made;
+        history.RemoveFinal(node);
+        return history;
     }
 
-    private static void Fails(string property, string says, Action<RunRecord> check, Made made) => Fails(property, says, check, made.Record());
+    private static void Fails(string property, string finding, Action<RunRecord> check, HistoryBuilder history) => Fails(property, finding, check, history.Record());
 
-    private static void Fails(string property, string says, Action<RunRecord> check, RunRecord record)
+    private static void Fails(string property, string finding, Action<RunRecord> check, RunRecord record)
     {
         var violated = Assert.Throws<PropertyViolatedException>(() => check(record));
         Assert.Equal(property, violated.Property);
-        Assert.Contains(says, violated.Message, StringComparison.Ordinal);
+        Assert.Contains(finding, violated.Message, StringComparison.Ordinal);
     }
 }

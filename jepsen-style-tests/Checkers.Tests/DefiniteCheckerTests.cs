@@ -6,14 +6,14 @@ namespace RaftQueue.Checkers.Tests;
 /// <summary>Compares the leases that clients received with those that the log granted. Both are handwritten.</summary>
 public sealed class DefiniteCheckerTests
 {
-    private readonly Made _made = new();
+    private readonly HistoryBuilder _history = new();
     private readonly List<LogGrant> _log = [];
 
     [Fact]
-    public void WhatWasToldMayEndInAnyWay()
+    public void AReportedLeaseMayEndInAnyWay()
     {
-        Operation told = _made.Lease(1, (20, 30), 2, 1);
-        Granted(told, fence: 1, index: 2, "ack");
+        Operation reported = _history.Lease(1, (20, 30), 2, 1);
+        Granted(reported, fence: 1, index: 2, "ack");
         Check();
     }
 
@@ -21,11 +21,11 @@ public sealed class DefiniteCheckerTests
     [InlineData("revoke")]
     [InlineData("expiry")]
     [InlineData(null)]
-    public void WhatNobodyWasToldOfMayRunOutOnlyWhileTheNodeCouldNotGiveItBack(string? endedBy)
+    public void AnUnreportedLeaseMayExpireOnlyIfTheNodeCouldNotRevokeIt(string? endedBy)
     {
-        Operation open = _made.Lease(1, (20, 30), null, 0);
+        Operation open = _history.Lease(1, (20, 30), null, 0);
         Granted(open, fence: 1, index: 2, endedBy);
-        Check(mayLetRunOut: true);
+        Check(mayExpire: true);
         if (endedBy == "revoke") Check();
         else Fails("nor revoked");
     }
@@ -35,22 +35,22 @@ public sealed class DefiniteCheckerTests
     [InlineData("nack")]
     [InlineData("release")]
     [InlineData("reschedule")]
-    public void NobodyUsesWhatNobodyWasToldOf(string endedBy)
+    public void AnUnreportedLeaseIsNeverUsed(string endedBy)
     {
-        Operation open = _made.Lease(1, (20, 30), null, 0);
+        Operation open = _history.Lease(1, (20, 30), null, 0);
         Granted(open, fence: 1, index: 2, endedBy);
-        Fails("was used", mayLetRunOut: true);
+        Fails("was used", mayExpire: true);
     }
 
     [Theory]
     [InlineData(2, false)]
     [InlineData(5, false)]
     [InlineData(6, true)]
-    public void NothingIsToldOnlyWhereTheLogGrantedNothingBefore(int index, bool holds)
+    public void AnEmptyResponseRequiresThatTheLogGrantedNothingEarlier(int index, bool holds)
     {
-        Granted(Empty(toldAt: 5), fence: 1, index, "revoke");
+        Granted(Empty(respondedAt: 5), fence: 1, index, "revoke");
         if (holds) Check();
-        else Fails("an empty response", mayLetRunOut: true);
+        else Fails("an empty response", mayExpire: true);
     }
 
     [Theory]
@@ -58,28 +58,28 @@ public sealed class DefiniteCheckerTests
     [InlineData(6, 5, false)]
     [InlineData(8, 5, true)]
     [InlineData(6, 9, true)]
-    public void AnEarlierGrantOfTheSameRequestIsToldFirst(int fence, int index, bool holds)
+    public void AnEarlierGrantToTheSameRequestIsReportedFirst(int fence, int index, bool holds)
     {
-        Operation told = _made.Lease(1, (20, 30), 5, 7);
-        Granted(told, fence: 7, index: 5, "ack");
-        Granted(told, fence, index, "expiry");
-        if (holds) Check(mayLetRunOut: true);
-        else Fails("other leases", mayLetRunOut: true);
+        Operation reported = _history.Lease(1, (20, 30), 5, 7);
+        Granted(reported, fence: 7, index: 5, "ack");
+        Granted(reported, fence, index, "expiry");
+        if (holds) Check(mayExpire: true);
+        else Fails("other leases", mayExpire: true);
     }
 
     [Fact]
-    public void ARefusedRequestIsGrantedNothingAtAnyTime()
+    public void ARejectedRequestIsNeverGrantedALease()
     {
-        Operation refused = _made.Lease(1, (20, 30), null, 0);
+        Operation refused = _history.Lease(1, (20, 30), null, 0);
         refused.End = OperationEnd.NotApplied;
         Granted(refused, fence: 1, index: 900, "revoke");
-        Fails("refused", mayLetRunOut: true);
+        Fails("refused", mayExpire: true);
     }
 
     [Fact]
-    public void OfARequestOverSeveralShardsOneAnswerSaysNothingOfTheOthers()
+    public void OneShardsResponseDoesNotConstrainTheOtherShardsOfARequest()
     {
-        Operation several = Empty(toldAt: 5, spansShards: true);
+        Operation several = Empty(respondedAt: 5, spansShards: true);
         Granted(several, fence: 1, index: 2, "revoke");
         Check();
         Granted(several, fence: 2, index: 3, "expiry");
@@ -87,9 +87,9 @@ public sealed class DefiniteCheckerTests
     }
 
     [Fact]
-    public void UnderAKeyALeaseIsKeptForARepeat()
+    public void AKeyedLeaseIsKeptForARetry()
     {
-        Granted(Empty(toldAt: 5, key: "k"), fence: 1, index: 6, "expiry");
+        Granted(Empty(respondedAt: 5, key: "k"), fence: 1, index: 6, "expiry");
         Check();
     }
 
@@ -97,19 +97,19 @@ public sealed class DefiniteCheckerTests
     [Theory]
     [InlineData(4, true)]
     [InlineData(6, false)]
-    public void UnderAKeyOthersAreToldOfOnceTheFirstAreOver(int endIndex, bool holds)
+    public void AKeyedRequestMayGetANewResponseAfterItsLeasesEnded(int endIndex, bool holds)
     {
-        Granted(Empty(toldAt: 5, key: "k"), fence: 1, index: 2, "expiry", endIndex);
+        Granted(Empty(respondedAt: 5, key: "k"), fence: 1, index: 2, "expiry", endIndex);
         if (holds) Check();
         else Fails("an empty response");
     }
 
-    private Operation Empty(int toldAt, bool spansShards = false, string? key = null)
+    private Operation Empty(int respondedAt, bool spansShards = false, string? key = null)
     {
-        Operation call = _made.Add(
+        Operation call = _history.Add(
             new Operation
             {
-                Id = _made.Calls.Count + 1,
+                Id = _history.Calls.Count + 1,
                 Kind = OperationKind.Lease,
                 Shard = default,
                 InvokedNs = 1,
@@ -119,14 +119,14 @@ public sealed class DefiniteCheckerTests
                 IdempotencyKey = key,
                 SpansShards = spansShards,
             },
-            toldAt);
+            respondedAt);
         call.Code = ResultCode.Empty;
         return call;
     }
 
     private void Granted(Operation call, int fence, int index, string? endedBy, int endIndex = 0) => _log.Add(new LogGrant
     {
-        Job = Made.Job(1),
+        Job = HistoryBuilder.Job(1),
         Fence = (ulong)fence,
         Index = new LogIndex(index),
         StampMs = index,
@@ -139,12 +139,12 @@ public sealed class DefiniteCheckerTests
         EndIndex = new LogIndex(endIndex),
     });
 
-    private void Check(bool mayLetRunOut = false) => DefiniteChecker.Check(new History(_made.Calls), _log, _ => mayLetRunOut);
+    private void Check(bool mayExpire = false) => DefiniteChecker.Check(new History(_history.Calls), _log, _ => mayExpire);
 
-    private void Fails(string says, bool mayLetRunOut = false)
+    private void Fails(string finding, bool mayExpire = false)
     {
-        var violated = Assert.Throws<PropertyViolatedException>(() => Check(mayLetRunOut));
+        var violated = Assert.Throws<PropertyViolatedException>(() => Check(mayExpire));
         Assert.Equal("P2", violated.Property);
-        Assert.Contains(says, violated.Message, StringComparison.Ordinal);
+        Assert.Contains(finding, violated.Message, StringComparison.Ordinal);
     }
 }

@@ -11,50 +11,50 @@ public sealed class DependencyCheckerTests
     [InlineData(OperationKind.Nack, true, true)]
     public void P15AJobStartsWhenAllItDependsOnHaveSucceeded(OperationKind end, bool runsAfterFailure, bool holds)
     {
-        Made made = OneAfterTheOther(runsAfterFailure);
-        made.Lease(1, (30, 31), 3, 1);
-        made.OnLease(end, 1, (40, 41), 4, 1);
-        made.Lease(2, (50, 51), 5, 2);
-        Judge(holds, "had not succeeded", made);
+        HistoryBuilder history = DependentJobs(runsAfterFailure);
+        history.Lease(1, (30, 31), 3, 1);
+        history.OnLease(end, 1, (40, 41), 4, 1);
+        history.Lease(2, (50, 51), 5, 2);
+        Expect(holds, "had not succeeded", history);
     }
 
     [Fact]
     public void P15AnAckThatComesLaterDoesNotCount()
     {
-        Made made = OneAfterTheOther(runsAfterFailure: false);
-        made.Lease(1, (30, 31), 3, 1);
-        made.Lease(2, (40, 41), 4, 2);
-        made.Ack(1, (50, 51), 5, 1);
-        Judge(holds: false, "had not succeeded", made);
+        HistoryBuilder history = DependentJobs(runsAfterFailure: false);
+        history.Lease(1, (30, 31), 3, 1);
+        history.Lease(2, (40, 41), 4, 2);
+        history.Ack(1, (50, 51), 5, 1);
+        Expect(holds: false, "had not succeeded", history);
     }
 
     [Theory]
     [InlineData(false, false)]
     [InlineData(true, true)]
-    public void P15WhatIsLeasedLaterHadNotEndedUnlessItWasRetried(bool isRetried, bool holds)
+    public void P15ADependencyThatIsLeasedLaterHadNotEndedUnlessItWasRetried(bool isRetried, bool holds)
     {
-        Made made = OneAfterTheOther(runsAfterFailure: true);
-        made.Lease(2, (30, 31), 3, 1);
-        if (isRetried) made.OnLease(OperationKind.Retry, 1, (35, 36), 4, 0);
-        made.Lease(1, (40, 41), 5, 2);
-        Judge(holds, "had not ended", made);
+        HistoryBuilder history = DependentJobs(runsAfterFailure: true);
+        history.Lease(2, (30, 31), 3, 1);
+        if (isRetried) history.OnLease(OperationKind.Retry, 1, (35, 36), 4, 0);
+        history.Lease(1, (40, 41), 5, 2);
+        Expect(holds, "had not ended", history);
     }
 
     [Fact]
     public void P15ARetryDoesNotFreeAJobFromItsDependencies()
     {
-        Made made = OneAfterTheOther(runsAfterFailure: false);
-        made.OnLease(OperationKind.Retry, 2, (30, 31), 4, 0);
-        made.Lease(2, (50, 51), 6, 1);
-        Judge(holds: false, "had not succeeded", made);
+        HistoryBuilder history = DependentJobs(runsAfterFailure: false);
+        history.OnLease(OperationKind.Retry, 2, (30, 31), 4, 0);
+        history.Lease(2, (50, 51), 6, 1);
+        Expect(holds: false, "had not succeeded", history);
     }
 
     [Fact]
     public void P15ACopyDoesNotFreeAJobFromItsDependencies()
     {
-        Made made = OneAfterTheOther(runsAfterFailure: false);
-        made.Lease(3, (50, 51), 6, 1, payload: "p2", queue: "dead letters");
-        Judge(holds: false, "is a copy", made);
+        HistoryBuilder history = DependentJobs(runsAfterFailure: false);
+        history.Lease(3, (50, 51), 6, 1, payload: "p2", queue: "dead letters");
+        Expect(holds: false, "is a copy", history);
     }
 
     [Theory]
@@ -62,10 +62,10 @@ public sealed class DependencyCheckerTests
     [InlineData(JobState.Succeeded, false)]
     public void P15ARetriedJobWaitsOnlyForADependencyThatHasNotSucceeded(JobState dependency, bool holds)
     {
-        Made made = OneAfterTheOther(runsAfterFailure: false);
-        made.OnLease(OperationKind.Retry, 2, (30, 31), 4, 0);
-        made.Final(1, (1, dependency, "p1"), (2, JobState.Blocked, "p2"));
-        Judge(holds, "still waits", made);
+        HistoryBuilder history = DependentJobs(runsAfterFailure: false);
+        history.OnLease(OperationKind.Retry, 2, (30, 31), 4, 0);
+        history.Final(1, (1, dependency, "p1"), (2, JobState.Blocked, "p2"));
+        Expect(holds, "still waits", history);
     }
 
     [Theory]
@@ -74,22 +74,22 @@ public sealed class DependencyCheckerTests
     [InlineData(JobState.Leased, true)]
     public void P15NoJobWaitsForOthersThatHaveEnded(JobState other, bool holds)
     {
-        Made made = OneAfterTheOther(runsAfterFailure: false);
-        made.Final(1, (1, other, "p1"), (2, JobState.Blocked, "p2"));
-        Judge(holds, "still waits", made);
+        HistoryBuilder history = DependentJobs(runsAfterFailure: false);
+        history.Final(1, (1, other, "p1"), (2, JobState.Blocked, "p2"));
+        Expect(holds, "still waits", history);
     }
 
-    private static Made OneAfterTheOther(bool runsAfterFailure)
+    private static HistoryBuilder DependentJobs(bool runsAfterFailure)
     {
-        Made made = new();
-        made.Enqueue(1, (10, 11), 1);
-        made.Enqueue(2, (20, 21), 2, after: 1, runsAfterFailure: runsAfterFailure);
-        return made;
+        HistoryBuilder history = new();
+        history.Enqueue(1, (10, 11), 1);
+        history.Enqueue(2, (20, 21), 2, after: 1, runsAfterFailure: runsAfterFailure);
+        return history;
     }
 
-    private static void Judge(bool holds, string says, Made made)
+    private static void Expect(bool holds, string finding, HistoryBuilder history)
     {
-        if (holds) DependencyChecker.Check(made.Record());
-        else Assert.Contains(says, Assert.Throws<PropertyViolatedException>(() => DependencyChecker.Check(made.Record())).Message, StringComparison.Ordinal);
+        if (holds) DependencyChecker.Check(history.Record());
+        else Assert.Contains(finding, Assert.Throws<PropertyViolatedException>(() => DependencyChecker.Check(history.Record())).Message, StringComparison.Ordinal);
     }
 }

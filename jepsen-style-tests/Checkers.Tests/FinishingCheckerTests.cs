@@ -11,31 +11,31 @@ public sealed class FinishingCheckerTests
     [InlineData(nameof(ResultCode.QueueFull))]
     [InlineData(nameof(ResultCode.TooManyQueues))]
     [InlineData(nameof(ResultCode.IdempotencyFull))]
-    public void FinishingIsNotRefusedForRoomThatNewWorkTakes(string why)
+    public void FinishingIsNotRejectedForCapacityThatNewWorkUses(string refusal)
     {
         foreach (OperationKind kind in new[] { OperationKind.Ack, OperationKind.Nack, OperationKind.Extend, OperationKind.Release, OperationKind.Reschedule, OperationKind.Cancel })
         {
-            Made made = new();
-            Operation call = made.OnLease(kind, 1, (20, 30), null, 1);
+            HistoryBuilder history = new();
+            Operation call = history.OnLease(kind, 1, (20, 30), null, 1);
             call.End = OperationEnd.NotApplied;
-            call.Refusal = why;
-            var violated = Assert.Throws<PropertyViolatedException>(() => FinishingChecker.Check(made.Record()));
+            call.Refusal = refusal;
+            var violated = Assert.Throws<PropertyViolatedException>(() => FinishingChecker.Check(history.Record()));
             Assert.Equal("P11", violated.Property);
         }
     }
 
     [Fact]
-    public void ItIsRefusedWhereItsOwnRoomIsTakenWhenDisksHoldItUpAndForWantOfALeader()
+    public void FinishingMayBeRejectedForItsOwnCapacityASlowDiskOrNoLeader()
     {
-        Made made = new();
-        Operation full = made.Ack(1, (20, 30), null, 1);
-        (full.End, full.Refusal, full.FoundNoRoom) = (OperationEnd.NotApplied, "Overloaded", true);
-        Operation heldUp = made.Ack(1, (20, 3_020), null, 1);
+        HistoryBuilder history = new();
+        Operation full = history.Ack(1, (20, 30), null, 1);
+        (full.End, full.Refusal, full.FoundNoCapacity) = (OperationEnd.NotApplied, "Overloaded", true);
+        Operation heldUp = history.Ack(1, (20, 3_020), null, 1);
         (heldUp.End, heldUp.Refusal) = (OperationEnd.NotApplied, "Overloaded");
-        Operation leaderless = made.Ack(1, (40, 50), null, 1);
+        Operation leaderless = history.Ack(1, (40, 50), null, 1);
         (leaderless.End, leaderless.Refusal) = (OperationEnd.NotApplied, "NoLeader");
-        Operation enqueue = made.Enqueue(2, (80, 90), null);
+        Operation enqueue = history.Enqueue(2, (80, 90), null);
         (enqueue.End, enqueue.Refusal) = (OperationEnd.NotApplied, "DiskFull");
-        FinishingChecker.Check(made.Record());
+        FinishingChecker.Check(history.Record());
     }
 }

@@ -5,15 +5,15 @@ namespace RaftQueue.Checkers.Tests;
 public sealed class LateCheckerTests
 {
     [Theory]
-    [InlineData(5_000, LateChecker.MostMs, 0, 0, true)]
-    [InlineData(5_000, LateChecker.MostMs + 1, 0, 0, false)]
-    [InlineData(5_000, LateChecker.MostMs + 2, 1, 0, true)]
-    [InlineData(5_000, LateChecker.MostMs + 3, 1, 0, false)]
-    [InlineData(5_000, LateChecker.MostMs + 265, 0, 265, true)]
-    [InlineData(5_000, LateChecker.MostMs + 266, 0, 265, false)]
+    [InlineData(5_000, LateChecker.MaxLatenessMs, 0, 0, true)]
+    [InlineData(5_000, LateChecker.MaxLatenessMs + 1, 0, 0, false)]
+    [InlineData(5_000, LateChecker.MaxLatenessMs + 2, 1, 0, true)]
+    [InlineData(5_000, LateChecker.MaxLatenessMs + 3, 1, 0, false)]
+    [InlineData(5_000, LateChecker.MaxLatenessMs + 265, 0, 265, true)]
+    [InlineData(5_000, LateChecker.MaxLatenessMs + 266, 0, 265, false)]
     [InlineData(-1, 60_000, 0, 0, true)]
     [InlineData(0, 60_000, 0, 0, false)]
-    public void JobsAreReadyInTimeOnceAllHasHealed(long afterHealMs, long lateMs, long leftDue, long steppedMs, bool holds)
+    public void JobsBecomeReadyOnTimeAfterAllFaultsHaveHealed(long afterHealMs, long lateMs, long leftDue, long steppedMs, bool holds)
     {
         const long HealedMs = 1_000_000;
         void Check() => LateChecker.Check(

@@ -8,41 +8,41 @@ public sealed class LeaderCheckerTests
     private static readonly NodeId One = new(1);
     private static readonly NodeId Two = new(2);
 
-    private readonly LeaderChecker _checker = new(mostStuckMs: 400, mostLateMs: 200);
+    private readonly LeaderChecker _checker = new(maxStuckMs: 400, maxLateMs: 200);
 
     [Fact]
-    public void NobodyLeadsOnWithADiskThatHangs()
+    public void ALeaderWithAHungDiskStepsDown()
     {
-        _checker.Works(Shard, One, null, 1_000);
-        _checker.Works(Shard, One, 1_000, 1_400);
-        Fails(() => _checker.Works(Shard, One, 1_000, 1_401), "node 1 still leads shard 0, 401 ms");
+        _checker.ObserveProgress(Shard, One, null, 1_000);
+        _checker.ObserveProgress(Shard, One, 1_000, 1_400);
+        Fails(() => _checker.ObserveProgress(Shard, One, 1_000, 1_401), "node 1 still leads shard 0, 401 ms");
     }
 
     [Fact]
-    public void WhatIsDueHappens()
+    public void DueWorkIsDoneOnTime()
     {
-        _checker.Due(Shard, One, 3, isDue: true, 1_000);
-        _checker.Due(Shard, One, 3, isDue: true, 1_200);
-        Fails(() => _checker.Due(Shard, One, 3, isDue: true, 1_201), "what is due has not happened 201 ms later");
+        _checker.ObserveDueWork(Shard, One, 3, isDue: true, 1_000);
+        _checker.ObserveDueWork(Shard, One, 3, isDue: true, 1_200);
+        Fails(() => _checker.ObserveDueWork(Shard, One, 3, isDue: true, 1_201), "what is due has not happened 201 ms later");
     }
 
     [Fact]
-    public void ItIsLateOnlyForWhoCouldLetItHappenAllTheTime()
+    public void DueWorkIsLateOnlyIfTheLeaderCouldHaveDoneItThroughout()
     {
-        _checker.Due(Shard, One, 3, isDue: true, 1_000);
-        _checker.Due(Shard, One, 3, isDue: false, 1_150);
-        _checker.Due(Shard, One, 3, isDue: true, 1_151);
-        _checker.Due(Shard, One, 4, isDue: true, 1_352);
-        _checker.Due(Shard, Two, 4, isDue: true, 1_353);
-        _checker.Rests(Shard, One);
-        _checker.Due(Shard, One, 4, isDue: true, 1_600);
-        Fails(() => _checker.Due(Shard, Two, 4, isDue: true, 1_600), "node 2 leads term 4");
+        _checker.ObserveDueWork(Shard, One, 3, isDue: true, 1_000);
+        _checker.ObserveDueWork(Shard, One, 3, isDue: false, 1_150);
+        _checker.ObserveDueWork(Shard, One, 3, isDue: true, 1_151);
+        _checker.ObserveDueWork(Shard, One, 4, isDue: true, 1_352);
+        _checker.ObserveDueWork(Shard, Two, 4, isDue: true, 1_353);
+        _checker.ObserveInactive(Shard, One);
+        _checker.ObserveDueWork(Shard, One, 4, isDue: true, 1_600);
+        Fails(() => _checker.ObserveDueWork(Shard, Two, 4, isDue: true, 1_600), "node 2 leads term 4");
     }
 
-    private static void Fails(Action act, string says)
+    private static void Fails(Action act, string finding)
     {
         var violated = Assert.Throws<PropertyViolatedException>(act);
         Assert.Equal("P11", violated.Property);
-        Assert.Contains(says, violated.Message, StringComparison.Ordinal);
+        Assert.Contains(finding, violated.Message, StringComparison.Ordinal);
     }
 }

@@ -21,18 +21,18 @@ public sealed class ModelBackOffTests
     public void ADelayGrowsUpToItsMaximum(BackoffKind kind, long attempt, long delayMs)
     {
         var policy = new RetryPolicy(kind, 100, 1_000, 0);
-        Assert.Equal(delayMs, ModelBackOff.LeastMs(policy, attempt));
-        Assert.Equal(delayMs, ModelBackOff.MostMs(policy, attempt));
+        Assert.Equal(delayMs, ModelBackOff.MinMs(policy, attempt));
+        Assert.Equal(delayMs, ModelBackOff.MaxMs(policy, attempt));
         Assert.Equal(delayMs, ModelBackOff.DelayMs(policy, 7, attempt));
     }
 
     [Fact]
-    public void JitterMakesItLongerAndNeverShorter()
+    public void JitterOnlyLengthensTheDelay()
     {
         var policy = new RetryPolicy(BackoffKind.Fixed, 1_000, 2_000, 200_000);
         long[] delays = [.. Enumerable.Range(1, 5_000).Select(sequence => ModelBackOff.DelayMs(policy, (ulong)sequence, 1))];
         Assert.Equal((1_000, 1_200), (delays.Min(), delays.Max()));
-        Assert.Equal((1_000, 1_200), (ModelBackOff.LeastMs(policy, 1), ModelBackOff.MostMs(policy, 1)));
+        Assert.Equal((1_000, 1_200), (ModelBackOff.MinMs(policy, 1), ModelBackOff.MaxMs(policy, 1)));
         Assert.InRange(delays.Average(), 1_095, 1_105);
         // This is the example in docs/formats.md.
         Assert.Equal(ExampleMs, ModelBackOff.DelayMs(ModelBackOff.BuiltIn, 1, 1));

@@ -13,11 +13,11 @@ public sealed class OperatingCheckerTests
     [InlineData(OperationKind.Redrive, 9, false)]
     public void P1AJobIsLostUnlessAPurgeCameAfterIt(OperationKind kind, int? index, bool holds)
     {
-        Made made = new();
-        made.Enqueue(2, (50, 60), 8);
-        Operate(made, kind, 70, index);
-        made.Final(1);
-        Judge(holds, "P1", "lost", LossChecker.Check, made);
+        HistoryBuilder history = new();
+        history.Enqueue(2, (50, 60), 8);
+        Operate(history, kind, 70, index);
+        history.Final(1);
+        Expect(holds, "P1", "lost", LossChecker.Check, history);
     }
 
     [Theory]
@@ -25,28 +25,28 @@ public sealed class OperatingCheckerTests
     [InlineData(OperationKind.Purge, 20, false)]
     [InlineData(OperationKind.DeleteQueue, 100, true)]
     [InlineData(OperationKind.DeleteQueue, 20, false)]
-    public void P4APurgeOrADeletionEndsTheHoldsOfTheJobsBeforeIt(OperationKind kind, int atMs, bool holds)
+    public void P4APurgeOrADeletionReleasesTheKeysOfEarlierJobs(OperationKind kind, int atMs, bool holds)
     {
-        Made made = new();
-        made.Enqueue(2, (50, 60), 8, unique: "k");
-        Operate(made, kind, atMs, atMs / 10);
-        made.Enqueue(3, (200, 210), 20, unique: "k");
-        Judge(holds, "P4", "holds the key", UniqueChecker.Check, made);
+        HistoryBuilder history = new();
+        history.Enqueue(2, (50, 60), 8, unique: "k");
+        Operate(history, kind, atMs, atMs / 10);
+        history.Enqueue(3, (200, 210), 20, unique: "k");
+        Expect(holds, "P4", "holds the key", UniqueChecker.Check, history);
     }
 
     [Theory]
     [InlineData(OperationKind.Redrive, "q", true)]
     [InlineData(OperationKind.Redrive, "other", false)]
     [InlineData(OperationKind.Purge, "q", false)]
-    public void P5ARedriveDoesNotWaitForWhatTheLastCallSaid(OperationKind kind, string queue, bool holds)
+    public void P5ARedriveIgnoresTheDelayOfTheLastCall(OperationKind kind, string queue, bool holds)
     {
-        Made made = new();
-        made.Enqueue(2, (50, 60), 8);
-        made.Lease(2, (70, 80), 9, 2);
-        made.OnLease(OperationKind.Nack, 2, (90, 95), 10, 2, delayMs: 1_000);
-        Operate(made, kind, 100, 11, queue);
-        made.Lease(2, (200, 210), 12, 3);
-        Judge(holds, "P5", "too early", record => EarlyChecker.Check(record), made);
+        HistoryBuilder history = new();
+        history.Enqueue(2, (50, 60), 8);
+        history.Lease(2, (70, 80), 9, 2);
+        history.OnLease(OperationKind.Nack, 2, (90, 95), 10, 2, delayMs: 1_000);
+        Operate(history, kind, 100, 11, queue);
+        history.Lease(2, (200, 210), 12, 3);
+        Expect(holds, "P5", "too early", record => EarlyChecker.Check(record), history);
     }
 
     [Theory]
@@ -55,18 +55,18 @@ public sealed class OperatingCheckerTests
     [InlineData(JobState.Cancelled, 10, false)]
     public void P8OnlyADeadJobIsRedriven(JobState finished, int index, bool holds)
     {
-        Made made = new();
-        made.Enqueue(2, (50, 60), 8);
-        made.Read(2, (70, 80), 9, finished, 3);
-        Operate(made, OperationKind.Redrive, 90, index);
-        made.Read(2, (100, 110), 11, JobState.Ready, 4);
-        Judge(holds, "P8", "became Ready", MonotoneChecker.Check, made);
+        HistoryBuilder history = new();
+        history.Enqueue(2, (50, 60), 8);
+        history.Read(2, (70, 80), 9, finished, 3);
+        Operate(history, OperationKind.Redrive, 90, index);
+        history.Read(2, (100, 110), 11, JobState.Ready, 4);
+        Expect(holds, "P8", "became Ready", MonotoneChecker.Check, history);
     }
 
-    private static void Operate(Made made, OperationKind kind, int atMs, int? index, string queue = "q") => made.Add(
+    private static void Operate(HistoryBuilder history, OperationKind kind, int atMs, int? index, string queue = "q") => history.Add(
         new Operation
         {
-            Id = made.Calls.Count + 1,
+            Id = history.Calls.Count + 1,
             Kind = kind,
             Shard = default,
             InvokedNs = (atMs * 1_000_000L) + 1,
@@ -75,16 +75,16 @@ public sealed class OperatingCheckerTests
         },
         index);
 
-    private static void Judge(bool holds, string property, string says, Action<RunRecord> check, Made made)
+    private static void Expect(bool holds, string property, string finding, Action<RunRecord> check, HistoryBuilder history)
     {
         if (holds)
         {
-            check(made.Record());
+            check(history.Record());
             return;
         }
 
-        var violated = Assert.Throws<PropertyViolatedException>(() => check(made.Record()));
+        var violated = Assert.Throws<PropertyViolatedException>(() => check(history.Record()));
         Assert.Equal(property, violated.Property);
-        Assert.Contains(says, violated.Message, StringComparison.Ordinal);
+        Assert.Contains(finding, violated.Message, StringComparison.Ordinal);
     }
 }

@@ -5,8 +5,8 @@ namespace RaftQueue.Checkers.Tests;
 
 public sealed class RestoreCheckerTests
 {
-    private static readonly Exchange s_message = new(CommandType.FollowUps, new ShardId(1), 7);
-    private static readonly Exchange s_confirmation = s_message with { Type = CommandType.Delivered };
+    private static readonly ShardExchange s_message = new(CommandType.FollowUps, new ShardId(1), 7);
+    private static readonly ShardExchange s_confirmation = s_message with { Type = CommandType.Delivered };
     private static readonly RestoreRecord s_empty = new() { Name = "backup" };
 
     [Fact]

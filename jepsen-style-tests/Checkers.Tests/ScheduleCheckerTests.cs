@@ -12,12 +12,12 @@ public sealed class ScheduleCheckerTests
     [Theory]
     [InlineData(2_100, true)]
     [InlineData(1_100, false)]
-    public void ATimeHasNoJobOnlyIfThatFireWasRefused(long refusedMs, bool holds) => Expect(holds, [Put], [11, 31], refusedMs);
+    public void AnOccurrenceHasNoJobOnlyIfItWasRejected(long refusedMs, bool holds) => Expect(holds, [Put], [11, 31], refusedMs);
 
     [Theory]
     [InlineData(25, true)]
     [InlineData(20, false)]
-    public void ATimeHasNoJobOnlyIfThePauseLastedUntilThen(int resumedAt, bool holds) =>
+    public void AnOccurrenceHasNoJobOnlyIfTheScheduleWasStillPaused(int resumedAt, bool holds) =>
         Expect(holds, [Put, Call(OperationKind.PauseSchedule, 15), Call(OperationKind.ResumeSchedule, resumedAt)], [11, 31]);
 
     [Fact]
@@ -27,7 +27,7 @@ public sealed class ScheduleCheckerTests
     [InlineData(new[] { 11, 15, 21 }, true)]
     [InlineData(new[] { 11, 21 }, false)]
     [InlineData(new[] { 11, 15, 15, 21 }, false)]
-    public void AManualRunMakesOneJobAndShiftsNoTime(int[] firedAt, bool holds) =>
+    public void AManualRunCreatesOneJobAndDoesNotShiftTheSchedule(int[] firedAt, bool holds) =>
         Expect(holds, [Put, Call(OperationKind.RunSchedule, 15)], firedAt);
 
     private static Operation Call(OperationKind kind, int index, long? everyMs = null) => new()

@@ -26,7 +26,7 @@ public sealed class TimeCheckerTests
     }
 
     [Fact]
-    public void ItIsSlewedByATenthAtMostBetweenAnyTwoEntries()
+    public void TimeIsSlewedByAtMostATenthBetweenAnyTwoEntries()
     {
         Begins(Start, last: 0);
         Stamps(Start + 1_100, afterMs: 1_000);
@@ -38,7 +38,7 @@ public sealed class TimeCheckerTests
     }
 
     [Fact]
-    public void ItStepsForwardToWhatAMajoritySaysAndNoFurther()
+    public void TimeStepsForwardOnlyAsFarAsAMajorityAgrees()
     {
         Begins(Start, last: 0);
         Stamps(Start + 60_000, afterMs: 1_000, agreedMs: Start + 60_000);
@@ -49,9 +49,9 @@ public sealed class TimeCheckerTests
 
     /// <summary>The clocks that allowed the step may have changed by the time the next entry is stamped.</summary>
     [Fact]
-    public void AStepBetweenTwoEntriesIsJudgedWhenItHappens()
+    public void AStepBetweenTwoEntriesIsCheckedWhenItHappens()
     {
-        void Shows(long timeMs, long afterMs, long agreedMs) => _checker.Shows(Shard, 3, One, timeMs, afterMs * 1_000, () => agreedMs);
+        void Shows(long timeMs, long afterMs, long agreedMs) => _checker.OnClusterTime(Shard, 3, One, timeMs, afterMs * 1_000, () => agreedMs);
 
         Begins(Start, last: 0);
         Shows(Start + 60_000, afterMs: 1_000, agreedMs: Start + 60_000);
@@ -64,14 +64,14 @@ public sealed class TimeCheckerTests
     }
 
     [Fact]
-    public void WhatIsFarBehindAMajorityIsNotSlewed()
+    public void TimeFarBehindAMajorityMustStepInsteadOfSlewing()
     {
         void Look(long behindMs)
         {
             for (int i = 0; i < 5; i++)
             {
                 long median = Start + (i * 1_000);
-                _checker.Looks(Shard, 3, One, Start - behindMs + (i * 1_100), i * 1_000_000, leastMs: median, mostMs: median, agreedMs: median);
+                _checker.CheckConvergence(Shard, 3, One, Start - behindMs + (i * 1_100), i * 1_000_000, minMs: median, maxMs: median, agreedMs: median);
             }
         }
 
@@ -95,7 +95,7 @@ public sealed class TimeCheckerTests
     }
 
     [Fact]
-    public void AClockThatJumpsBackShowsByStampsThatStandStill()
+    public void ABackwardClockJumpIsDetectedByStalledStamps()
     {
         Begins(Start, last: 0);
         Stamps(Start + 1_000, afterMs: 1_000);
@@ -106,7 +106,7 @@ public sealed class TimeCheckerTests
 
     /// <summary>The first entry after a pause may be a membership change that is stamped before the pause is corrected.</summary>
     [Fact]
-    public void TheCorrectionOfAPauseMayComeAtOnce()
+    public void APauseMayBeCorrectedInOneStep()
     {
         Begins(Start, last: 0);
         Stamps(Start + 10_000, afterMs: 10_000, isCorrected: false);
@@ -115,12 +115,12 @@ public sealed class TimeCheckerTests
     }
 
     [Fact]
-    public void TermsAndShardsAreApartAndWhatWasNotSeenToBeginIsNotJudged()
+    public void TermsAndShardsAreIndependentAndUnobservedTermsAreNotChecked()
     {
         Begins(Start, last: 0);
-        _checker.Stamps(Shard, 4, One, Start + 50_000, 0, isCorrected: true, () => Start);
-        _checker.Stamps(Shard, 3, new NodeId(2), Start + 50_000, 0, isCorrected: true, () => Start);
-        _checker.Stamps(new ShardId(1), 3, One, Start + 50_000, 0, isCorrected: true, () => Start);
+        _checker.OnTimestamp(Shard, 4, One, Start + 50_000, 0, isCorrected: true, () => Start);
+        _checker.OnTimestamp(Shard, 3, new NodeId(2), Start + 50_000, 0, isCorrected: true, () => Start);
+        _checker.OnTimestamp(new ShardId(1), 3, One, Start + 50_000, 0, isCorrected: true, () => Start);
         Fails(() => Stamps(Start + 50_000, afterMs: 1), "more than corrections may add");
     }
 
@@ -132,14 +132,14 @@ public sealed class TimeCheckerTests
     [InlineData(5_000, 1_000, false)]
     [InlineData(5_000, 1_100, false)]
     [InlineData(50, 1_100, true)]
-    public void ItIsSlewedTowardTheMedianAndNotAwayFromIt(long fromMedianMs, long msOfASecond, bool isRight)
+    public void TimeIsSlewedTowardTheMedianAndNotAwayFromIt(long fromMedianMs, long msPerSecond, bool isRight)
     {
         void Look()
         {
             for (int i = 0; i < 5; i++)
             {
                 long median = Start + (i * 1_000);
-                _checker.Looks(Shard, 3, One, Start + fromMedianMs + (i * msOfASecond), i * 1_000_000, leastMs: median - 60, mostMs: median + 60, agreedMs: 0);
+                _checker.CheckConvergence(Shard, 3, One, Start + fromMedianMs + (i * msPerSecond), i * 1_000_000, minMs: median - 60, maxMs: median + 60, agreedMs: 0);
             }
         }
 
@@ -148,28 +148,28 @@ public sealed class TimeCheckerTests
     }
 
     [Fact]
-    public void WhoHearsNoMajorityOrLeadsAnewIsNotAskedToCorrectItsTime()
+    public void ANewLeaderOrOneWithoutAMajorityNeedNotCorrectItsTime()
     {
         for (int i = 0; i < 9; i++)
         {
-            _checker.Looks(Shard, 3 + (i / 3), One, Start + (i * 1_000), i * 1_000_000, leastMs: Start + 90_000, mostMs: Start + 90_000, agreedMs: 0);
+            _checker.CheckConvergence(Shard, 3 + (i / 3), One, Start + (i * 1_000), i * 1_000_000, minMs: Start + 90_000, maxMs: Start + 90_000, agreedMs: 0);
         }
 
         for (int i = 0; i < 9; i++)
         {
-            if (i % 3 == 0) _checker.LooksAway(Shard);
-            _checker.Looks(Shard, 9, One, Start + (i * 1_000), i * 1_000_000, leastMs: Start + 90_000, mostMs: Start + 90_000, agreedMs: 0);
+            if (i % 3 == 0) _checker.ResetConvergence(Shard);
+            _checker.CheckConvergence(Shard, 9, One, Start + (i * 1_000), i * 1_000_000, minMs: Start + 90_000, maxMs: Start + 90_000, agreedMs: 0);
         }
     }
 
-    private void Begins(long stampMs, long? last) => _checker.Begins(Shard, 3, One, stampMs, 0, last, leastMs: Start, mostMs: Start + 20);
+    private void Begins(long stampMs, long? last) => _checker.OnTermStart(Shard, 3, One, stampMs, 0, last, minMs: Start, maxMs: Start + 20);
 
-    private void Stamps(long stampMs, long afterMs, bool isCorrected = true, long agreedMs = 0) => _checker.Stamps(Shard, 3, One, stampMs, afterMs * 1_000, isCorrected, () => agreedMs);
+    private void Stamps(long stampMs, long afterMs, bool isCorrected = true, long agreedMs = 0) => _checker.OnTimestamp(Shard, 3, One, stampMs, afterMs * 1_000, isCorrected, () => agreedMs);
 
-    private static void Fails(Action act, string says)
+    private static void Fails(Action act, string finding)
     {
         var violated = Assert.Throws<PropertyViolatedException>(act);
         Assert.Equal("P5", violated.Property);
-        Assert.Contains(says, violated.Message, StringComparison.Ordinal);
+        Assert.Contains(finding, violated.Message, StringComparison.Ordinal);
     }
 }

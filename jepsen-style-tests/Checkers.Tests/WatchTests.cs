@@ -38,7 +38,7 @@ public sealed class WatchTests
     [InlineData(UniqueUntil.Leased, JobState.Scheduled, null, false)]
     [InlineData(UniqueUntil.Window, JobState.Dead, NowMs + 1, true)]
     [InlineData(UniqueUntil.Window, JobState.Scheduled, NowMs, false)]
-    public void AJobThatWasLeasedOnceHoldsItsKeyAsItsUntilSays(UniqueUntil until, JobState state, long? windowEndMs, bool holds)
+    public void APreviouslyLeasedJobHoldsItsKeyAccordingToItsUntilSetting(UniqueUntil until, JobState state, long? windowEndMs, bool holds)
     {
         var spec = new PlainJob { Key = "k", Until = until };
         var job = new ModelJob { Key = "k", Spec = spec, State = state, WindowEnd = windowEndMs, Fence = 1 };

@@ -17,7 +17,7 @@ public static class AckFinalChecker
             if (record.Truth is null && calls.Any(call => call.Kind == OperationKind.Retry && call.IsOpen)) continue;
             List<Operation> retries = [.. calls.Where(call => call is { Kind: OperationKind.Retry, IsOk: true, Replayed: false })];
             HashSet<ulong> acked = [];
-            foreach (Operation ack in calls.Where(call => call.Kind == OperationKind.Ack && call.TookToken && !call.Replayed))
+            foreach (Operation ack in calls.Where(call => call.Kind == OperationKind.Ack && call.TokenAccepted && !call.Replayed))
             {
                 // A repeated ack reports success again, even after a retry.
                 if (!acked.Add(ack.Fence)) continue;
@@ -37,8 +37,8 @@ public static class AckFinalChecker
             if (call.Index <= ack.Index || call.Index >= until || !call.IsOk) continue;
             bool unfinished = call is { Kind: OperationKind.Read, Found.IsFinished: false };
             Require.That(!unfinished, $"P3: {call} sees {call.Found?.State} after {ack}");
-            bool again = call.Kind == OperationKind.Ack && call.Fence == ack.Fence;
-            Require.That(!call.TookToken || again || call.Replayed, $"P3: {call} took effect after {ack}");
+            bool isRepeat = call.Kind == OperationKind.Ack && call.Fence == ack.Fence;
+            Require.That(!call.TokenAccepted || isRepeat || call.Replayed, $"P3: {call} took effect after {ack}");
         }
     }
 

@@ -15,11 +15,11 @@ public static class BulkChecker
     public static void Check(RunRecord record)
     {
         ArgumentNullException.ThrowIfNull(record);
-        IReadOnlyList<TruthShard> shards = record.Truth?.Shards ?? [];
+        IReadOnlyList<ShardGroundTruth> shards = record.Truth?.Shards ?? [];
         ILookup<string, ModelJob> copies = shards.SelectMany(shard => shard.Jobs)
             .Where(job => job.Origin is not null)
             .ToLookup(job => job.Origin!, StringComparer.Ordinal);
-        foreach (TruthShard shard in shards)
+        foreach (ShardGroundTruth shard in shards)
         {
             foreach (ModelOperation operation in shard.Operations)
             {
@@ -61,7 +61,7 @@ public static class BulkChecker
         ArgumentNullException.ThrowIfNull(move);
         ArgumentNullException.ThrowIfNull(copiesByOrigin);
         List<ulong> arrivals = [.. move.ChangedJobs.OrderBy(job => job.Sequence)
-            .SelectMany(job => copiesByOrigin[Shots.Place(job.Sequence, job.Queue.Name)!].Select(copy => copy.Sequence))];
+            .SelectMany(job => copiesByOrigin[ViewText.Reference(job.Sequence, job.Queue.Name)!].Select(copy => copy.Sequence))];
         Require.That(
             arrivals.SequenceEqual(arrivals.Order()), $"P16: the jobs of {NameOf(move)} arrived as {string.Join(' ', arrivals)}");
     }
@@ -75,7 +75,7 @@ public static class BulkChecker
             foreach ((Operation lease, Grant grant) in record.GrantsByJob[job])
             {
                 if (grant.Fence <= cancel.FenceBefore) continue;
-                bool isRetried = record.MayBeginAnew(job, JobState.Dead, new LogIndex(cancel.AcceptedAt), lease.Index);
+                bool isRetried = record.MayHaveBeenRevived(job, JobState.Dead, new LogIndex(cancel.AcceptedAt), lease.Index);
                 Require.That(isRetried, $"P16: {grant} in {lease}, although {NameOf(cancel)} matched the job");
             }
         }

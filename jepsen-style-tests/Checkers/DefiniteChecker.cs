@@ -19,28 +19,28 @@ namespace RaftQueue.Checkers;
 public static class DefiniteChecker
 {
     /// <summary>Checks a run, if its log is known.</summary>
-    /// <param name="mayLetRunOut">Returns whether a fault may have prevented the requesting node from revoking a lease.</param>
-    public static void Check(RunRecord record, Func<LogGrant, bool> mayLetRunOut)
+    /// <param name="mayExpire">Returns whether a fault may have prevented the requesting node from revoking a lease.</param>
+    public static void Check(RunRecord record, Func<LogGrant, bool> mayExpire)
     {
-        if (record.Truth is { } truth) Check(record.History, truth.Shards.SelectMany(shard => shard.Grants), mayLetRunOut);
+        if (record.Truth is { } truth) Check(record.History, truth.Shards.SelectMany(shard => shard.Grants), mayExpire);
     }
 
     /// <summary>Checks a history against the grants in the log.</summary>
     /// <param name="log">All grants, whether or not they were reported to a client.</param>
-    /// <param name="mayLetRunOut">Returns whether a fault may have prevented the requesting node from revoking a lease.</param>
-    public static void Check(History history, IEnumerable<LogGrant> log, Func<LogGrant, bool> mayLetRunOut)
+    /// <param name="mayExpire">Returns whether a fault may have prevented the requesting node from revoking a lease.</param>
+    public static void Check(History history, IEnumerable<LogGrant> log, Func<LogGrant, bool> mayExpire)
     {
-        HashSet<(int Shard, ulong Fence)> told = [.. history.Grants.Select(pair => ((int)pair.Grant.Job.Shard.Value, pair.Grant.Fence))];
+        HashSet<(int Shard, ulong Fence)> reported = [.. history.Grants.Select(pair => ((int)pair.Grant.Job.Shard.Value, pair.Grant.Fence))];
         foreach (LogGrant grant in log)
         {
-            if (told.Contains((grant.Job.Shard.Value, grant.Fence)) || grant.Call is not { } call) continue;
+            if (reported.Contains((grant.Job.Shard.Value, grant.Fence)) || grant.Call is not { } call) continue;
             Require.That(grant.EndedBy is null or "revoke" or "expiry" or "timeout" or "deletion", $"P2: {grant} was used, although it was never reported to a client: {call}");
             if (!call.SpansShards) RequireNoContradiction(grant, call);
             bool isAfterResponse = call is { IdempotencyKey: not null, Grants.Count: > 0, Replayed: false }
                 && grant.Index >= call.Index;
             Require.That(!isAfterResponse, $"P2: {grant} was granted to a keyed request after it received jobs: {call}");
-            bool back = call.IdempotencyKey is not null || grant.EndedBy is "revoke" or "deletion" || mayLetRunOut(grant);
-            Require.That(back, $"P2: {grant} was neither reported to its request nor revoked: {call}");
+            bool isAccountedFor = call.IdempotencyKey is not null || grant.EndedBy is "revoke" or "deletion" || mayExpire(grant);
+            Require.That(isAccountedFor, $"P2: {grant} was neither reported to its request nor revoked: {call}");
         }
     }
 
@@ -49,7 +49,7 @@ public static class DefiniteChecker
         Require.That(call.End != OperationEnd.NotApplied, $"P2: {grant} was granted to a refused request: {call}");
         bool decided = call.End == OperationEnd.Applied && !call.Replayed;
         Require.That(
-            !decided || grant.Index > call.Index || IsSecondOfItsEntry(grant, call) || IsOverUnderKey(grant, call),
+            !decided || grant.Index > call.Index || IsSecondCopyInEntry(grant, call) || IsEndedKeyedGrant(grant, call),
             $"P2: {grant} was already in the log when its request received {(call.Code == ResultCode.Empty ? "an empty response" : "other leases")}: {call}");
     }
 
@@ -57,9 +57,9 @@ public static class DefiniteChecker
     /// A node resends its request after a broken connection. Both copies may then be in one entry, and the response belongs to
     /// the first.
     /// </summary>
-    private static bool IsSecondOfItsEntry(LogGrant grant, Operation call) =>
-        grant.Index == call.Index && call.Grants.Count > 0 && call.Grants.All(told => told.Fence < grant.Fence);
+    private static bool IsSecondCopyInEntry(LogGrant grant, Operation call) =>
+        grant.Index == call.Index && call.Grants.Count > 0 && call.Grants.All(reported => reported.Fence < grant.Fence);
 
-    private static bool IsOverUnderKey(LogGrant grant, Operation call) =>
+    private static bool IsEndedKeyedGrant(LogGrant grant, Operation call) =>
         call.IdempotencyKey is not null && grant.EndedBy is not null && grant.EndIndex <= call.Index;
 }

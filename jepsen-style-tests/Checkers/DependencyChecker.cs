@@ -43,7 +43,7 @@ public static class DependencyChecker
         if (!edge.Asked.RunsAfterFailure)
         {
             bool mayHaveSucceeded = record.CallsByJob[edge.Dependency].Any(call =>
-                call.Kind == OperationKind.Ack && (IsUnknown(record, call) || (call.TookToken && !IsAfter(call, lease))));
+                call.Kind == OperationKind.Ack && (IsUnknown(record, call) || (call.TokenAccepted && !IsAfter(call, lease))));
             Require.That(mayHaveSucceeded, $"P15: {grant} was granted in {lease}, but its dependency {edge.Dependency} had not succeeded");
             return;
         }
@@ -96,11 +96,11 @@ public static class DependencyChecker
     /// <summary>If the log is known, a request without a response that is not in the log had no effect.</summary>
     private static bool IsUnknown(RunRecord record, Operation call) => record.Truth is null && call.IsOpen;
 
-    private static IEnumerable<AskedJob> UnknownEnqueues(RunRecord record) =>
+    private static IEnumerable<RequestedJob> UnknownEnqueues(RunRecord record) =>
         record.History.Operations.Where(call => IsUnknown(record, call)).SelectMany(call => call.Jobs);
 
     private static bool MayHaveBeenRetried(RunRecord record, JobId job, LogIndex through) =>
-        record.MayBeginAnew(job, JobState.Dead, LogIndex.Zero, through);
+        record.MayHaveBeenRevived(job, JobState.Dead, LogIndex.Zero, through);
 
     private static bool MayHaveBeenAckedLate(RunRecord record, JobId job) =>
         record.Truth is not { } truth || truth.GrantsByJob[job].Any(grant => grant is { HadExpired: true, EndedBy: "ack" });
@@ -117,5 +117,5 @@ public static class DependencyChecker
         call.Shard == other.Shard ? call.Index > other.Index : call.InvokedNs > other.ReturnedNs;
 
     /// <summary>One entry of <c>dependsOn</c> in a request that created or replaced a job.</summary>
-    private sealed record Edge(Operation Call, AskedJob Asked, JobId Dependency);
+    private sealed record Edge(Operation Call, RequestedJob Asked, JobId Dependency);
 }

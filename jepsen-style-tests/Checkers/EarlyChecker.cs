@@ -95,7 +95,7 @@ public static class EarlyChecker
         {
             // A repeated call gets the same response but changes nothing. A successful call may be such a repeat if a call with
             // an unknown outcome came first.
-            if (!call.TookToken || call.Kind == OperationKind.Extend || !ended.Add(call.Fence)) continue;
+            if (!call.TokenAccepted || call.Kind == OperationKind.Extend || !ended.Add(call.Fence)) continue;
             bool first = !record.CallsByJob[job].Any(other => other != call && other.IsOnLease && other.Fence == call.Fence && other.IsOpen);
             if (first && !call.Replayed) yield return call;
         }
@@ -109,7 +109,7 @@ public static class EarlyChecker
     {
         if (call is not { Kind: OperationKind.Nack, Dead: false }) return null;
         return record.AttemptOf(call.Job!.Value, call.Fence) is { } attempt && record.RetryOf(call.Job.Value) is { } retry
-            ? ModelBackOff.LeastMs(retry, attempt)
+            ? ModelBackOff.MinMs(retry, attempt)
             : null;
     }
 
@@ -144,13 +144,13 @@ public static class EarlyChecker
         if (!call.IsOnLease && grants.Exists(one => one.Call.Index == call.Index)) return null;
         (Operation lease, Grant grant) = grants[next];
         // Retrying a job that died, or was cancelled while waiting, makes it due immediately, regardless of earlier delays.
-        bool retried = record.MayBeginAnew(job, JobState.Dead, call.Index, lease.Index);
-        if (record.MayWaitAnew(job, call.Index, lease.Index, except: call) || retried
-            || WasGivenBetween(record, job, call, grant)) return null;
+        bool retried = record.MayHaveBeenRevived(job, JobState.Dead, call.Index, lease.Index);
+        if (record.MayHaveNewDueTime(job, call.Index, lease.Index, except: call) || retried
+            || WasGrantedBetween(record, job, call, grant)) return null;
         // Changing the due time leaves the token of an expired lease valid, and a late call with that token sets its own due
         // time.
         bool isLate = call.Kind == OperationKind.Change && record.CallsByJob[job].Any(late =>
-            late.IsOnLease && late.Fence < grant.Fence && (late.IsOpen || (late.TookToken && late.Index >= call.Index)));
+            late.IsOnLease && late.Fence < grant.Fence && (late.IsOpen || (late.TokenAccepted && late.Index >= call.Index)));
         return isLate ? null : (lease, grant);
     }
 
@@ -161,7 +161,7 @@ public static class EarlyChecker
     /// Returns whether the job was granted in between to a request that may pull jobs ahead and that received no response. The
     /// end of that lease then determines the next due time.
     /// </summary>
-    private static bool WasGivenBetween(RunRecord record, JobId job, Operation call, Grant grant) => record.Truth?.GrantsByJob[job.Key()].Any(
+    private static bool WasGrantedBetween(RunRecord record, JobId job, Operation call, Grant grant) => record.Truth?.GrantsByJob[job.Key()].Any(
         other => other.Index >= call.Index && other.Fence > call.Fence && other.Fence < grant.Fence
             && other.Call is null or { PullAheadMs: > 0 }) == true;
 

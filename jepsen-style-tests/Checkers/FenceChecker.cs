@@ -36,14 +36,14 @@ public static class FenceChecker
     private static void CheckJob(RunRecord record, JobId job, List<(Operation Call, Grant Grant)> grants, List<Operation> calls)
     {
         CheckLateCalls(grants, calls);
-        CheckOtherWork(record, job, grants, calls);
+        CheckInvalidatedTokens(record, job, grants, calls);
         ILookup<ulong, Operation> byFence = calls.ToLookup(call => call.Fence);
         for (int i = 0; i < grants.Count; i++)
         {
             (Operation Call, Grant Grant)? earlier = i == 0 ? null : grants[i - 1];
-            bool sameJob = earlier is { } before && !record.MayWaitAnew(job, before.Call.Index, grants[i].Call.Index)
+            bool sameJob = earlier is { } before && !record.MayHaveNewDueTime(job, before.Call.Index, grants[i].Call.Index)
                 && !record.WasLeasedBetween(job, before.Grant, grants[i].Grant);
-            CheckAhead(record, job, grants[i].Call, grants[i].Grant, sameJob ? byFence[earlier!.Value.Grant.Fence] : []);
+            CheckPullAhead(record, job, grants[i].Call, grants[i].Grant, sameJob ? byFence[earlier!.Value.Grant.Fence] : []);
             if (earlier is { } known) CheckLease(record, job, known, grants[i], [.. byFence[known.Grant.Fence]], sameJob);
         }
     }
@@ -54,7 +54,7 @@ public static class FenceChecker
         int next = 0;
         foreach (Operation call in calls)
         {
-            if (!call.TookToken || call.Replayed) continue;
+            if (!call.TokenAccepted || call.Replayed) continue;
             while (next < grants.Count && grants[next].Call.Index < call.Index) next++;
             bool late = next > 0 && grants[next - 1].Grant.Fence > call.Fence;
             Require.That(!late, $"P2: {call} took effect after {(next > 0 ? grants[next - 1].Grant : null)}");
@@ -62,7 +62,7 @@ public static class FenceChecker
     }
 
     /// <summary>Checks that a lease token has no effect after the job was manually retried or its payload was replaced.</summary>
-    private static void CheckOtherWork(RunRecord record, JobId job, List<(Operation Call, Grant Grant)> grants, List<Operation> calls)
+    private static void CheckInvalidatedTokens(RunRecord record, JobId job, List<(Operation Call, Grant Grant)> grants, List<Operation> calls)
     {
         List<Operation> changes =
         [
@@ -73,11 +73,11 @@ public static class FenceChecker
         if (changes.Count == 0) return;
         foreach (Operation call in calls)
         {
-            if (!call.TookToken || call.Replayed) continue;
+            if (!call.TokenAccepted || call.Replayed) continue;
             Operation? grant = grants.Find(pair => pair.Grant.Fence == call.Fence).Call;
             Operation? change = grant is null ? null : changes.Find(change => change.Index > grant.Index && change.Index < call.Index);
             bool isRepeat = change is not null && call.Kind != OperationKind.Extend && calls.Exists(first =>
-                first.Kind == call.Kind && first.Fence == call.Fence && (first.IsOpen || (first.TookToken && first.Index <= change.Index)));
+                first.Kind == call.Kind && first.Fence == call.Fence && (first.IsOpen || (first.TokenAccepted && first.Index <= change.Index)));
             Require.That(change is null || isRepeat, $"P2: {call} took effect after {change}");
         }
     }
@@ -86,13 +86,13 @@ public static class FenceChecker
     /// Checks that a grant before the job's due time was requested with <c>pullAheadMs</c>, is within that horizon, and is not a
     /// retry.
     /// </summary>
-    private static void CheckAhead(RunRecord record, JobId job, Operation call, Grant grant, IEnumerable<Operation> before)
+    private static void CheckPullAhead(RunRecord record, JobId job, Operation call, Grant grant, IEnumerable<Operation> before)
     {
         if (record.StampOf(job, call.Index) is not { } at || grant.RunAtMs <= at) return;
         Require.That(
             call.PullAheadMs > 0 && grant.RunAtMs <= at + call.PullAheadMs,
             $"P2: {grant} at {at} is {grant.RunAtMs - at} ms ahead of its due time, but {call} allowed only {call.PullAheadMs} ms");
-        Operation? nack = before.FirstOrDefault(earlier => earlier.Kind == OperationKind.Nack && earlier.TookToken);
+        Operation? nack = before.FirstOrDefault(earlier => earlier.Kind == OperationKind.Nack && earlier.TokenAccepted);
         Require.That(nack is null, $"P2: {grant} is a retry that was pulled ahead of its due time; see {nack}");
     }
 
@@ -101,11 +101,11 @@ public static class FenceChecker
     {
         if (calls.Exists(call => MayEnd(call) && (call.IsOpen || call.Index <= later.Call.Index))) return;
         // The order of several extends within one entry is unknown, so assume the earliest expiry.
-        Operation? extend = calls.Where(call => call is { Kind: OperationKind.Extend, TookToken: true, Replayed: false } && call.Index < later.Call.Index)
+        Operation? extend = calls.Where(call => call is { Kind: OperationKind.Extend, TokenAccepted: true, Replayed: false } && call.Index < later.Call.Index)
             .OrderByDescending(call => call.Index.Value).ThenBy(call => call.ExpiresAtMs).FirstOrDefault();
         long ends = extend?.ExpiresAtMs ?? earlier.Grant.ExpiresAtMs;
-        bool backsOff = sameJob && !record.MayBeginAnew(job, JobState.Dead, earlier.Call.Index, later.Call.Index);
-        long backOffMs = backsOff && record.RetryOf(job) is { } retry ? ModelBackOff.LeastMs(retry, earlier.Grant.Attempt) : 0;
+        bool backsOff = sameJob && !record.MayHaveBeenRevived(job, JobState.Dead, earlier.Call.Index, later.Call.Index);
+        long backOffMs = backsOff && record.RetryOf(job) is { } retry ? ModelBackOff.MinMs(retry, earlier.Grant.Attempt) : 0;
         if (record.StampOf(job, later.Call.Index) is { } at)
             Require.That(at >= ends + backOffMs, $"P2: {later.Grant} was granted at {at}, but {earlier.Grant} lasts until {ends} and is followed by a backoff of {backOffMs} ms");
 
@@ -123,9 +123,9 @@ public static class FenceChecker
 
     private static bool MayEnd(Operation call) => call.Kind switch
     {
-        OperationKind.Nack or OperationKind.Release or OperationKind.Reschedule => call.IsOpen || call.TookToken,
+        OperationKind.Nack or OperationKind.Release or OperationKind.Reschedule => call.IsOpen || call.TokenAccepted,
         // An ack ends the job permanently. P3 checks grants that follow an ack.
-        OperationKind.Ack => call.IsOpen || call.TookToken,
+        OperationKind.Ack => call.IsOpen || call.TokenAccepted,
         _ => false,
     };
 }

@@ -18,19 +18,19 @@ public static class FinishingChecker
     /// A leader reports overload if it cannot propose a call for 3 s on its own clock. A rejection for lack of capacity is
     /// immediate.
     /// </summary>
-    private const long HeldUpNs = 2_500_000_000;
+    private const long StalledNs = 2_500_000_000;
 
-    private static readonly string[] NeverTold =
+    private static readonly string[] ForbiddenRejections =
         [DiskFull, nameof(ResultCode.StateFull), nameof(ResultCode.QueueFull), nameof(ResultCode.TooManyQueues), nameof(ResultCode.IdempotencyFull)];
 
     public static void Check(RunRecord record)
     {
         foreach (Operation call in record.History.Operations)
         {
-            if (!call.IsFinishing || call.Refusal is not { } why) continue;
-            Require.That(!NeverTold.Contains(why), $"P11: calls that finish work must be admitted even when new work is rejected, but this one was rejected as {why}: {call}");
-            bool isHeldUp = call.ReturnedNs - call.InvokedNs >= HeldUpNs;
-            Require.That(why != Overloaded || call.FoundNoRoom || isHeldUp, $"P11: {call} was rejected as {why} although there was capacity for calls that finish work");
+            if (!call.IsFinishing || call.Refusal is not { } reason) continue;
+            Require.That(!ForbiddenRejections.Contains(reason), $"P11: calls that finish work must be admitted even when new work is rejected, but this one was rejected as {reason}: {call}");
+            bool isStalled = call.ReturnedNs - call.InvokedNs >= StalledNs;
+            Require.That(reason != Overloaded || call.FoundNoCapacity || isStalled, $"P11: {call} was rejected as {reason} although there was capacity for calls that finish work");
         }
     }
 }

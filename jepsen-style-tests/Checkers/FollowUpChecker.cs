@@ -15,7 +15,7 @@ public static class FollowUpChecker
     public static int Check(RunRecord record)
     {
         ArgumentNullException.ThrowIfNull(record);
-        IReadOnlyList<TruthShard> shards = record.Truth?.Shards ?? [];
+        IReadOnlyList<ShardGroundTruth> shards = record.Truth?.Shards ?? [];
         foreach (ModelMessage message in shards.SelectMany(shard => shard.Sent))
         {
             ShardId to = message.Dead is { } dead

@@ -16,7 +16,7 @@ public static class GroupChecker
     {
         ArgumentNullException.ThrowIfNull(record);
         record.Truth?.RequireSame("P7");
-        Dictionary<string, long> places = record.History.Operations
+        Dictionary<string, long> concurrency = record.History.Operations
             .Where(call => call is { Kind: OperationKind.PutQueue, GroupConcurrency: not null })
             .GroupBy(call => call.Queue, StringComparer.Ordinal)
             .ToDictionary(puts => puts.Key, puts => puts.Max(put => put.GroupConcurrency!.Value), StringComparer.Ordinal);
@@ -26,39 +26,39 @@ public static class GroupChecker
             .GroupBy(job => (job.Queue, job.Group), job => job.Job);
         foreach (IGrouping<(string Queue, string Group), JobId> group in groups)
         {
-            long most = places.GetValueOrDefault(group.Key.Queue, 1);
-            CheckPlaces(record, group, most);
-            if (most == 1) CheckOrder(record, group);
+            long maxConcurrency = concurrency.GetValueOrDefault(group.Key.Queue, 1);
+            CheckConcurrency(record, group, maxConcurrency);
+            if (maxConcurrency == 1) CheckOrder(record, group);
         }
     }
 
-    private static void CheckPlaces(RunRecord record, IGrouping<(string Queue, string Group), JobId> group, long most)
+    private static void CheckConcurrency(RunRecord record, IGrouping<(string Queue, string Group), JobId> group, long maxConcurrency)
     {
-        var underWay = new PriorityQueue<(Operation Call, Grant Grant), long>();
-        foreach ((Operation call, Grant grant, long end) in group.SelectMany(job => UnderWay(record, job)).OrderBy(held => held.Call.Index.Value).ThenBy(held => held.Grant.Fence))
+        var inProgress = new PriorityQueue<(Operation Call, Grant Grant), long>();
+        foreach ((Operation call, Grant grant, long end) in group.SelectMany(job => InProgressSpans(record, job)).OrderBy(held => held.Call.Index.Value).ThenBy(held => held.Grant.Fence))
         {
-            while (underWay.TryPeek(out _, out long until) && until <= call.Index.Value) underWay.Dequeue();
-            if (underWay.Count >= most)
+            while (inProgress.TryPeek(out _, out long until) && until <= call.Index.Value) inProgress.Dequeue();
+            if (inProgress.Count >= maxConcurrency)
             {
-                underWay.TryPeek(out (Operation Call, Grant Grant) other, out long until);
+                inProgress.TryPeek(out (Operation Call, Grant Grant) other, out long until);
                 Require.That(false, $"P7: {grant} was granted at {call.Index}, while another job of group {group.Key} was in progress until {until}: {other.Grant} at {other.Call.Index}");
             }
 
-            underWay.Enqueue((call, grant), end);
+            inProgress.Enqueue((call, grant), end);
         }
     }
 
     /// <summary>Returns each lease of the job with the log index up to which the job was definitely unfinished.</summary>
-    private static IEnumerable<(Operation Call, Grant Grant, long End)> UnderWay(RunRecord record, JobId job)
+    private static IEnumerable<(Operation Call, Grant Grant, long End)> InProgressSpans(RunRecord record, JobId job)
     {
         List<(Operation Call, Grant Grant)> grants = [.. record.GrantsByJob[job]];
         for (int i = 0; i < grants.Count; i++)
         {
             (Operation call, Grant grant) = grants[i];
             List<Operation> uses = [.. record.CallsByJob[job].Where(use => use.IsOnLease && use.Fence == grant.Fence && !use.Replayed)];
-            Operation? extend = uses.LastOrDefault(use => use is { Kind: OperationKind.Extend, TookToken: true });
+            Operation? extend = uses.LastOrDefault(use => use is { Kind: OperationKind.Extend, TokenAccepted: true });
             long end = extend?.Index.Value ?? 0;
-            Operation[] endings = [.. uses.Where(use => use.Kind != OperationKind.Extend && (use.TookToken || use.IsOpen))];
+            Operation[] endings = [.. uses.Where(use => use.Kind != OperationKind.Extend && (use.TokenAccepted || use.IsOpen))];
             if (endings.Length > 0 && !uses.Exists(use => use.IsOpen))
             {
                 // Only an ack can take effect after the job has died because its lease expired.
@@ -78,7 +78,7 @@ public static class GroupChecker
     /// </summary>
     private static bool IsNextAttempt(RunRecord record, JobId job, (Operation Call, Grant Grant) one, (Operation Call, Grant Grant) next) =>
         next.Grant.Attempt == one.Grant.Attempt + 1
-        && !record.MayBeginAnew(job, JobState.Dead, one.Call.Index, next.Call.Index);
+        && !record.MayHaveBeenRevived(job, JobState.Dead, one.Call.Index, next.Call.Index);
 
     private static void CheckOrder(RunRecord record, IGrouping<(string Queue, string Group), JobId> group)
     {

@@ -1,7 +1,7 @@
 namespace RaftQueue.Checkers;
 
 /// <summary>All calls of a run in order, and a hash of all events. Two runs with the same seed have the same hash.</summary>
-public sealed class History(Func<long> nowMicroseconds, Action<string> tell)
+public sealed class History(Func<long> nowMicroseconds, Action<string> report)
 {
     private readonly List<Operation> _operations = [];
     private long _lastNs;
@@ -13,7 +13,7 @@ public sealed class History(Func<long> nowMicroseconds, Action<string> tell)
     public IReadOnlyList<Operation> Operations => _operations;
 
     /// <summary>An optional observer that is called when a call starts (with false) and when it returns (with true).</summary>
-    public Action<Operation, bool>? Watch { get; set; }
+    public Action<Operation, bool>? Observer { get; set; }
 
     public ulong EventHash { get; private set; } = 14695981039346656037;
 
@@ -31,28 +31,28 @@ public sealed class History(Func<long> nowMicroseconds, Action<string> tell)
     {
         _operations.Add(operation);
         Event($"invoke {operation}");
-        Watch?.Invoke(operation, false);
+        Observer?.Invoke(operation, false);
     }
 
     public void Returned(Operation operation)
     {
         operation.ReturnedNs = NextNs();
         Event($"return {operation}");
-        Watch?.Invoke(operation, true);
+        Observer?.Invoke(operation, true);
     }
 
     /// <summary>Records a fault or another event that is not a call. These events are printed when the run fails.</summary>
-    public void Fault(string what)
+    public void Fault(string description)
     {
-        tell(what);
-        Event(what);
+        report(description);
+        Event(description);
     }
 
-    private void Event(string what)
+    private void Event(string description)
     {
         // FNV-1a over the time and the text.
         ulong hash = (EventHash ^ (ulong)nowMicroseconds()) * 1099511628211;
-        foreach (char character in what) hash = (hash ^ character) * 1099511628211;
+        foreach (char character in description) hash = (hash ^ character) * 1099511628211;
         EventHash = hash;
     }
 }

@@ -33,7 +33,7 @@ public static class IdempotencyChecker
     /// <summary>
     /// Checks that a repeated lease request does not get an empty response while leases granted under its key are active.
     /// </summary>
-    private static void CheckEmptyRepeats(RunRecord record, Truth truth)
+    private static void CheckEmptyRepeats(RunRecord record, GroundTruth truth)
     {
         ILookup<(ShardId, string), LogGrant> byKey = truth.Shards.SelectMany(shard => shard.Grants)
             .Where(grant => grant.Call?.IdempotencyKey is not null)
@@ -54,17 +54,17 @@ public static class IdempotencyChecker
         foreach (Operation call in calls)
         {
             bool fresh = !call.Replayed;
-            if (fresh && first is not null && !IsOver(record, shard, first, call))
+            if (fresh && first is not null && !HasKeyExpired(record, shard, first, call))
                 throw new PropertyViolatedException($"P9: key {call.IdempotencyKey} was new to both {call} and {first}");
             if (fresh) first = call;
             if (first is null || fresh || mayReplayOpen) continue;
             // After the window, the replayed outcome is that of a copy of the original request that its node resent.
-            if (IsOver(record, shard, first, call)) continue;
+            if (HasKeyExpired(record, shard, first, call)) continue;
             Require.That(first.KeyBody == call.KeyBody, $"P9: {call} replays {first}, which had another body");
             IEnumerable<JobId?> mine = call.Jobs.Select(asked => asked.Job?.Key());
             Require.That(
                 mine.SequenceEqual(first.Jobs.Select(asked => asked.Job?.Key())), $"P9: {call} replays {first} but returns other jobs: {string.Join(' ', mine)}");
-            Require.That(SaysTheSame(call, first), $"P9: {call} replays {first} but reports a different outcome for its leases");
+            Require.That(HasSameOutcome(call, first), $"P9: {call} replays {first} but reports a different outcome for its leases");
         }
     }
 
@@ -72,14 +72,14 @@ public static class IdempotencyChecker
     /// Returns whether a replay matches the original: calls on tokens must repeat the original outcome, and a lease request must
     /// return a subset of the original leases.
     /// </summary>
-    private static bool SaysTheSame(Operation call, Operation first)
+    private static bool HasSameOutcome(Operation call, Operation first)
     {
         if (call.Kind != first.Kind) return false;
-        if (call.Kind == OperationKind.Lease) return call.Grants.All(told => first.Grants.Any(grant => grant.Fence == told.Fence));
+        if (call.Kind == OperationKind.Lease) return call.Grants.All(returned => first.Grants.Any(grant => grant.Fence == returned.Fence));
         // For a call without a response, the log shows the status of its tokens but not the expiry times that the response would
         // have contained.
-        bool tellsEnds = call.Kind == OperationKind.Extend && !first.FoundInLog && !call.FoundInLog;
-        bool Same(Operation one, Operation other) => one.Status == other.Status && (!tellsEnds || one.ExpiresAtMs == other.ExpiresAtMs);
+        bool comparesExpiry = call.Kind == OperationKind.Extend && !first.FoundInLog && !call.FoundInLog;
+        bool Same(Operation one, Operation other) => one.Status == other.Status && (!comparesExpiry || one.ExpiresAtMs == other.ExpiresAtMs);
         return Same(call, first) && call.Rows.Count == first.Rows.Count && call.Rows.Zip(first.Rows).All(pair => Same(pair.First, pair.Second));
     }
 
@@ -87,7 +87,7 @@ public static class IdempotencyChecker
     /// Returns whether the key had expired by the time of <paramref name="call"/>, either because its window had passed (by log
     /// timestamps if known, otherwise by the harness clock) or because its leases had ended.
     /// </summary>
-    private static bool IsOver(RunRecord record, ShardId shard, Operation first, Operation call)
+    private static bool HasKeyExpired(RunRecord record, ShardId shard, Operation first, Operation call)
     {
         // repeating such a call changes nothing, with or without a key
         if (first.IsFinishing && record.HasFewKeys) return true;
@@ -100,16 +100,16 @@ public static class IdempotencyChecker
 
     private static void CheckPayloads(RunRecord record)
     {
-        var makers = new Dictionary<string, (JobId Job, Operation Call)>(StringComparer.Ordinal);
+        var creators = new Dictionary<string, (JobId Job, Operation Call)>(StringComparer.Ordinal);
         foreach (Operation call in record.History.Ok(OperationKind.Enqueue))
         {
             // Repeating a call after its key has expired legitimately creates a second job with the same payload.
             if (call.IdempotencyKey is not null) continue;
-            foreach (AskedJob asked in call.Jobs)
+            foreach (RequestedJob asked in call.Jobs)
             {
                 // Jobs without a payload cannot be identified by their payload.
-                if (!asked.Created || asked.Payload.Length == 0 || asked.Job is not { } job || makers.TryAdd(asked.Payload, (job.Key(), call))) continue;
-                Require.That(makers[asked.Payload].Job == job.Key(), $"P9: payload {asked.Payload} belongs to both job {job} of {call} and {makers[asked.Payload]}");
+                if (!asked.Created || asked.Payload.Length == 0 || asked.Job is not { } job || creators.TryAdd(asked.Payload, (job.Key(), call))) continue;
+                Require.That(creators[asked.Payload].Job == job.Key(), $"P9: payload {asked.Payload} belongs to both job {job} of {call} and {creators[asked.Payload]}");
             }
         }
 
@@ -117,9 +117,9 @@ public static class IdempotencyChecker
         {
             foreach ((JobId id, JobSnapshot job) in jobs)
             {
-                if (job.Origin is not null || !makers.TryGetValue(job.Payload, out (JobId Job, Operation Call) maker)) continue;
-                bool asked = maker.Job == id.Key() || record.EnqueuesByJob[id.Key()].Any(pair => pair.Asked.Replaced == true);
-                Require.That(asked, $"P9: {job.Payload} was enqueued once, by {maker.Call}, but also exists as job {id} on node {node}");
+                if (job.Origin is not null || !creators.TryGetValue(job.Payload, out (JobId Job, Operation Call) creator)) continue;
+                bool asked = creator.Job == id.Key() || record.EnqueuesByJob[id.Key()].Any(pair => pair.Asked.Replaced == true);
+                Require.That(asked, $"P9: {job.Payload} was enqueued once, by {creator.Call}, but also exists as job {id} on node {node}");
             }
         }
     }

@@ -23,22 +23,22 @@ public sealed record JobSnapshot(
     public bool IsFinished => State is JobState.Succeeded or JobState.Dead or JobState.Cancelled;
 
     /// <summary>Decodes a job, and also returns all its fields in the reference model's text format.</summary>
-    public static JobSnapshot Read(ReadOnlySpan<byte> encoded, out string whole)
+    public static JobSnapshot Read(ReadOnlySpan<byte> encoded, out string text)
     {
         var reader = new MessagePackReader(encoded);
         Require.Readable(JobView.TryRead(ref reader, out JobView view));
-        var made = new List<SeenAttempt>();
+        var seen = new List<SeenAttempt>();
         MessagePackReader attempts = view.Attempts;
         for (int i = 0; i < view.AttemptCount; i++)
         {
             Require.Readable(AttemptView.TryRead(ref attempts, out AttemptView attempt));
-            made.Add(new SeenAttempt(Shots.Text(attempt.Worker) ?? "", attempt.Outcome));
+            seen.Add(new SeenAttempt(ViewText.Text(attempt.Worker) ?? "", attempt.Outcome));
         }
 
-        JobShot shot = Shots.Of(view);
-        whole = shot.ToString();
+        JobShot shot = ViewText.Of(view);
+        text = shot.ToString();
         return new JobSnapshot(
-            view.State, view.Reason, view.Version, shot.Payload ?? "", view.Attempt, view.RunAtMs, view.FinishedAtMs, made)
+            view.State, view.Reason, view.Version, shot.Payload ?? "", view.Attempt, view.RunAtMs, view.FinishedAtMs, seen)
         {
             HasUniqueKey = !view.UniqueKey.IsEmpty,
             Origin = view.Origin.IsNone ? null : view.Origin.Id,

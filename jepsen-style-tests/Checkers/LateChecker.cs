@@ -23,7 +23,7 @@ public static class LateChecker
     private const long HandOverMs = (3 * RoundMs) + 20;
 
     /// <summary>The maximum lateness of a job in ms, provided that no entry left due work for the next entry.</summary>
-    public const long MostMs = TickMs + RoundMs + RoundingMs + HandOverMs;
+    public const long MaxLatenessMs = TickMs + RoundMs + RoundingMs + HandOverMs;
 
     /// <summary>Checks the lateness of a shard's jobs that became due after all faults had healed.</summary>
     /// <param name="due">For each job, the index and cluster time at which it became ready, and how late that was.</param>
@@ -39,12 +39,12 @@ public static class LateChecker
         ShardId shard, IEnumerable<(LogIndex Index, long StampMs, long LateMs)> due, long healedMs, long leftDue, Func<LogIndex, long> steppedMs)
     {
         ArgumentNullException.ThrowIfNull(steppedMs);
-        long most = MostMs + (leftDue * RoundMs);
+        long limitMs = MaxLatenessMs + (leftDue * RoundMs);
         foreach ((LogIndex index, long stampMs, long lateMs) in due)
         {
             Require.That(
-                lateMs <= most || lateMs <= most + steppedMs(index) || stampMs - lateMs < healedMs,
-                $"P11: a job of shard {shard} became ready {lateMs} ms late, {stampMs - lateMs - healedMs} ms after all faults had healed; the limit is {most} ms");
+                lateMs <= limitMs || lateMs <= limitMs + steppedMs(index) || stampMs - lateMs < healedMs,
+                $"P11: a job of shard {shard} became ready {lateMs} ms late, {stampMs - lateMs - healedMs} ms after all faults had healed; the limit is {limitMs} ms");
         }
     }
 }

@@ -6,7 +6,7 @@ namespace RaftQueue.Checkers;
 /// P11 for leaders, checked on periodic observations: a node leads only for a bounded time while its disk or its apply loop is
 /// stalled, and work that is due by cluster time happens within a bounded time while there is a leader able to process it. O(1).
 /// </summary>
-public sealed class LeaderChecker(long mostStuckMs, long mostLateMs)
+public sealed class LeaderChecker(long maxStuckMs, long maxLateMs)
 {
     private readonly Dictionary<(ShardId Shard, NodeId Node), (long Term, long SinceMs)> _late = [];
 
@@ -14,15 +14,15 @@ public sealed class LeaderChecker(long mostStuckMs, long mostLateMs)
     /// Records that a node is leader. <paramref name="stuckSinceMs"/> is the start of its oldest unfinished work, or null if it
     /// has none.
     /// </summary>
-    public void Works(ShardId shard, NodeId leader, long? stuckSinceMs, long nowMs) => Require.That(
-        stuckSinceMs is not { } since || nowMs - since <= mostStuckMs,
+    public void ObserveProgress(ShardId shard, NodeId leader, long? stuckSinceMs, long nowMs) => Require.That(
+        stuckSinceMs is not { } since || nowMs - since <= maxStuckMs,
         $"P11: node {leader} still leads shard {shard}, {nowMs - stuckSinceMs} ms after its disk or its apply loop stalled");
 
     /// <summary>
     /// Records whether a leader has due work that it could process. Fails if that has been true in every observation for too
     /// long.
     /// </summary>
-    public void Due(ShardId shard, NodeId leader, long term, bool isDue, long nowMs)
+    public void ObserveDueWork(ShardId shard, NodeId leader, long term, bool isDue, long nowMs)
     {
         if (!isDue)
         {
@@ -37,10 +37,10 @@ public sealed class LeaderChecker(long mostStuckMs, long mostLateMs)
         }
 
         Require.That(
-            nowMs - late.SinceMs <= mostLateMs,
+            nowMs - late.SinceMs <= maxLateMs,
             $"P11: node {leader} leads term {term} of shard {shard} but has not processed due work after {nowMs - late.SinceMs} ms");
     }
 
     /// <summary>Records that a node is not leader or was not scheduled to run.</summary>
-    public void Rests(ShardId shard, NodeId node) => _late.Remove((shard, node));
+    public void ObserveInactive(ShardId shard, NodeId node) => _late.Remove((shard, node));
 }

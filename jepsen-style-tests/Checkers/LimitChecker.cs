@@ -9,7 +9,7 @@ public static class LimitChecker
     public static void Check(RunRecord record)
     {
         ArgumentNullException.ThrowIfNull(record);
-        foreach (TruthShard shard in record.Truth?.Shards ?? []) Check(shard.Permits);
+        foreach (ShardGroundTruth shard in record.Truth?.Shards ?? []) Check(shard.Permits);
     }
 
     /// <summary>Checks the permits of one shard, in log order.</summary>

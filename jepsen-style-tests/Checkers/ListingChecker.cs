@@ -16,13 +16,13 @@ public static class ListingChecker
             .Where(call => call is { Kind: OperationKind.ListQueues, End: OperationEnd.Applied })
             .GroupBy(call => call.FirstPage == 0 ? call.Id : call.FirstPage);
         Dictionary<JobId, long> seen = LastSeen(record);
-        List<(Operation Call, long SeenNs)> made =
+        List<(Operation Call, long SeenNs)> created =
         [
             .. record.History.Ok(OperationKind.Enqueue)
                 .Where(call => call.End == OperationEnd.Applied)
                 .Select(call => (call, call.Jobs.Max(asked => asked.Job is { } job ? seen.GetValueOrDefault(job.Key()) : 0))),
         ];
-        foreach (IGrouping<int, Operation> listing in listings) Check([.. listing.OrderBy(page => page.InvokedNs)], made);
+        foreach (IGrouping<int, Operation> listing in listings) Check([.. listing.OrderBy(page => page.InvokedNs)], created);
     }
 
     /// <summary>Returns, for each job, the invocation time of the last call that found it.</summary>
@@ -40,7 +40,7 @@ public static class ListingChecker
         return seen;
     }
 
-    private static void Check(List<Operation> pages, List<(Operation Call, long SeenNs)> made)
+    private static void Check(List<Operation> pages, List<(Operation Call, long SeenNs)> created)
     {
         string? last = null;
         foreach (Operation page in pages)
@@ -54,10 +54,10 @@ public static class ListingChecker
             }
         }
 
-        bool whole = pages[0].After is null && (pages[^1].Limit == 0 || pages[^1].Names.Count < pages[^1].Limit);
-        if (!whole || pages.Exists(page => page.Stale)) return;
+        bool isComplete = pages[0].After is null && (pages[^1].Limit == 0 || pages[^1].Names.Count < pages[^1].Limit);
+        if (!isComplete || pages.Exists(page => page.Stale)) return;
         HashSet<string> listed = [.. pages.SelectMany(page => page.Names)];
-        foreach ((Operation call, long seenNs) in made)
+        foreach ((Operation call, long seenNs) in created)
         {
             bool isThere = call.Shard == pages[0].Shard && call.ReturnedNs < pages[0].InvokedNs && seenNs > pages[^1].ReturnedNs;
             Require.That(!isThere || listed.Contains(call.Queue), $"P6: queue {call.Queue} is not listed by {pages[0]} although it has a job from {call}");

@@ -20,10 +20,10 @@ public static class LossChecker
                 .Concat(operation.EveryMs is null ? [] : [(Operation.ScheduledPayload, operation)])
                 .Concat(operation.FollowUps.Select(followUp => (followUp.PayloadText, operation))))
             .ToLookup(pair => pair.Item1, pair => pair.operation, StringComparer.Ordinal);
-        foreach ((Operation call, Grant grant) in record.History.Grants) CheckAsked(byPayload, grant.Payload, $"{call} was granted {grant}");
+        foreach ((Operation call, Grant grant) in record.History.Grants) CheckRequested(byPayload, grant.Payload, $"{call} was granted {grant}");
         foreach (Operation read in record.History.Ok(OperationKind.Read))
         {
-            if (read.Found is { Payload.Length: > 0 } found) CheckAsked(byPayload, found.Payload, $"{read} saw {found.Payload}");
+            if (read.Found is { Payload.Length: > 0 } found) CheckRequested(byPayload, found.Payload, $"{read} saw {found.Payload}");
         }
 
         foreach ((int node, IReadOnlyDictionary<JobId, JobSnapshot> jobs) in record.FinalJobs) CheckNode(record, byPayload, node, jobs);
@@ -35,14 +35,14 @@ public static class LossChecker
     {
         foreach (Operation enqueue in record.History.Ok(OperationKind.Enqueue))
         {
-            foreach (AskedJob asked in enqueue.Jobs)
+            foreach (RequestedJob asked in enqueue.Jobs)
             {
                 if (!asked.Created || asked.Job is not { } id) continue;
                 if (!jobs.TryGetValue(id.Key(), out JobSnapshot? job))
                 {
                     // No client could have read a job whose id appears only in the log. P10 checks that the states match the log.
                     if (enqueue.FoundInLog) continue;
-                    Require.That(MayBeForgotten(record, id, asked), $"P1: node {node} lost job {id} of {enqueue}");
+                    Require.That(MayHaveBeenRemoved(record, id, asked), $"P1: node {node} lost job {id} of {enqueue}");
                     continue;
                 }
 
@@ -53,7 +53,7 @@ public static class LossChecker
 
         foreach ((JobId id, JobSnapshot job) in jobs)
         {
-            if (job.Payload.Length > 0) CheckAsked(byPayload, job.Payload, $"node {node} has job {id}");
+            if (job.Payload.Length > 0) CheckRequested(byPayload, job.Payload, $"node {node} has job {id}");
             OperationKind? needs = job.State switch
             {
                 JobState.Succeeded => OperationKind.Ack,
@@ -62,13 +62,13 @@ public static class LossChecker
                 _ => null,
             };
             bool wanted = needs is null || record.CallsByJob[id.Key()].Any(call => call.Kind == needs && (call.IsOk || call.IsOpen))
-                || (needs == OperationKind.Cancel && (record.Changing(BulkAction.Cancel, id).Any() || record.Changing(BulkAction.Move, id).Any()));
+                || (needs == OperationKind.Cancel && (record.BulkChangesAffecting(BulkAction.Cancel, id).Any() || record.BulkChangesAffecting(BulkAction.Move, id).Any()));
             Require.That(wanted, $"P1: job {id} is {job.State} on node {node} although no client requested it");
         }
     }
 
     /// <summary>Checks that a client submitted this payload in a call that was not rejected.</summary>
-    private static void CheckAsked(ILookup<string, Operation> byPayload, string payload, string seen)
+    private static void CheckRequested(ILookup<string, Operation> byPayload, string payload, string seen)
     {
         bool asked = false;
         foreach (Operation call in byPayload[payload])
@@ -86,12 +86,12 @@ public static class LossChecker
     /// not at all. If the log is known, it decides. Otherwise the job may be gone if a call may have finished, purged or moved
     /// it, or if it may have died and moved to another queue.
     /// </summary>
-    private static bool MayBeForgotten(RunRecord record, JobId id, AskedJob asked)
+    private static bool MayHaveBeenRemoved(RunRecord record, JobId id, RequestedJob asked)
     {
         if (record.Truth is { } truth) return truth.Shards[id.Shard.Value].Find(id) is null;
         if (asked.ExpireAfterMs is not null) return true;
-        if (record.Operating(OperationKind.Purge, id).Any() || record.Operating(OperationKind.DeleteQueue, id).Any()) return true;
-        if (record.Changing(BulkAction.Cancel, id).Any() || record.Changing(BulkAction.Move, id).Any()) return true;
+        if (record.QueueOperationsAffecting(OperationKind.Purge, id).Any() || record.QueueOperationsAffecting(OperationKind.DeleteQueue, id).Any()) return true;
+        if (record.BulkChangesAffecting(BulkAction.Cancel, id).Any() || record.BulkChangesAffecting(BulkAction.Move, id).Any()) return true;
         return record.CallsByJob[id.Key()].Any(call => (call.IsOk || call.IsOpen)
             && (call.Kind is OperationKind.Ack or OperationKind.Nack or OperationKind.Cancel || call.Found is { IsFinished: true }));
     }

@@ -6,7 +6,7 @@ namespace RaftQueue.Checkers;
 /// P8: a client never sees a job's version decrease, and along the log a job makes only valid transitions. O(n log n).
 /// </summary>
 /// <remarks>
-/// Equal versions have equal states. A finished job keeps its state unless it is retried (<see cref="RunRecord.MayBeginAnew"/>)
+/// Equal versions have equal states. A finished job keeps its state unless it is retried (<see cref="RunRecord.MayHaveBeenRevived"/>)
 /// or its last lease expired and a late ack completes it.
 /// </remarks>
 public static class MonotoneChecker
@@ -44,7 +44,7 @@ public static class MonotoneChecker
                 Require.That(now.Version >= was.Version, $"P8: {read} shows version {now.Version}, but {before} at an earlier index shows version {was.Version}");
                 Require.That(
                     now.Version != was.Version || now.State == was.State, $"P8: version {now.Version} is {was.State} in {before} and {now.State} in {read}");
-                bool stays = was.IsFinished && !record.MayBeginAnew(read.Job!.Value, was.State, before.Index, read.Index);
+                bool stays = was.IsFinished && !record.MayHaveBeenRevived(read.Job!.Value, was.State, before.Index, read.Index);
                 bool isLate = stays && was is { State: JobState.Dead, Attempts: [.., { Outcome: AttemptOutcome.Expired }] }
                     && now.State == JobState.Succeeded && MayBeAcked(record, before, read);
                 // to a dead letter queue in another shard
@@ -57,5 +57,5 @@ public static class MonotoneChecker
     }
 
     private static bool MayBeAcked(RunRecord record, Operation after, Operation through) => record.CallsByJob[through.Job!.Value.Key()].Any(call =>
-        call.Kind == OperationKind.Ack && (call.IsOpen || (call.TookToken && call.Index >= after.Index && call.Index <= through.Index)));
+        call.Kind == OperationKind.Ack && (call.IsOpen || (call.TokenAccepted && call.Index >= after.Index && call.Index <= through.Index)));
 }

@@ -51,7 +51,7 @@ public sealed class Operation
     public long ReturnedNs { get; set; } = long.MaxValue;
 
     /// <summary>For enqueues: the requested jobs.</summary>
-    public IReadOnlyList<AskedJob> Jobs { get; init; } = [];
+    public IReadOnlyList<RequestedJob> Jobs { get; init; } = [];
 
     /// <summary>For calls on a single job: the job's id.</summary>
     public JobId? Job { get; init; }
@@ -156,7 +156,7 @@ public sealed class Operation
     /// rejected.
     /// </summary>
     [JsonIgnore]
-    public bool WaitsForRoom => Kind == OperationKind.Enqueue && WaitMs > 0;
+    public bool WaitsForCapacity => Kind == OperationKind.Enqueue && WaitMs > 0;
 
     /// <summary>Whether this lease request spans several shards. An empty response then applies only to the last shard.</summary>
     public bool SpansShards { get; init; }
@@ -250,14 +250,14 @@ public sealed class Operation
     /// to them on the node.
     /// </summary>
     [JsonIgnore]
-    public bool FoundNoRoom { get; set; }
+    public bool FoundNoCapacity { get; set; }
 
     /// <summary>Whether this is a call on a lease token that took effect, or a repeat of such a call.</summary>
     [JsonIgnore]
-    public bool TookToken => IsOnLease && IsOk && Status == TokenStatus.Ok;
+    public bool TokenAccepted => IsOnLease && IsOk && Status == TokenStatus.Ok;
 
     /// <summary>Returns a copy of the request without its response, to be repeated by any client through any node.</summary>
-    public Operation Again(int id, int client, int node, ShardId shard, long invokedNs, IReadOnlyList<Operation>? rows = null) => new()
+    public Operation Repeat(int id, int client, int node, ShardId shard, long invokedNs, IReadOnlyList<Operation>? rows = null) => new()
     {
         Id = id,
         Client = client,
@@ -269,7 +269,7 @@ public sealed class Operation
         Queues = Queues,
         IdempotencyKey = IdempotencyKey,
         KeyBody = KeyBody,
-        Jobs = [.. Jobs.Select(job => job.Again())],
+        Jobs = [.. Jobs.Select(job => job.CopyRequest())],
         Job = Job,
         Rows = rows ?? [],
         Fence = Fence,

@@ -9,12 +9,12 @@ namespace RaftQueue.Checkers;
 public ref struct RequirementText
 {
     private DefaultInterpolatedStringHandler _text;
-    private readonly bool _wanted;
+    private readonly bool _shouldFormat;
 
-    public RequirementText(int literalLength, int formattedCount, bool holds, out bool wanted)
+    public RequirementText(int literalLength, int formattedCount, bool holds, out bool shouldFormat)
     {
-        _wanted = wanted = !holds;
-        _text = wanted ? new DefaultInterpolatedStringHandler(literalLength, formattedCount, System.Globalization.CultureInfo.InvariantCulture) : default;
+        _shouldFormat = shouldFormat = !holds;
+        _text = shouldFormat ? new DefaultInterpolatedStringHandler(literalLength, formattedCount, System.Globalization.CultureInfo.InvariantCulture) : default;
     }
 
     public void AppendLiteral(string value) => _text.AppendLiteral(value);
@@ -23,5 +23,5 @@ public ref struct RequirementText
 
     public void AppendFormatted<T>(T value, string? format) => _text.AppendFormatted(value, format);
 
-    public override readonly string ToString() => _wanted ? _text.ToString() : "";
+    public override readonly string ToString() => _shouldFormat ? _text.ToString() : "";
 }

@@ -20,14 +20,14 @@ public static class RestoreChecker
 
     private static void CheckEffects(RestoreRecord restore)
     {
-        ILookup<bool, Exchange> before = restore.BeforeBackup.ToLookup(exchange => exchange.Type == CommandType.Delivered);
+        ILookup<bool, ShardExchange> before = restore.BeforeBackup.ToLookup(exchange => exchange.Type == CommandType.Delivered);
         // The log also shows repeats that the receiver recognized. P13 checks that they had no effect in the original cluster.
-        Exchange[] effects =
+        ShardExchange[] effects =
             [.. before[false].Distinct(), .. restore.Pending.Where(each => each.TookEffect).Select(each => each.Message)];
-        Exchange[] causes = [.. before[true], .. restore.Pending.Select(each => each.Message)];
+        ShardExchange[] causes = [.. before[true], .. restore.Pending.Select(each => each.Message)];
         var effectsOf = effects.ToLookup(effect => (effect.Sender, effect.Number));
         var causesOf = causes.ToLookup(cause => (cause.Sender, cause.Number));
-        foreach (Exchange exchange in effects.Concat(causes))
+        foreach (ShardExchange exchange in effects.Concat(causes))
         {
             int sent = causesOf[(exchange.Sender, exchange.Number)].Count();
             int happened = effectsOf[(exchange.Sender, exchange.Number)].Count();

@@ -7,13 +7,13 @@ public sealed record RestoreRecord
     public required string Name { get; init; }
 
     /// <summary>The messages and confirmations that the original cluster had accepted up to the backup's checkpoints.</summary>
-    public IReadOnlyList<Exchange> BeforeBackup { get; init; } = [];
+    public IReadOnlyList<ShardExchange> BeforeBackup { get; init; } = [];
 
     /// <summary>
     /// The messages that were pending in the backup, and whether each took effect after the restore. A message that the receiver
     /// recognized as a repeat did not.
     /// </summary>
-    public IReadOnlyList<(Exchange Message, bool TookEffect)> Pending { get; init; } = [];
+    public IReadOnlyList<(ShardExchange Message, bool TookEffect)> Pending { get; init; } = [];
 
     /// <summary>
     /// The jobs that are still blocked after the drain, each with whether it has a dependency that exists and has not succeeded.

@@ -8,7 +8,7 @@ public sealed class RunRecord
 {
     private readonly Lazy<ILookup<JobId, Operation>> _callsByJob;
     private readonly Lazy<ILookup<JobId, (Operation Call, Grant Grant)>> _grantsByJob;
-    private readonly Lazy<ILookup<JobId, (Operation Call, AskedJob Asked)>> _enqueuesByJob;
+    private readonly Lazy<ILookup<JobId, (Operation Call, RequestedJob Asked)>> _enqueuesByJob;
     private readonly Lazy<Dictionary<(ShardId Shard, ulong Fence), long>> _attempts;
     private readonly Lazy<ILookup<(OperationKind Kind, string Queue), Operation>> _byQueue;
     private readonly Lazy<List<Operation>> _replacing;
@@ -57,15 +57,15 @@ public sealed class RunRecord
     /// </summary>
     public RetryPolicy? RetryOf(JobId job)
     {
-        (Operation? made, AskedJob? asked) = EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Asked.Created);
+        (Operation? creator, RequestedJob? asked) = EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Asked.Created);
         if (asked?.Retry is { } own) return own;
         if (Truth is { } truth) return truth.Shards[job.Shard.Value].RetryOf(job);
-        bool mayHaveDefault = made is null || History.Operations.Any(call => call.Kind == OperationKind.PutQueue && call.Queue == made.Queue);
+        bool mayHaveDefault = creator is null || History.Operations.Any(call => call.Kind == OperationKind.PutQueue && call.Queue == creator.Queue);
         return mayHaveDefault ? null : Model.ModelBackOff.BuiltIn;
     }
 
     /// <summary>The replayed logs, which resolve calls with an unknown outcome; null if only the history is known.</summary>
-    public Truth? Truth { get; init; }
+    public GroundTruth? Truth { get; init; }
 
     /// <summary>
     /// Each node's jobs at the end of the run, after all faults had healed and the queues were drained; empty if the jobs were
@@ -113,23 +113,23 @@ public sealed class RunRecord
     /// These are the calls on the job's queue that were neither rejected nor accepted before the job was created. For a job that
     /// no call created (a dead letter or a scheduled job), calls on any queue count.
     /// </remarks>
-    public IEnumerable<Operation> Operating(OperationKind kind, JobId job) =>
-        EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Asked.Created).Call is { } made
-            ? _byQueue.Value[(kind, made.Queue)].Where(operation => operation.IsOpen || operation.Index >= made.Index)
+    public IEnumerable<Operation> QueueOperationsAffecting(OperationKind kind, JobId job) =>
+        EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Asked.Created).Call is { } creator
+            ? _byQueue.Value[(kind, creator.Queue)].Where(operation => operation.IsOpen || operation.Index >= creator.Index)
             : _byQueue.Value.Where(queue => queue.Key.Kind == kind).SelectMany(queue => queue);
 
     /// <summary>
     /// Returns the bulk changes that may have applied an action to a job: those on its queue or on all queues that were neither
     /// rejected nor accepted before the job was created.
     /// </summary>
-    public IEnumerable<Operation> Changing(BulkAction action, JobId job)
+    public IEnumerable<Operation> BulkChangesAffecting(BulkAction action, JobId job)
     {
-        Operation? made = EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Asked.Created).Call;
+        Operation? creator = EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Asked.Created).Call;
         bool isSelected = Truth?.Shards[job.Shard.Value].Operations.Any(operation =>
             operation.Action == action && operation.Selected.Exists(selected => selected.Sequence == job.Sequence)) ?? true;
         if (!isSelected) return [];
         return _bulks.Value[(action, job.Shard)].Where(change =>
-            made is null || (change.Filter?.Queue is not { } queue || queue == made.Queue && (change.IsOpen || change.Index >= made.Index)));
+            creator is null || (change.Filter?.Queue is not { } queue || queue == creator.Queue && (change.IsOpen || change.Index >= creator.Index)));
     }
 
     /// <summary>Returns whether a finished job may have been made ready again between two indexes.</summary>
@@ -140,14 +140,14 @@ public sealed class RunRecord
     /// <param name="end">The final state in which the job was seen or was left by a call.</param>
     /// <param name="after">The index at which the job was in that state.</param>
     /// <param name="through">The last index to consider.</param>
-    public bool MayBeginAnew(JobId job, JobState end, LogIndex after, LogIndex through)
+    public bool MayHaveBeenRevived(JobId job, JobState end, LogIndex after, LogIndex through)
     {
-        bool byHand = CallsByJob[job.Key()].Any(call =>
+        bool isManualRetry = CallsByJob[job.Key()].Any(call =>
             call.Kind == OperationKind.Retry && (call.IsOpen || (call.IsOk && call.Index >= after && call.Index <= through)));
-        if (byHand || end == JobState.Succeeded) return byHand;
-        IEnumerable<Operation> many = Changing(BulkAction.Retry, job);
-        if (end == JobState.Dead) many = many.Concat(Operating(OperationKind.Redrive, job));
-        return (many.Any(call => call.IsOpen || call.Index <= through) && MayBeReached(BulkAction.Retry, job, after, through))
+        if (isManualRetry || end == JobState.Succeeded) return isManualRetry;
+        IEnumerable<Operation> bulkRetries = BulkChangesAffecting(BulkAction.Retry, job);
+        if (end == JobState.Dead) bulkRetries = bulkRetries.Concat(QueueOperationsAffecting(OperationKind.Redrive, job));
+        return (bulkRetries.Any(call => call.IsOpen || call.Index <= through) && MayHaveBeenProcessed(BulkAction.Retry, job, after, through))
             || MayFollowRetriedDependency(job.Key());
     }
 
@@ -165,11 +165,11 @@ public sealed class RunRecord
         if (_followsDependency.TryGetValue(job, out bool follows)) return follows;
         _followsDependency[job] = false;
         return _followsDependency[job] =
-            DependenciesOf(job).Any(dependency => MayBeginAnew(dependency, JobState.Dead, LogIndex.Zero, new LogIndex(long.MaxValue)));
+            DependenciesOf(job).Any(dependency => MayHaveBeenRevived(dependency, JobState.Dead, LogIndex.Zero, new LogIndex(long.MaxValue)));
     }
 
     /// <summary>Whether an operation with this action processed the job between two indexes. True if the log is not known.</summary>
-    private bool MayBeReached(BulkAction action, JobId job, LogIndex after, LogIndex through) =>
+    private bool MayHaveBeenProcessed(BulkAction action, JobId job, LogIndex after, LogIndex through) =>
         Truth?.Shards[job.Shard.Value].Operations.Any(operation => operation.Action == action && operation.Processed.Exists(
             step => step.Sequence == job.Sequence && step.Index >= after.Value && step.Index <= through.Value)) ?? true;
 
@@ -178,7 +178,7 @@ public sealed class RunRecord
     /// by a change.
     /// </summary>
     /// <remarks>The call <paramref name="except"/> is ignored.</remarks>
-    public bool MayWaitAnew(JobId job, LogIndex from, LogIndex through, Operation? except = null) =>
+    public bool MayHaveNewDueTime(JobId job, LogIndex from, LogIndex through, Operation? except = null) =>
         EnqueuesByJob[job].Any(pair => pair.Call != except && pair.Asked.Replaced == true && pair.Call.Index >= from && pair.Call.Index <= through)
         || CallsByJob[job].Any(call => call != except && call is { Kind: OperationKind.Change, IsTimed: true }
             && (call.IsOpen || (call.IsOk && call.Index >= from && call.Index <= through)))
@@ -202,7 +202,7 @@ public sealed class RunRecord
     public ILookup<JobId, (Operation Call, Grant Grant)> GrantsByJob => _grantsByJob.Value;
 
     /// <summary>The accepted enqueues whose response names each job, in log order.</summary>
-    public ILookup<JobId, (Operation Call, AskedJob Asked)> EnqueuesByJob => _enqueuesByJob.Value;
+    public ILookup<JobId, (Operation Call, RequestedJob Asked)> EnqueuesByJob => _enqueuesByJob.Value;
 
     /// <summary>
     /// Returns whether the log has another lease of the job between two grants, one that no client received. The end of that

@@ -17,8 +17,8 @@ public static class ScheduleChecker
     public static int Check(RunRecord record)
     {
         ArgumentNullException.ThrowIfNull(record);
-        int looked = 0;
-        foreach (TruthShard shard in record.Truth?.Shards ?? [])
+        int checkedCount = 0;
+        foreach (ShardGroundTruth shard in record.Truth?.Shards ?? [])
         {
             IEnumerable<Operation> accepted = record.History.Operations
                 .Where(call => call is { Schedule: not null, IsOk: true, Replayed: false } && call.Shard == shard.Shard)
@@ -27,12 +27,12 @@ public static class ScheduleChecker
             {
                 HashSet<long> refused =
                     [.. shard.RefusedFires.Where(fire => fire.Schedule == calls.Key).Select(fire => fire.ScheduledForMs)];
-                looked += CheckSchedule([.. calls], [.. shard.Fired.Where(job => job.Schedule == calls.Key)], refused,
+                checkedCount += CheckSchedule([.. calls], [.. shard.Fired.Where(job => job.Schedule == calls.Key)], refused,
                     shard.StampOf);
             }
         }
 
-        return looked;
+        return checkedCount;
     }
 
     /// <summary>Checks one schedule and returns the number of occurrences checked.</summary>
@@ -50,7 +50,7 @@ public static class ScheduleChecker
             Require.That(fired.Remove(new FiredJob(run.Schedule!, stampOf(run.Index), run.Index)), $"P12: {run} did not create a job");
 
         List<Operation> puts = [.. calls.Where(call => call.Kind is OperationKind.PutSchedule or OperationKind.DeleteSchedule)];
-        int looked = 0;
+        int checkedCount = 0;
         long? everyMs = null;
         for (int i = 0; i < puts.Count; i++)
         {
@@ -71,11 +71,11 @@ public static class ScheduleChecker
                 Require.That(
                     !IsPausedAt(calls, job.Index), $"P12: schedule {job.Schedule} fired at {job.Index} while it was paused");
                 time += every;
-                looked++;
+                checkedCount++;
             }
         }
 
-        return looked;
+        return checkedCount;
     }
 
     private static bool EndsPause(Operation call) => call.Kind is OperationKind.ResumeSchedule or OperationKind.DeleteSchedule;

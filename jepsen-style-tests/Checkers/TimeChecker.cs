@@ -28,30 +28,30 @@ public sealed class TimeChecker
     private const long NearMs = 100;
 
     /// <summary>The minimum slew rate, out of the permitted 10%, for a leader whose time is measurably off the median.</summary>
-    private const long LeastSlewPercent = 4;
+    private const long MinSlewPercent = 4;
 
     /// <summary>
     /// The number of consecutive samples without convergence that is a violation. A leader that has just heard from a majority,
     /// or was paused, may not have started to correct its time yet.
     /// </summary>
-    private const int MostLooks = 3;
+    private const int MaxStalledSamples = 3;
 
-    private readonly Dictionary<ShardId, Course> _courses = [];
-    private readonly Dictionary<ShardId, Look> _looks = [];
+    private readonly Dictionary<ShardId, TermClock> _termClocks = [];
+    private readonly Dictionary<ShardId, ConvergenceSample> _samples = [];
 
     /// <summary>Checks the timestamp of the first entry of a leader's term.</summary>
     /// <param name="ownMicroseconds">The leader's monotonic clock.</param>
     /// <param name="lastStampMs">The timestamp of the preceding entry, or null if unknown.</param>
-    /// <param name="leastMs">The earliest possible median of the wall clocks.</param>
-    /// <param name="mostMs">The latest possible median.</param>
-    public void Begins(ShardId shard, long term, NodeId leader, long stampMs, long ownMicroseconds, long? lastStampMs, long leastMs, long mostMs)
+    /// <param name="minMs">The earliest possible median of the wall clocks.</param>
+    /// <param name="maxMs">The latest possible median.</param>
+    public void OnTermStart(ShardId shard, long term, NodeId leader, long stampMs, long ownMicroseconds, long? lastStampMs, long minMs, long maxMs)
     {
-        string who = $"P5: node {leader} begins term {term} of shard {shard} at {stampMs}";
-        Require.That(stampMs >= (lastStampMs ?? 0), $"{who}, {lastStampMs - stampMs} ms before the last stamp");
-        Require.That(stampMs >= leastMs, $"{who}, {leastMs - stampMs} ms before what a majority's clocks show");
+        string prefix = $"P5: node {leader} begins term {term} of shard {shard} at {stampMs}";
+        Require.That(stampMs >= (lastStampMs ?? 0), $"{prefix}, {lastStampMs - stampMs} ms before the last stamp");
+        Require.That(stampMs >= minMs, $"{prefix}, {minMs - stampMs} ms before what a majority's clocks show");
         bool isHeld = lastStampMs is null || stampMs == lastStampMs;
-        Require.That(isHeld || stampMs <= mostMs, $"{who}, {stampMs - mostMs} ms after what a majority's clocks show");
-        _courses[shard] = new Course(term, leader, ownMicroseconds, stampMs, Least(stampMs), Most(stampMs));
+        Require.That(isHeld || stampMs <= maxMs, $"{prefix}, {stampMs - maxMs} ms after what a majority's clocks show");
+        _termClocks[shard] = new TermClock(term, leader, ownMicroseconds, stampMs, Min(stampMs), Max(stampMs));
     }
 
     /// <summary>Checks the timestamp of a subsequent entry of a leader's term.</summary>
@@ -61,28 +61,28 @@ public sealed class TimeChecker
     /// may still be pending.
     /// </param>
     /// <param name="agreedMs">Returns the latest time that a majority's clocks may have reached.</param>
-    public void Stamps(ShardId shard, long term, NodeId leader, long stampMs, long ownMicroseconds, bool isCorrected, Func<long> agreedMs)
+    public void OnTimestamp(ShardId shard, long term, NodeId leader, long stampMs, long ownMicroseconds, bool isCorrected, Func<long> agreedMs)
     {
         ArgumentNullException.ThrowIfNull(agreedMs);
         // Skip a term whose start was not observed.
-        if (!_courses.TryGetValue(shard, out Course course) || course.Term != term || course.Leader != leader) return;
-        long passed = ownMicroseconds - course.At;
-        long least = course.Least + Slowest(passed);
-        long most = course.Most + Fastest(passed);
-        string Who() => $"P5: node {leader} leads term {term} of shard {shard} and assigns timestamp {stampMs}, {stampMs - course.StampMs} ms after the last one, {passed / Millisecond} ms later";
-        Require.That(stampMs >= course.StampMs, $"{Who()}: time goes back");
-        if (MayStep(stampMs, least, most, agreedMs)) (least, most) = (Least(stampMs), Most(stampMs));
-        Require.That(stampMs * Millisecond <= most, $"{Who()}: {stampMs - (most / Millisecond)} ms more than corrections may add");
-        Require.That((stampMs + 1) * Millisecond > least, $"{Who()}: {(least / Millisecond) - stampMs} ms less than corrections may leave");
+        if (!_termClocks.TryGetValue(shard, out TermClock clock) || clock.Term != term || clock.Leader != leader) return;
+        long elapsed = ownMicroseconds - clock.At;
+        long min = clock.Min + Slowest(elapsed);
+        long max = clock.Max + Fastest(elapsed);
+        string Prefix() => $"P5: node {leader} leads term {term} of shard {shard} and assigns timestamp {stampMs}, {stampMs - clock.StampMs} ms after the last one, {elapsed / Millisecond} ms later";
+        Require.That(stampMs >= clock.StampMs, $"{Prefix()}: time goes back");
+        if (MayStep(stampMs, min, max, agreedMs)) (min, max) = (Min(stampMs), Max(stampMs));
+        Require.That(stampMs * Millisecond <= max, $"{Prefix()}: {stampMs - (max / Millisecond)} ms more than corrections may add");
+        Require.That((stampMs + 1) * Millisecond > min, $"{Prefix()}: {(min / Millisecond) - stampMs} ms less than corrections may leave");
         if (isCorrected)
         {
-            most = Math.Min(most, Most(stampMs));
+            max = Math.Min(max, Max(stampMs));
             // A repeated timestamp may have been held because a correction moved the clock behind it, so it does not raise the
             // lower bound.
-            if (stampMs > course.StampMs) least = Math.Max(least, Least(stampMs));
+            if (stampMs > clock.StampMs) min = Math.Max(min, Min(stampMs));
         }
 
-        _courses[shard] = new Course(term, leader, ownMicroseconds, stampMs, least, most);
+        _termClocks[shard] = new TermClock(term, leader, ownMicroseconds, stampMs, min, max);
     }
 
     /// <summary>
@@ -92,15 +92,15 @@ public sealed class TimeChecker
     /// <param name="timeMs">The leader's cluster time.</param>
     /// <param name="ownMicroseconds">The leader's monotonic clock.</param>
     /// <param name="agreedMs">Returns the latest time that a majority's clocks may have reached.</param>
-    public void Shows(ShardId shard, long term, NodeId leader, long timeMs, long ownMicroseconds, Func<long> agreedMs)
+    public void OnClusterTime(ShardId shard, long term, NodeId leader, long timeMs, long ownMicroseconds, Func<long> agreedMs)
     {
         ArgumentNullException.ThrowIfNull(agreedMs);
-        if (!_courses.TryGetValue(shard, out Course course) || course.Term != term || course.Leader != leader) return;
-        long slowest = Slowest(ownMicroseconds - course.At);
-        long fastest = Fastest(ownMicroseconds - course.At);
-        if (!MayStep(timeMs, course.Least + slowest, course.Most + fastest, agreedMs)) return;
+        if (!_termClocks.TryGetValue(shard, out TermClock clock) || clock.Term != term || clock.Leader != leader) return;
+        long slowest = Slowest(ownMicroseconds - clock.At);
+        long fastest = Fastest(ownMicroseconds - clock.At);
+        if (!MayStep(timeMs, clock.Min + slowest, clock.Max + fastest, agreedMs)) return;
         // Treat the step as if it had happened at the last entry.
-        _courses[shard] = course with { Least = Least(timeMs) - slowest, Most = Most(timeMs) - fastest };
+        _termClocks[shard] = clock with { Min = Min(timeMs) - slowest, Max = Max(timeMs) - fastest };
     }
 
     /// <summary>
@@ -109,56 +109,56 @@ public sealed class TimeChecker
     /// </summary>
     /// <param name="timeMs">The leader's cluster time.</param>
     /// <param name="ownMicroseconds">The leader's monotonic clock.</param>
-    /// <param name="leastMs">The earliest possible median of the wall clocks.</param>
-    /// <param name="mostMs">The latest possible median.</param>
+    /// <param name="minMs">The earliest possible median of the wall clocks.</param>
+    /// <param name="maxMs">The latest possible median.</param>
     /// <param name="agreedMs">
     /// The time that a majority's clocks have definitely reached. The leader must not stay far behind it.
     /// </param>
-    public void Looks(ShardId shard, long term, NodeId leader, long timeMs, long ownMicroseconds, long leastMs, long mostMs, long agreedMs)
+    public void CheckConvergence(ShardId shard, long term, NodeId leader, long timeMs, long ownMicroseconds, long minMs, long maxMs, long agreedMs)
     {
-        int side = timeMs + NearMs < leastMs ? 1 : timeMs - NearMs > mostMs ? -1 : 0;
-        _looks.TryGetValue(shard, out Look last);
-        bool goesOn = side != 0 && last.Side == side && last.Term == term && last.Leader == leader;
-        long passedMs = (ownMicroseconds - last.At) / Millisecond;
-        long gainedMs = timeMs - last.TimeMs - passedMs;
+        int side = timeMs + NearMs < minMs ? 1 : timeMs - NearMs > maxMs ? -1 : 0;
+        _samples.TryGetValue(shard, out ConvergenceSample last);
+        bool isSameSide = side != 0 && last.Side == side && last.Term == term && last.Leader == leader;
+        long elapsedMs = (ownMicroseconds - last.At) / Millisecond;
+        long gainedMs = timeMs - last.TimeMs - elapsedMs;
         bool shouldStep = timeMs + NearMs + StepMs < agreedMs;
-        int times = goesOn && (shouldStep || gainedMs * side < passedMs * LeastSlewPercent / 100) ? last.Times + 1 : 0;
-        _looks[shard] = new Look(term, leader, ownMicroseconds, timeMs, side, times);
+        int times = isSameSide && (shouldStep || gainedMs * side < elapsedMs * MinSlewPercent / 100) ? last.Times + 1 : 0;
+        _samples[shard] = new ConvergenceSample(term, leader, ownMicroseconds, timeMs, side, times);
         Require.That(
-            times < MostLooks,
-            $"P5: node {leader} leads term {term} of shard {shard}, its time is {(side > 0 ? leastMs - timeMs : timeMs - mostMs)} ms {(side > 0 ? "behind" : "ahead of")} the median of a majority's clocks, and it gained {gainedMs} ms in {passedMs}");
+            times < MaxStalledSamples,
+            $"P5: node {leader} leads term {term} of shard {shard}, its time is {(side > 0 ? minMs - timeMs : timeMs - maxMs)} ms {(side > 0 ? "behind" : "ahead of")} the median of a majority's clocks, and it gained {gainedMs} ms in {elapsedMs}");
     }
 
     /// <summary>Records that the leader does not know a majority's clocks, so its time does not have to converge.</summary>
-    public void LooksAway(ShardId shard) => _looks.Remove(shard);
+    public void ResetConvergence(ShardId shard) => _samples.Remove(shard);
 
     /// <summary>
     /// Returns whether a time is a legitimate forward step: it is beyond the reach of slewing, the jump exceeds the step
     /// threshold, and a majority's clocks have reached that time.
     /// </summary>
-    private static bool MayStep(long timeMs, long least, long most, Func<long> agreedMs) =>
-        timeMs * Millisecond > most && (timeMs - StepMs) * Millisecond > least && timeMs <= agreedMs();
+    private static bool MayStep(long timeMs, long min, long max, Func<long> agreedMs) =>
+        timeMs * Millisecond > max && (timeMs - StepMs) * Millisecond > min && timeMs <= agreedMs();
 
     /// <summary>Returns the minimum advance of cluster time during the elapsed time.</summary>
-    private static long Slowest(long passed) => passed * (100 - SlewPercent) / 100;
+    private static long Slowest(long elapsed) => elapsed * (100 - SlewPercent) / 100;
 
     /// <summary>
     /// Returns the maximum advance of cluster time during the elapsed time. Rounds up, because truncating a fraction of a
     /// microsecond for each of thousands of entries would add up to milliseconds.
     /// </summary>
-    private static long Fastest(long passed) => ((passed * (100 + SlewPercent)) + 99) / 100;
+    private static long Fastest(long elapsed) => ((elapsed * (100 + SlewPercent)) + 99) / 100;
 
-    private static long Least(long stampMs) => (stampMs * Millisecond) - DueCorrection;
+    private static long Min(long stampMs) => (stampMs * Millisecond) - DueCorrection;
 
-    private static long Most(long stampMs) => ((stampMs + 1) * Millisecond) + DueCorrection;
+    private static long Max(long stampMs) => ((stampMs + 1) * Millisecond) + DueCorrection;
 
     /// <summary>The most recent observation of cluster time in a term.</summary>
-    /// <param name="Least">The lower bound of cluster time at that observation, in microseconds.</param>
-    /// <param name="Most">The upper bound.</param>
-    private readonly record struct Course(long Term, NodeId Leader, long At, long StampMs, long Least, long Most);
+    /// <param name="Min">The lower bound of cluster time at that observation, in microseconds.</param>
+    /// <param name="Max">The upper bound.</param>
+    private readonly record struct TermClock(long Term, NodeId Leader, long At, long StampMs, long Min, long Max);
 
     /// <summary>The most recent convergence sample of a leader's time.</summary>
     /// <param name="Side">1 if behind the median, -1 if ahead of it, 0 if near it.</param>
     /// <param name="Times">The number of consecutive samples in which the time did not converge.</param>
-    private readonly record struct Look(long Term, NodeId Leader, long At, long TimeMs, int Side, int Times);
+    private readonly record struct ConvergenceSample(long Term, NodeId Leader, long At, long TimeMs, int Side, int Times);
 }

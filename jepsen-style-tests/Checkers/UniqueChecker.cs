@@ -31,7 +31,7 @@ public static class UniqueChecker
             Operation? openLease = openLeases[key.Key.Queue].FirstOrDefault();
             // A client without a response may have given up long before the entry was applied, so it is unknown since when its
             // job has held the key.
-            CheckDisjoint([.. key.Where(pair => pair.Asked.Created && !pair.Call.FoundInLog).Select(pair => Holds(record, pair.Call, pair.Asked, openLease, DefaultAge(settings[key.Key.Queue], pair.Call)))]);
+            CheckDisjoint([.. key.Where(pair => pair.Asked.Created && !pair.Call.FoundInLog).Select(pair => HoldInterval(record, pair.Call, pair.Asked, openLease, DefaultAge(settings[key.Key.Queue], pair.Call)))]);
             CheckNamed(record, [.. key]);
         }
     }
@@ -58,18 +58,18 @@ public static class UniqueChecker
     /// <summary>
     /// Returns the interval in which the job definitely holds its key, because nothing that may release the key has started.
     /// </summary>
-    private static (long FromNs, double ToNs, Operation Call) Holds(RunRecord record, Operation call, AskedJob asked, Operation? openLease, long? defaultAgeMs)
+    private static (long FromNs, double ToNs, Operation Call) HoldInterval(RunRecord record, Operation call, RequestedJob asked, Operation? openLease, long? defaultAgeMs)
     {
         double to = asked.Until == UniqueUntil.Window
             ? After(record, call, asked.WindowMs)
             : EndOfHold(record, call, asked, openLease, defaultAgeMs);
         // a dependency may cause the job to die at any time
         if ((asked.IsDead || record.DependenciesOf(asked.Job!.Value).Any()) && asked.Until != UniqueUntil.Window) to = call.InvokedNs;
-        foreach (Operation deletion in record.Operating(OperationKind.DeleteQueue, asked.Job!.Value.Key())) to = Math.Min(to, deletion.InvokedNs);
+        foreach (Operation deletion in record.QueueOperationsAffecting(OperationKind.DeleteQueue, asked.Job!.Value.Key())) to = Math.Min(to, deletion.InvokedNs);
         return (call.ReturnedNs, to, call);
     }
 
-    private static double EndOfHold(RunRecord record, Operation call, AskedJob asked, Operation? openLease, long? defaultAgeMs)
+    private static double EndOfHold(RunRecord record, Operation call, RequestedJob asked, Operation? openLease, long? defaultAgeMs)
     {
         JobId job = asked.Job!.Value.Key();
         double to = double.MaxValue;
@@ -86,8 +86,8 @@ public static class UniqueChecker
             else if (other.IsOk) to = Math.Min(to, After(record, other, ms));
         }
 
-        foreach (Operation purge in record.Operating(OperationKind.Purge, job)) to = Math.Min(to, purge.InvokedNs);
-        foreach (Operation cancel in record.Changing(BulkAction.Cancel, job).Concat(record.Changing(BulkAction.Move, job))) to = Math.Min(to, cancel.InvokedNs);
+        foreach (Operation purge in record.QueueOperationsAffecting(OperationKind.Purge, job)) to = Math.Min(to, purge.InvokedNs);
+        foreach (Operation cancel in record.BulkChangesAffecting(BulkAction.Cancel, job).Concat(record.BulkChangesAffecting(BulkAction.Move, job))) to = Math.Min(to, cancel.InvokedNs);
 
         // A job that is not leased may expire. A leased job may die when its last attempt ends.
         if ((asked.ExpireAfterMs ?? defaultAgeMs) is { } age) to = Math.Min(to, After(record, call, age));
@@ -117,20 +117,20 @@ public static class UniqueChecker
     private static double After(RunRecord record, Operation call, long ms) =>
         call.InvokedNs + (((record.SlowestClock * ms) - record.LagMs(call.Shard, call.Index)) * 1e6);
 
-    private static void CheckNamed(RunRecord record, List<(Operation Call, AskedJob Asked)> key)
+    private static void CheckNamed(RunRecord record, List<(Operation Call, RequestedJob Asked)> key)
     {
-        foreach ((Operation call, AskedJob asked) in key)
+        foreach ((Operation call, RequestedJob asked) in key)
         {
             if (asked.Created) continue;
             JobId named = asked.Job!.Value.Key();
-            (Operation Call, AskedJob Asked) holder = key.Find(other => other.Asked.Created && other.Asked.Job!.Value.Key() == named);
-            Require.That(holder.Call is not null || HasOpen(record, call, asked), $"P4: {call} names {named}, which no call created with that key");
+            (Operation Call, RequestedJob Asked) holder = key.Find(other => other.Asked.Created && other.Asked.Job!.Value.Key() == named);
+            Require.That(holder.Call is not null || MayHaveUnknownHolder(record, call, asked), $"P4: {call} names {named}, which no call created with that key");
             if (holder.Call is null) continue;
             Require.That(holder.Call.Index <= call.Index, $"P4: {call} names the job of {holder.Call}, which came later");
             if (holder.Asked.Until == UniqueUntil.Window) continue;
             Operation? ack = record.CallsByJob[named].FirstOrDefault(other =>
-                other.Kind == OperationKind.Ack && other.TookToken && !other.Replayed && other.Index < call.Index);
-            bool holds = ack is null || record.MayBeginAnew(named, JobState.Succeeded, ack.Index, call.Index);
+                other.Kind == OperationKind.Ack && other.TokenAccepted && !other.Replayed && other.Index < call.Index);
+            bool holds = ack is null || record.MayHaveBeenRevived(named, JobState.Succeeded, ack.Index, call.Index);
             Require.That(holds, $"P4: {call} names a job that was finished by {ack}");
         }
     }
@@ -139,7 +139,7 @@ public static class UniqueChecker
     /// Returns whether the key's holder may have been created without a visible key: by an enqueue with an unknown outcome, an
     /// enqueue whose key the queue derived from the payload, a follow-up or a move.
     /// </summary>
-    private static bool HasOpen(RunRecord record, Operation call, AskedJob asked) => record.History.Operations.Any(other =>
+    private static bool MayHaveUnknownHolder(RunRecord record, Operation call, RequestedJob asked) => record.History.Operations.Any(other =>
         other.FollowUps.Any(followUp => followUp.Queue == call.Queue && (followUp.Job.Key is null || followUp.Job.Key == asked.UniqueKey))
         || (other.To == call.Queue && (other.IsOk || other.IsOpen))
         || (other.Kind == OperationKind.Enqueue && other.Queue == call.Queue

@@ -10,19 +10,19 @@ public sealed class ScheduleTests
     private static readonly FaultKind[] Kinds = Enum.GetValues<FaultKind>();
 
     [Fact]
-    public void AScheduleReadFromItsTextIsTheSame()
+    public void AScheduleRoundTripsThroughText()
     {
         for (ulong seed = 0; seed < 100; seed++)
         {
-            Schedule drawn = Schedule.Draw(seed, nodes: 5, seconds: 60, Kinds);
-            Assert.Equal(Kinds, drawn.Faults.Select(fault => fault.Kind).Distinct().Order());
-            Assert.Equal(drawn.Faults, Schedule.Parse(drawn.ToString()).Faults);
-            Assert.Equal(drawn.Faults, Options.Parse(["--nodes", "5", "--schedule", drawn.ToString()]).Schedule!.Faults);
+            Schedule generated = Schedule.Draw(seed, nodes: 5, seconds: 60, Kinds);
+            Assert.Equal(Kinds, generated.Faults.Select(fault => fault.Kind).Distinct().Order());
+            Assert.Equal(generated.Faults, Schedule.Parse(generated.ToString()).Faults);
+            Assert.Equal(generated.Faults, Options.Parse(["--nodes", "5", "--schedule", generated.ToString()]).Schedule!.Faults);
         }
     }
 
     [Fact]
-    public void ItIsWrittenForPeople()
+    public void TheTextFormatIsHumanReadable()
     {
         const string Text = "after 1s cut leader for 3.2s; after 0.3s one-way to 2 for 1s; after 2s one-way from leader for 1s; after 4s ring for 0.005s";
         Fault[] faults =
@@ -45,17 +45,17 @@ public sealed class ScheduleTests
     [InlineData("after 1s one-way 2 for 1s")]
     [InlineData("after 1 kill 2 for 1s")]
     [InlineData("after 1s kill 2 for 1s;")]
-    public void WhatThreeNodesCannotDoIsRefused(string schedule) =>
+    public void SchedulesThatAreInvalidForThreeNodesAreRejected(string schedule) =>
         Assert.Throws<FormatException>(() => Options.Parse(["--schedule", schedule]));
 
     /// <summary>If a failure needs two of many faults, shrinking leaves exactly those two after a few runs.</summary>
     [Fact]
-    public void OnlyWhatTheFailureNeedsIsLeft()
+    public void ShrinkingKeepsOnlyTheFaultsThatTheFailureNeeds()
     {
-        Schedule drawn = Schedule.Draw(seed: 1, nodes: 5, seconds: 60, Kinds);
-        Fault[] needed = [drawn.Faults[2], drawn.Faults[^4]];
+        Schedule generated = Schedule.Draw(seed: 1, nodes: 5, seconds: 60, Kinds);
+        Fault[] needed = [generated.Faults[2], generated.Faults[^4]];
         int runs = 0;
-        Schedule shortest = drawn.Shortest(shorter =>
+        Schedule shortest = generated.Shortest(shorter =>
         {
             runs++;
             return needed.All(shorter.Faults.Contains);
@@ -65,7 +65,7 @@ public sealed class ScheduleTests
     }
 
     [Fact]
-    public void OneFaultIsLeftWhenAnyIsEnough()
+    public void ShrinkingKeepsOneFaultIfAnyFaultSuffices()
     {
         int runs = 0;
         Schedule shortest = Schedule.Draw(seed: 1, nodes: 5, seconds: 60, Kinds).Shortest(_ => ++runs > 0);
@@ -77,12 +77,12 @@ public sealed class ScheduleTests
     /// A run that passes by chance, or is skipped for lack of time, must not replace the last schedule that was seen to fail.
     /// </summary>
     [Fact]
-    public void WhatWasSeenToFailIsKept()
+    public void ShrinkingReturnsTheLastScheduleThatFailed()
     {
-        Schedule drawn = Schedule.Draw(seed: 1, nodes: 5, seconds: 60, Kinds);
-        var failed = new List<Schedule> { drawn };
+        Schedule generated = Schedule.Draw(seed: 1, nodes: 5, seconds: 60, Kinds);
+        var failed = new List<Schedule> { generated };
         int runs = 0;
-        Schedule shortest = drawn.Shortest(shorter =>
+        Schedule shortest = generated.Shortest(shorter =>
         {
             if (++runs is not (3 or 5)) return false;
             failed.Add(shorter);

@@ -6,8 +6,8 @@ namespace RaftQueue.Harness;
 internal sealed class Cluster : IDisposable
 {
     private const int Nodes = 3;
-    private const int PeerPortsAbove = 1000;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private const int PeerPortOffset = 1000;
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Creates a cluster of three nodes on the loopback interface.</summary>
     /// <param name="program">The path of the built executable.</param>
@@ -17,13 +17,13 @@ internal sealed class Cluster : IDisposable
     /// </param>
     /// <param name="settings">Additional settings for every node, as JSON properties that each end with a comma.</param>
     public Cluster(string program, string directory, int port, string settings = "")
-        : this(program, directory, [.. Enumerable.Range(port, Nodes).Select(http => new NodePlace("127.0.0.1", http, http + PeerPortsAbove))], settings)
+        : this(program, directory, [.. Enumerable.Range(port, Nodes).Select(http => new NodeEndpoints("127.0.0.1", http, http + PeerPortOffset))], settings)
     {
     }
 
     /// <summary>Creates a cluster with one node at each of the given addresses.</summary>
-    public Cluster(string program, string directory, IReadOnlyList<NodePlace> places, string settings)
-        : this([.. Enumerable.Range(1, places.Count).Select(id => new ProcessNode(program, directory, id, places, settings))]) =>
+    public Cluster(string program, string directory, IReadOnlyList<NodeEndpoints> addresses, string settings)
+        : this([.. Enumerable.Range(1, addresses.Count).Select(id => new ProcessNode(program, directory, id, addresses, settings))]) =>
         Directory.CreateDirectory(directory);
 
     /// <summary>Creates a cluster from nodes that are ordered by id.</summary>
@@ -39,47 +39,47 @@ internal sealed class Cluster : IDisposable
     {
         long start = Stopwatch.GetTimestamp();
         foreach (ClusterNode node in All) node.Start();
-        foreach (ClusterNode node in All) MustBeReady(node);
+        foreach (ClusterNode node in All) EnsureReady(node);
         return Stopwatch.GetElapsedTime(start);
     }
 
     /// <summary>Starts one node and returns the time until it is ready.</summary>
-    public static TimeSpan Start(ClusterNode node, TimeSpan? patience = null)
+    public static TimeSpan Start(ClusterNode node, TimeSpan? timeout = null)
     {
         long start = Stopwatch.GetTimestamp();
         node.Start();
-        MustBeReady(node, patience);
+        EnsureReady(node, timeout);
         return Stopwatch.GetElapsedTime(start);
     }
 
     /// <summary>
     /// Waits until there is a leader and all members have its complete log, so that one trial does not affect the next.
     /// </summary>
-    public ClusterNode WaitUntilEven(TimeSpan? patience = null)
+    public ClusterNode WaitUntilCaughtUp(TimeSpan? timeout = null)
     {
-        TimeSpan most = patience ?? Patience;
+        TimeSpan limit = timeout ?? DefaultTimeout;
         long start = Stopwatch.GetTimestamp();
-        while (Stopwatch.GetElapsedTime(start) < most)
+        while (Stopwatch.GetElapsedTime(start) < limit)
         {
-            if (All.FirstOrDefault(node => node.Cluster() is { IsEven: true }) is { } leader) return leader;
+            if (All.FirstOrDefault(node => node.Cluster() is { IsCaughtUp: true }) is { } leader) return leader;
             Thread.Sleep(20);
         }
 
-        throw new IOException($"The nodes' logs did not converge within {most.TotalSeconds} s.");
+        throw new IOException($"The nodes' logs did not converge within {limit.TotalSeconds} s.");
     }
 
     /// <summary>Returns the node that most nodes report as the leader, or null if none reports a leader.</summary>
-    /// <param name="asked">The nodes to query; null for all nodes.</param>
-    public ClusterNode? Leader(IEnumerable<ClusterNode>? asked = null)
+    /// <param name="queried">The nodes to query; null for all nodes.</param>
+    public ClusterNode? Leader(IEnumerable<ClusterNode>? queried = null)
     {
-        int leader = (asked ?? All).Select(node => node.Cluster()?.Leader ?? 0).Where(id => id > 0).GroupBy(id => id).MaxBy(group => group.Count())?.Key ?? 0;
+        int leader = (queried ?? All).Select(node => node.Cluster()?.Leader ?? 0).Where(id => id > 0).GroupBy(id => id).MaxBy(group => group.Count())?.Key ?? 0;
         return All.FirstOrDefault(node => node.Id == leader);
     }
 
     public void KillAll()
     {
         foreach (ClusterNode node in All) node.Send(Signals.Kill);
-        foreach (ClusterNode node in All) node.WaitForEnd();
+        foreach (ClusterNode node in All) node.WaitForExit();
     }
 
     public void Dispose()
@@ -87,9 +87,9 @@ internal sealed class Cluster : IDisposable
         foreach (ClusterNode node in All) node.Dispose();
     }
 
-    private static void MustBeReady(ClusterNode node, TimeSpan? patience = null)
+    private static void EnsureReady(ClusterNode node, TimeSpan? timeout = null)
     {
-        TimeSpan most = patience ?? Patience;
-        if (!node.WaitUntilReady(most)) throw new IOException($"Node {node.Id} was not ready within {most.TotalSeconds} s; see {node.LogFile}.");
+        TimeSpan limit = timeout ?? DefaultTimeout;
+        if (!node.WaitUntilReady(limit)) throw new IOException($"Node {node.Id} was not ready within {limit.TotalSeconds} s; see {node.LogFile}.");
     }
 }

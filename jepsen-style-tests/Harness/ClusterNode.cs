@@ -11,14 +11,14 @@ namespace RaftQueue.Harness;
 internal abstract class ClusterNode(int id, Uri address) : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
 
     public int Id => id;
 
     public Uri Address => address;
 
     /// <summary>The address at which the other nodes currently reach this node, or null if it has none.</summary>
-    public abstract NodePlace? Place { get; }
+    public abstract NodeEndpoints? Place { get; }
 
     public abstract string DataDirectory { get; }
 
@@ -33,20 +33,20 @@ internal abstract class ClusterNode(int id, Uri address) : IDisposable
     public abstract void Send(int signal);
 
     /// <summary>Waits for the process to exit and returns its exit code.</summary>
-    public abstract int WaitForEnd();
+    public abstract int WaitForExit();
 
     public abstract void Dispose();
 
     /// <summary>
-    /// Polls until the node reports that it is ready. Returns false if <paramref name="patience"/> elapses or the process exits.
+    /// Polls until the node reports that it is ready. Returns false if <paramref name="timeout"/> elapses or the process exits.
     /// </summary>
-    public bool WaitUntilReady(TimeSpan patience)
+    public bool WaitUntilReady(TimeSpan timeout)
     {
         long start = Stopwatch.GetTimestamp();
-        while (Stopwatch.GetElapsedTime(start) < patience && IsRunning)
+        while (Stopwatch.GetElapsedTime(start) < timeout && IsRunning)
         {
             if (TryGet("/healthz/ready", out _)) return true;
-            Thread.Sleep(Poll);
+            Thread.Sleep(PollInterval);
         }
 
         return false;
@@ -60,10 +60,10 @@ internal abstract class ClusterNode(int id, Uri address) : IDisposable
         JsonElement shard = document.RootElement.GetProperty("shards")[0];
         JsonElement leader = shard.GetProperty("leader");
         long last = shard.GetProperty("lastIndex").GetInt64();
-        bool even = shard.GetProperty("role").GetString() == "leader" && shard.GetProperty("commitIndex").GetInt64() == last
+        bool isCaughtUp = shard.GetProperty("role").GetString() == "leader" && shard.GetProperty("commitIndex").GetInt64() == last
             && shard.GetProperty("members").EnumerateArray().All(member =>
                 member.GetProperty("reachable").GetBoolean() && member.GetProperty("matchIndex").GetInt64() == last);
-        return new ClusterView(leader.ValueKind == JsonValueKind.Number ? leader.GetInt32() : 0, even);
+        return new ClusterView(leader.ValueKind == JsonValueKind.Number ? leader.GetInt32() : 0, isCaughtUp);
     }
 
     /// <summary>

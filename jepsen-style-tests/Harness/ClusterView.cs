@@ -2,5 +2,5 @@ namespace RaftQueue.Harness;
 
 /// <summary>One node's view of the cluster.</summary>
 /// <param name="Leader">The leader's id; 0 if the node knows no leader.</param>
-/// <param name="IsEven">Whether this node is the leader and every member has its complete log.</param>
-internal readonly record struct ClusterView(int Leader, bool IsEven);
+/// <param name="IsCaughtUp">Whether this node is the leader and every member has its complete log.</param>
+internal readonly record struct ClusterView(int Leader, bool IsCaughtUp);

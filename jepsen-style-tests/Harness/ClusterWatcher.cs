@@ -11,13 +11,13 @@ namespace RaftQueue.Harness;
 /// </summary>
 internal sealed class ClusterWatcher
 {
-    private static readonly TimeSpan Gap = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly IReadOnlyList<ClusterNode> _nodes;
     private readonly RaftChecker _raft = new();
     private readonly Thread _thread;
     private volatile bool _stopping;
-    private volatile bool _startsFallen;
+    private volatile bool _restartsExitedNodes;
     private long _index;
 
     public ClusterWatcher(IReadOnlyList<ClusterNode> nodes)
@@ -34,13 +34,13 @@ internal sealed class ClusterWatcher
     public string? Finding { get; private set; }
 
     /// <summary>The last log line of each node that exited unexpectedly.</summary>
-    public List<string> Fallen { get; } = [];
+    public List<string> UnexpectedExits { get; } = [];
 
     /// <summary>
     /// Restarts nodes that exit from now on, so that the history can still be checked. Call this once no more nodes are stopped
     /// on purpose.
     /// </summary>
-    public void StartFallen() => _startsFallen = true;
+    public void EnableRestarts() => _restartsExitedNodes = true;
 
     public void Stop()
     {
@@ -50,7 +50,7 @@ internal sealed class ClusterWatcher
 
     /// <summary>Checks a response of <c>GET /v1/cluster</c> and returns the number of state hashes in it.</summary>
     /// <exception cref="PropertyViolatedException">The response violates P10.</exception>
-    public static int Judge(RaftChecker raft, ReadOnlyMemory<byte> body)
+    public static int Check(RaftChecker raft, ReadOnlyMemory<byte> body)
     {
         int hashes = 0;
         using JsonDocument document = JsonDocument.Parse(body);
@@ -58,10 +58,10 @@ internal sealed class ClusterWatcher
         foreach (JsonElement shard in document.RootElement.GetProperty("shards").EnumerateArray())
         {
             var id = new ShardId(shard.GetProperty("id").GetUInt16());
-            if (shard.GetProperty("role").GetString() == "leader") raft.Leads(id, shard.GetProperty("term").GetInt64(), node);
+            if (shard.GetProperty("role").GetString() == "leader") raft.OnElected(id, shard.GetProperty("term").GetInt64(), node);
             if (!shard.TryGetProperty("stateHash", out JsonElement hash)) continue;
             ulong state = ulong.Parse(hash.GetProperty("hash").GetString()!, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
-            raft.Applied(id, node, hash.GetProperty("index").GetInt64(), state);
+            raft.OnApplied(id, node, hash.GetProperty("index").GetInt64(), state);
             hashes++;
         }
 
@@ -72,36 +72,36 @@ internal sealed class ClusterWatcher
     {
         while (!_stopping)
         {
-            if (_startsFallen) StartWhoEnded();
+            if (_restartsExitedNodes) RestartExitedNodes();
             // Request the hash at an index that one of the nodes has already applied. A node that lags behind that index returns
             // no hash.
             string path = string.Create(CultureInfo.InvariantCulture, $"/v1/cluster?hashAt={_index}");
-            int told = 0;
+            int reported = 0;
             foreach (ClusterNode node in _nodes)
             {
-                if (node.TryGet(path, out byte[] body)) told += Judge(body);
+                if (node.TryGet(path, out byte[] body)) reported += Check(body);
             }
 
-            Compared += Math.Max(0, told - 1);
+            Compared += Math.Max(0, reported - 1);
             if (_nodes.Select(node => node.State()).FirstOrDefault(state => state is not null) is { } next) _index = next.Applied;
-            Thread.Sleep(Gap);
+            Thread.Sleep(PollInterval);
         }
     }
 
-    private void StartWhoEnded()
+    private void RestartExitedNodes()
     {
         foreach (ClusterNode node in _nodes.Where(node => !node.IsRunning))
         {
-            Fallen.Add($"node {node.Id} exited unexpectedly: {File.ReadLines(node.LogFile).Last()}");
+            UnexpectedExits.Add($"node {node.Id} exited unexpectedly: {File.ReadLines(node.LogFile).Last()}");
             node.Start();
         }
     }
 
-    private int Judge(byte[] body)
+    private int Check(byte[] body)
     {
         try
         {
-            return Judge(_raft, body);
+            return Check(_raft, body);
         }
         catch (PropertyViolatedException violated)
         {

@@ -11,18 +11,18 @@ namespace RaftQueue.Harness;
 /// Calls nodes over HTTP and records every call in the history. Each call is sent exactly once, without a retry on the
 /// connection. This type is not thread-safe.
 /// </summary>
-internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan patience) : IDisposable
+internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan timeout) : IDisposable
 {
     /// <summary>The delay after a node could not be reached.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(40);
 
     /// <summary>With the pauses in between, these tries take half a minute.</summary>
-    private const int MostTries = 750;
+    private const int MaxTries = 750;
 
     private readonly Dictionary<int, HttpSocket> _sockets = [];
     private int _calls;
 
-    public Operation Enqueue(ClusterNode node, string queue, AskedJob asked, string? key)
+    public Operation Enqueue(ClusterNode node, string queue, RequestedJob asked, string? key)
     {
         string unique = asked.UniqueKey is null ? "" : $$""","unique":{"key":"{{asked.UniqueKey}}","until":"{{Lower(asked.Until)}}","onConflict":"{{Lower(asked.OnConflict)}}"}""";
         string delay = asked.DelayMs is { } ms ? string.Create(CultureInfo.InvariantCulture, $",\"delayMs\":{ms}") : "";
@@ -79,8 +79,8 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
         string verb = Lower(kind);
         string name = kind == OperationKind.Extend ? "leaseMs" : "delayMs";
         string delay = delayMs is { } ms ? string.Create(CultureInfo.InvariantCulture, $",\"{name}\":{ms}") : "";
-        string? mark = TextName(kind) is null ? null : string.Create(CultureInfo.InvariantCulture, $"\"t{client}-{++_calls}\"");
-        string text = mark is null ? "" : $",\"{TextName(kind)}\":{mark}";
+        string? mark = TextFieldName(kind) is null ? null : string.Create(CultureInfo.InvariantCulture, $"\"t{client}-{++_calls}\"");
+        string text = mark is null ? "" : $",\"{TextFieldName(kind)}\":{mark}";
         string body = $"{{\"{verb}s\":[{{\"token\":\"{token}\"{delay}{text}}}]}}";
         return Call(node, "POST", $"/v1/leases/{verb}", body, history.Begin((id, ns) => new Operation
         {
@@ -100,12 +100,12 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
     }
 
     public Operation Cancel(ClusterNode node, JobId job) =>
-        Call(node, "DELETE", $"/v1/jobs/{job}", "", history.Begin((id, ns) => OfJob(id, ns, OperationKind.Cancel, node, job)));
+        Call(node, "DELETE", $"/v1/jobs/{job}", "", history.Begin((id, ns) => JobOperation(id, ns, OperationKind.Cancel, node, job)));
 
     public Operation Read(ClusterNode node, JobId job, bool stale)
     {
         string path = $"/v1/jobs/{job}{(stale ? "?consistency=stale" : "")}";
-        return Call(node, "GET", path, "", history.Begin((id, ns) => OfJob(id, ns, OperationKind.Read, node, job, stale)));
+        return Call(node, "GET", path, "", history.Begin((id, ns) => JobOperation(id, ns, OperationKind.Read, node, job, stale)));
     }
 
     /// <summary>
@@ -133,10 +133,10 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
                 After = last?.Names[^1],
             });
             string path = string.Create(CultureInfo.InvariantCulture, $"/v1/queues?limit={limit}{(cursor is null ? "" : $"&cursor={cursor}")}");
-            HttpAnswer answer = Exchange(node, HttpSocket.Request(node.Address, "GET", path, null, []));
-            HttpHistory.Note(page, answer);
+            RecordedResponse response = Exchange(node, HttpSocket.Request(node.Address, "GET", path, null, []));
+            HttpHistory.Record(page, response);
             history.Ended(page);
-            cursor = page.End == OperationEnd.Applied ? HttpHistory.Next(answer) : null;
+            cursor = page.End == OperationEnd.Applied ? HttpHistory.Next(response) : null;
             first ??= page;
             last = page;
         }
@@ -153,14 +153,14 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
         foreach (JobId job in jobs)
         {
             Operation read = Read(node, job, stale: true);
-            for (int tries = 1; read.End != OperationEnd.Applied && tries < MostTries; tries++)
+            for (int tries = 1; read.End != OperationEnd.Applied && tries < MaxTries; tries++)
             {
                 Thread.Sleep(Pause);
                 read = Read(node, job, stale: true);
             }
 
             if (read.End != OperationEnd.Applied) throw new IOException($"Could not read job {job} from node {node.Id}: {read.Refusal}");
-            if (read.Found is { } its) found.Add(job with { Slot = 0 }, its);
+            if (read.Found is { } snapshot) found.Add(job with { Slot = 0 }, snapshot);
         }
 
         return found;
@@ -172,7 +172,7 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
         _sockets.Clear();
     }
 
-    private Operation OfJob(int id, long ns, OperationKind kind, ClusterNode node, JobId job, bool stale = false) => new()
+    private Operation JobOperation(int id, long ns, OperationKind kind, ClusterNode node, JobId job, bool stale = false) => new()
     {
         Id = id,
         Client = client,
@@ -187,29 +187,29 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
     private Operation Call(ClusterNode node, string method, string path, string body, Operation call, string? key = null, string? trace = null)
     {
         byte[] request = HttpSocket.Request(node.Address, method, path, null, Encoding.UTF8.GetBytes(body), key, trace);
-        HttpHistory.Note(call, Exchange(node, request));
+        HttpHistory.Record(call, Exchange(node, request));
         history.Ended(call);
         return call;
     }
 
-    private HttpAnswer Exchange(ClusterNode node, byte[] request)
+    private RecordedResponse Exchange(ClusterNode node, byte[] request)
     {
         try
         {
-            if (!_sockets.TryGetValue(node.Id, out HttpSocket? socket)) _sockets[node.Id] = socket = new HttpSocket(node.Address, patience);
+            if (!_sockets.TryGetValue(node.Id, out HttpSocket? socket)) _sockets[node.Id] = socket = new HttpSocket(node.Address, timeout);
             int status = socket.Exchange(request);
-            return HttpAnswer.Read(status, socket.Head, socket.Body);
+            return RecordedResponse.Read(status, socket.Head, socket.Body);
         }
         catch (Exception exception) when (exception is SocketException or IOException)
         {
             if (_sockets.Remove(node.Id, out HttpSocket? broken)) broken.Dispose();
             Thread.Sleep(Pause);
-            return HttpAnswer.None;
+            return RecordedResponse.None;
         }
     }
 
     /// <summary>Returns the name of the free-text field of a call on a lease, or null if it has none.</summary>
-    private static string? TextName(OperationKind kind) => kind switch
+    private static string? TextFieldName(OperationKind kind) => kind switch
     {
         OperationKind.Ack => "result",
         OperationKind.Nack => "error",

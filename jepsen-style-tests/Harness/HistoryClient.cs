@@ -12,12 +12,12 @@ namespace RaftQueue.Harness;
 /// </remarks>
 internal sealed class HistoryClient
 {
-    private const int MostTries = 5;
-    private const int MostKnown = 200;
-    private const int MostThinkMs = 20;
+    private const int MaxTries = 5;
+    private const int MaxKnownJobs = 200;
+    private const int MaxThinkMs = 20;
     private const int UniqueKeys = 6;
-    private const int PageOfQueues = 2; // fewer than the number of queues
-    private const int ImpatientMs = 150; // short enough to time out and retry while a call is still in progress
+    private const int QueuePageSize = 2; // fewer than the number of queues
+    private const int ShortTimeoutMs = 150; // short enough to time out and retry while a call is still in progress
 
     /// <summary>A short backoff, so that jobs whose lease expired are soon delivered again, including during the drain.</summary>
     private static readonly RetryPolicy Retry = new(BackoffKind.Fixed, BaseMs: 200, MaxMs: 200, JitterPpm: 500_000);
@@ -31,7 +31,7 @@ internal sealed class HistoryClient
     private readonly Thread _thread;
     private volatile bool _stopping;
     private Exception? _failure;
-    private int _made;
+    private int _enqueued;
 
     /// <summary>Starts a client.</summary>
     /// <param name="number">A unique client number, which is used in its payloads and keys.</param>
@@ -48,7 +48,7 @@ internal sealed class HistoryClient
     }
 
     /// <summary>The request timeout, which is longer than a node waits for a leader.</summary>
-    public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(4);
+    public static TimeSpan RequestTimeout { get; } = TimeSpan.FromSeconds(4);
 
     /// <summary>The queues that clients use.</summary>
     public static IReadOnlyList<string> Queues { get; } = ["first", "second", "third"];
@@ -63,14 +63,14 @@ internal sealed class HistoryClient
 
     private void Run()
     {
-        using var caller = new HistoryCaller(_number, _history, _number % 2 == 0 && !_onlyReads ? Patience : TimeSpan.FromMilliseconds(ImpatientMs));
+        using var caller = new HistoryCaller(_number, _history, _number % 2 == 0 && !_onlyReads ? RequestTimeout : TimeSpan.FromMilliseconds(ShortTimeoutMs));
         try
         {
             while (!_stopping)
             {
                 if (!_onlyReads) Step(caller);
-                else if (_history.Changed is { } job) caller.Read(Node(), job, stale: false);
-                Thread.Sleep(_random.Next(MostThinkMs));
+                else if (_history.LastChangedJob is { } job) caller.Read(Node(), job, stale: false);
+                Thread.Sleep(_random.Next(MaxThinkMs));
             }
         }
         catch (Exception exception)
@@ -84,9 +84,9 @@ internal sealed class HistoryClient
         int at = _random.Next(100);
         if (at < 48 || _known.Count == 0) Enqueue(caller);
         else if (at < 85) Work(caller);
-        else if (at < 95) caller.Read(Node(), Known(), stale: OneIn(4));
-        else if (at < 97) caller.ListQueues(_nodes, PageOfQueues);
-        else caller.Cancel(Node(), Known());
+        else if (at < 95) caller.Read(Node(), RandomKnownJob(), stale: OneIn(4));
+        else if (at < 97) caller.ListQueues(_nodes, QueuePageSize);
+        else caller.Cancel(Node(), RandomKnownJob());
     }
 
     /// <summary>
@@ -94,19 +94,19 @@ internal sealed class HistoryClient
     /// </summary>
     private void Enqueue(HistoryCaller caller)
     {
-        int number = ++_made;
+        int number = ++_enqueued;
         string? key = OneIn(2) ? string.Create(CultureInfo.InvariantCulture, $"c{_number}-{number}") : null;
         string queue = Queues[_random.Next(Queues.Count)];
         string? unique = OneIn(4) ? string.Create(CultureInfo.InvariantCulture, $"u{_random.Next(UniqueKeys)}") : null;
         UniqueUntil until = OneIn(3) ? UniqueUntil.Leased : UniqueUntil.Finished;
         ConflictChoice choice = OneIn(3) ? ConflictChoice.Reject : ConflictChoice.Return;
         long? delayMs = OneIn(5) ? 50 + _random.Next(1_500) : null;
-        for (int tries = 0; tries < MostTries; tries++)
+        for (int tries = 0; tries < MaxTries; tries++)
         {
             Operation call = caller.Enqueue(
                 Node(),
                 queue,
-                new AskedJob
+                new RequestedJob
                 {
                     Payload = string.Create(CultureInfo.InvariantCulture, $"\"job {_number}-{number}\""),
                     UniqueKey = unique,
@@ -116,7 +116,7 @@ internal sealed class HistoryClient
                     Retry = Retry,
                 },
                 key);
-            if (call.Jobs[0].Job is { } job) Know(job);
+            if (call.Jobs[0].Job is { } job) AddKnown(job);
             if (call.End == OperationEnd.Applied || key is null || _stopping) return;
         }
     }
@@ -128,7 +128,7 @@ internal sealed class HistoryClient
             Node(), Queues[_random.Next(Queues.Count)], 1 + _random.Next(4), leaseMs: 400 + _random.Next(2_000), waitMs: OneIn(2) ? 0 : _random.Next(300));
         foreach (Grant grant in lease.Grants)
         {
-            Know(grant.Job);
+            AddKnown(grant.Job);
             int at = _random.Next(100);
             if (at < 10) continue;
             if (at < 22) caller.OnLease(Node(), OperationKind.Extend, grant, 500 + _random.Next(1_500));
@@ -142,19 +142,19 @@ internal sealed class HistoryClient
     /// <summary>Retries an ack until its outcome is known. This is safe because a repeated ack gets the same response.</summary>
     private void Ack(HistoryCaller caller, Grant grant)
     {
-        for (int tries = 0; tries < MostTries; tries++)
+        for (int tries = 0; tries < MaxTries; tries++)
         {
             if (caller.OnLease(Node(), OperationKind.Ack, grant, null).End == OperationEnd.Applied || _stopping) return;
         }
     }
 
-    private void Know(JobId job)
+    private void AddKnown(JobId job)
     {
-        if (_known.Count < MostKnown) _known.Add(job);
-        else _known[_random.Next(MostKnown)] = job;
+        if (_known.Count < MaxKnownJobs) _known.Add(job);
+        else _known[_random.Next(MaxKnownJobs)] = job;
     }
 
-    private JobId Known() => _known[_random.Next(_known.Count)];
+    private JobId RandomKnownJob() => _known[_random.Next(_known.Count)];
 
     private ClusterNode Node() => _nodes[_random.Next(_nodes.Count)];
 

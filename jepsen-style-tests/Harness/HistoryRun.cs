@@ -13,8 +13,8 @@ namespace RaftQueue.Harness;
 internal sealed class HistoryRun : IDisposable
 {
     private const int DrainLeaseMs = 60_000;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan Calm = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan SettleTime = TimeSpan.FromMilliseconds(400);
 
     private readonly Cluster _cluster;
     private readonly Verdict _verdict;
@@ -52,20 +52,20 @@ internal sealed class HistoryRun : IDisposable
     public (History History, IReadOnlyList<(string Property, string? Finding)> Findings) End()
     {
         long healedNs = Calls.NowNs();
-        _watcher.StartFallen();
-        Thread.Sleep(Calm);
+        _watcher.EnableRestarts();
+        Thread.Sleep(SettleTime);
         foreach (HistoryClient client in _clients) client.Stop();
-        using var caller = new HistoryCaller(_clients.Count + 1, Calls, HistoryClient.Patience);
+        using var caller = new HistoryCaller(_clients.Count + 1, Calls, HistoryClient.RequestTimeout);
         Drain(caller);
-        WaitUntilSame();
-        IReadOnlySet<JobId> jobs = JudgedHistory.JobsOf(Calls.Calls());
+        WaitForConvergence();
+        IReadOnlySet<JobId> jobs = HistoryVerifier.JobsOf(Calls.Calls());
         var finalJobs = _cluster.All.ToDictionary(node => node.Id, node => (IReadOnlyDictionary<JobId, JobSnapshot>)caller.ReadAll(node, jobs));
-        (long last, ulong? hash) = WaitUntilSame();
+        (long last, ulong? hash) = WaitForConvergence();
         _watcher.Stop();
-        foreach (string fallen in _watcher.Fallen) _verdict.Check($"{_name}: {fallen}", false);
+        foreach (string exit in _watcher.UnexpectedExits) _verdict.Check($"{_name}: {exit}", false);
         _verdict.Check($"{_name}: two nodes reported their state hash at the same index", _watcher.Compared > 0);
         _cluster.KillAll();
-        return Judge(finalJobs, healedNs, last, hash);
+        return CheckHistory(finalJobs, healedNs, last, hash);
     }
 
     /// <summary>Stops all calls to the nodes, even if the run did not complete.</summary>
@@ -82,7 +82,7 @@ internal sealed class HistoryRun : IDisposable
         int turn = 0;
         foreach (string queue in HistoryClient.Queues)
         {
-            while (Stopwatch.GetElapsedTime(start) < Patience)
+            while (Stopwatch.GetElapsedTime(start) < Timeout)
             {
                 ClusterNode node = _cluster.All[turn++ % _cluster.All.Count];
                 Operation lease = caller.Lease(node, queue, 1000, DrainLeaseMs, waitMs: 200);
@@ -96,22 +96,22 @@ internal sealed class HistoryRun : IDisposable
     /// Waits for the nodes to converge and returns the last index and their common state hash. The hash is null if they did not
     /// converge in time.
     /// </summary>
-    private (long Last, ulong? Hash) WaitUntilSame()
+    private (long Last, ulong? Hash) WaitForConvergence()
     {
-        _cluster.WaitUntilEven();
+        _cluster.WaitUntilCaughtUp();
         long start = Stopwatch.GetTimestamp();
-        while (Stopwatch.GetElapsedTime(start) < Patience)
+        while (Stopwatch.GetElapsedTime(start) < Timeout)
         {
             List<(long Last, long Applied, string Hash)?> states = [.. _cluster.All.Select(node => node.State())];
-            bool even = states.TrueForAll(state => state is { } known && known.Applied == known.Last && known == states[0]);
-            if (even) return (states[0]!.Value.Last, ulong.Parse(states[0]!.Value.Hash, NumberStyles.HexNumber, CultureInfo.InvariantCulture));
+            bool isConverged = states.TrueForAll(state => state is { } known && known.Applied == known.Last && known == states[0]);
+            if (isConverged) return (states[0]!.Value.Last, ulong.Parse(states[0]!.Value.Hash, NumberStyles.HexNumber, CultureInfo.InvariantCulture));
             Thread.Sleep(20);
         }
 
         return (0, null);
     }
 
-    private (History History, IReadOnlyList<(string Property, string? Finding)> Findings) Judge(
+    private (History History, IReadOnlyList<(string Property, string? Finding)> Findings) CheckHistory(
         Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> finalJobs, long healedNs, long last, ulong? hash)
     {
         string file = Path.Combine(_directory, "history.jsonl");
@@ -128,12 +128,12 @@ internal sealed class HistoryRun : IDisposable
         }
 
         if (logs.Count == 0) Console.WriteLine($"{_name}: no node has its complete log any more, so responses are checked without it");
-        Tell(history.Operations, finalJobs, last);
+        PrintSummary(history.Operations, finalJobs, last);
         IReadOnlyList<(string Property, string? Finding)> findings =
         [
             ("P10", hash is null ? "P10: the nodes did not converge to the same state" : null),
             ("P10", _watcher.Finding),
-            .. JudgedHistory.Judge(history, finalJobs, healedNs, logs, hash),
+            .. HistoryVerifier.Verify(history, finalJobs, healedNs, logs, hash),
         ];
         if (findings.All(found => found.Finding is null)) return (history, findings);
         string kept = Path.Combine(Path.GetTempPath(), $"raftqueue-history-{_seed}.jsonl");
@@ -142,7 +142,7 @@ internal sealed class HistoryRun : IDisposable
         return (history, findings);
     }
 
-    private void Tell(IReadOnlyList<Operation> calls, Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> finalJobs, long entries)
+    private void PrintSummary(IReadOnlyList<Operation> calls, Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> finalJobs, long entries)
     {
         IEnumerable<string> kinds = calls.GroupBy(call => call.Kind).OrderBy(kind => kind.Key).Select(kind => $"{kind.Key} {kind.Count()}");
         Console.WriteLine(

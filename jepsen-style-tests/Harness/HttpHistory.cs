@@ -15,53 +15,53 @@ internal static class HttpHistory
 {
     private const int Unavailable = 503;
 
-    public static void Note(Operation call, HttpAnswer answer)
+    public static void Record(Operation call, RecordedResponse response)
     {
-        if (answer.Status == 0 || answer.Status is >= 500 and not Unavailable || Parse(answer.Body) is not { } document) return;
+        if (response.Status == 0 || response.Status is >= 500 and not Unavailable || Parse(response.Body) is not { } document) return;
         using (document)
         {
             JsonElement root = document.RootElement;
-            if (answer.Place is { } place) (call.Shard, call.Index) = place;
-            if (answer.Status is 200 or 201) NoteDone(call, answer, root);
-            else NoteRefusal(call, answer, root);
+            if (response.Position is { } position) (call.Shard, call.Index) = position;
+            if (response.Status is 200 or 201) RecordSuccess(call, response, root);
+            else RecordRejection(call, response, root);
         }
     }
 
     /// <summary>Returns the cursor for the next page of a list, or null after the last page.</summary>
-    public static string? Next(HttpAnswer answer)
+    public static string? Next(RecordedResponse response)
     {
-        using JsonDocument? document = Parse(answer.Body);
+        using JsonDocument? document = Parse(response.Body);
         return document?.RootElement.TryGetProperty("next", out JsonElement next) == true ? next.GetString() : null;
     }
 
-    private static void NoteDone(Operation call, HttpAnswer answer, JsonElement root)
+    private static void RecordSuccess(Operation call, RecordedResponse response, JsonElement root)
     {
         // An empty response without an index, as sent by a node that is stopping, cannot be checked against the log.
-        bool nothing = call.Kind == OperationKind.Lease && root.GetProperty("jobs").GetArrayLength() == 0;
-        if (nothing && answer.Place is null) return;
+        bool isEmptyLease = call.Kind == OperationKind.Lease && root.GetProperty("jobs").GetArrayLength() == 0;
+        if (isEmptyLease && response.Position is null) return;
         call.End = OperationEnd.Applied;
-        call.Code = nothing ? ResultCode.Empty : ResultCode.Ok;
-        call.Replayed = answer.Replayed;
+        call.Code = isEmptyLease ? ResultCode.Empty : ResultCode.Ok;
+        call.Replayed = response.Replayed;
         switch (call.Kind)
         {
             case OperationKind.Enqueue:
-                NoteJob(call.Jobs[0], root);
-                call.Answer = Answer(call, EnqueuedRow(call.Jobs[0], root));
+                RecordJob(call.Jobs[0], root);
+                call.Answer = ResponseText(call, EnqueuedRow(call.Jobs[0], root));
                 break;
             case OperationKind.Lease:
                 List<JsonElement> jobs = [.. root.GetProperty("jobs").EnumerateArray()];
                 call.Grants = [.. jobs.Select(job => HttpJob.Grant(job, call.DelayMs ?? 0))];
-                call.Answer = Answer(call, [.. jobs.Select(job => GrantRow(call, job))]);
+                call.Answer = ResponseText(call, [.. jobs.Select(job => GrantRow(call, job))]);
                 break;
             case OperationKind.Read:
                 call.Found = HttpJob.Snapshot(root);
-                call.Answer = HttpJob.Shot(root).ToString();
+                call.Answer = HttpJob.AllFields(root).ToString();
                 break;
             case OperationKind.ListQueues:
                 call.Names = [.. root.GetProperty("queues").EnumerateArray().Select(queue => queue.GetProperty("name").GetString()!)];
                 break;
             case var _ when call.IsOnLease:
-                NoteToken(call, root.GetProperty("results")[0]);
+                RecordToken(call, root.GetProperty("results")[0]);
                 break;
             default:
                 break;
@@ -72,11 +72,11 @@ internal static class HttpHistory
     /// Records a rejection. It was decided by the log if it has an index, and otherwise was definitely not applied. Without an
     /// error code, the outcome stays unknown.
     /// </summary>
-    private static void NoteRefusal(Operation call, HttpAnswer answer, JsonElement root)
+    private static void RecordRejection(Operation call, RecordedResponse response, JsonElement root)
     {
         if (root.ValueKind != JsonValueKind.Object || !root.TryGetProperty("code", out JsonElement named)) return;
         string code = named.GetString()!;
-        call.End = answer.Place is null ? OperationEnd.NotApplied : OperationEnd.Applied;
+        call.End = response.Position is null ? OperationEnd.NotApplied : OperationEnd.Applied;
         call.Code = code switch
         {
             "unique_conflict" => ResultCode.UniqueConflict,
@@ -90,23 +90,23 @@ internal static class HttpHistory
             "overloaded" => ResultCode.StateFull,
             _ => ResultCode.InvalidCommand,
         };
-        call.Refusal = answer.Place is null ? Word(code) : call.Code.ToString();
+        call.Refusal = response.Position is null ? RejectionName(code) : call.Code.ToString();
         if (call.Kind == OperationKind.Read && call.Code == ResultCode.JobNotFound) call.Answer = "";
         if (call.Code != ResultCode.UniqueConflict) return;
         ulong? holder = root.TryGetProperty("jobId", out _) ? HttpJob.Id(root, "jobId").Sequence : null;
-        call.Answer = Answer(call, $"0 {call.Code} {holder}");
+        call.Answer = ResponseText(call, $"0 {call.Code} {holder}");
     }
 
     /// <summary>
     /// Converts an error code to the simulator's name for the rejection: <c>no_leader</c> becomes <c>NoLeader</c>.
     /// </summary>
-    private static string Word(string code) =>
+    private static string RejectionName(string code) =>
         string.Concat(code.Split('_', StringSplitOptions.RemoveEmptyEntries).Select(part => char.ToUpperInvariant(part[0]) + part[1..]));
 
-    private static string Answer(Operation call, params IEnumerable<string> rows) =>
+    private static string ResponseText(Operation call, params IEnumerable<string> rows) =>
         ResultText.Head(call.Code, call.Replayed, call.Index.Value) + string.Concat(rows.Select(row => "\n  " + row));
 
-    private static void NoteJob(AskedJob asked, JsonElement job)
+    private static void RecordJob(RequestedJob asked, JsonElement job)
     {
         asked.Job = HttpJob.Id(job);
         asked.Created = !job.TryGetProperty("duplicate", out _);
@@ -114,19 +114,19 @@ internal static class HttpHistory
     }
 
     /// <summary>The response contains neither the payload nor its kind, but these clients always send JSON.</summary>
-    private static string EnqueuedRow(AskedJob asked, JsonElement job)
+    private static string EnqueuedRow(RequestedJob asked, JsonElement job)
     {
-        JobShot shot = HttpJob.Shot(job) with { PayloadKind = PayloadKind.Json };
-        return $"{ResultText.Enqueued(shot.Sequence, shot.State, asked.Created, asked.Replaced)} {shot}";
+        JobShot snapshot = HttpJob.AllFields(job) with { PayloadKind = PayloadKind.Json };
+        return $"{ResultText.Enqueued(snapshot.Sequence, snapshot.State, asked.Created, asked.Replaced)} {snapshot}";
     }
 
     private static string GrantRow(Operation call, JsonElement job)
     {
         JsonElement lease = job.GetProperty("lease");
-        return $"{lease.GetProperty("fence").GetUInt64()} {HttpJob.Time(lease, "expiresAt")} {lease.GetProperty("remainingMs").GetInt64()} {HttpJob.Shot(job, call.Worker)}";
+        return $"{lease.GetProperty("fence").GetUInt64()} {HttpJob.Time(lease, "expiresAt")} {lease.GetProperty("remainingMs").GetInt64()} {HttpJob.AllFields(job, call.Worker)}";
     }
 
-    private static void NoteToken(Operation call, JsonElement row)
+    private static void RecordToken(Operation call, JsonElement row)
     {
         switch (row.GetProperty("status").GetString())
         {
@@ -145,7 +145,7 @@ internal static class HttpHistory
                 return;
         }
 
-        call.Answer = Answer(call, call.Kind == OperationKind.Extend ? Extended(call, row).ToString() : call.Status.ToString());
+        call.Answer = ResponseText(call, call.Kind == OperationKind.Extend ? Extended(call, row).ToString() : call.Status.ToString());
     }
 
     private static ExtendRow Extended(Operation call, JsonElement row) => new(

@@ -12,10 +12,10 @@ namespace RaftQueue.Harness;
 /// </summary>
 internal static class HttpJob
 {
-    /// <summary>Returns all fields of a job in a response, for comparison with <see cref="ModelJob.Shot"/>.</summary>
+    /// <summary>Returns all fields of a job in a response, for comparison with <see cref="ModelJob.Snapshot"/>.</summary>
     /// <param name="job">The job. In the response to an enqueue, it has no payload, tags or headers.</param>
     /// <param name="worker">The worker that holds the lease, for a lease response, which omits the worker's name.</param>
-    public static JobShot Shot(JsonElement job, string? worker = null)
+    public static JobShot AllFields(JsonElement job, string? worker = null)
     {
         (PayloadKind kind, string? payload) = Payload(job);
         return new JobShot
@@ -98,7 +98,7 @@ internal static class HttpJob
     private static string? Text(JsonElement of, string name) => of.TryGetProperty(name, out JsonElement text) ? text.GetString() : null;
 
     private static string? Reference(JsonElement of, string name) =>
-        of.TryGetProperty(name, out JsonElement job) ? Shots.Place(Id(job).Sequence, Text(job, "queue")) : null;
+        of.TryGetProperty(name, out JsonElement job) ? ViewText.Reference(Id(job).Sequence, Text(job, "queue")) : null;
 
     private static string? Json(JsonElement of, string name) => of.TryGetProperty(name, out JsonElement json) ? json.GetRawText() : null;
 
@@ -122,13 +122,13 @@ internal static class HttpJob
     private static (PayloadKind Kind, string? Text) Payload(JsonElement job)
     {
         if (job.TryGetProperty("payloadBase64", out JsonElement bytes))
-            return (PayloadKind.Bytes, Shots.PayloadText(PayloadKind.Bytes, bytes.GetBytesFromBase64()));
+            return (PayloadKind.Bytes, ViewText.PayloadText(PayloadKind.Bytes, bytes.GetBytesFromBase64()));
         return job.TryGetProperty("payload", out JsonElement payload) && payload.ValueKind != JsonValueKind.Null
             ? (PayloadKind.Json, payload.GetRawText())
             : (PayloadKind.None, null);
     }
 
-    private static string Attempt(JsonElement attempt) => Shots.Attempt(
+    private static string Attempt(JsonElement attempt) => ViewText.Attempt(
         attempt.GetProperty("attempt").GetInt64(),
         Text(attempt, "worker"),
         Time(attempt, "startedAt"),

@@ -9,14 +9,14 @@ namespace RaftQueue.Harness;
 /// <param name="program">The path of the built executable.</param>
 /// <param name="directory">The directory for the data, settings and logs of all nodes.</param>
 /// <param name="id">The node id, starting at 1.</param>
-/// <param name="places">The addresses of all nodes, ordered by id.</param>
+/// <param name="endpoints">The addresses of all nodes, ordered by id.</param>
 /// <param name="settings">Additional settings, as JSON properties that each end with a comma.</param>
-internal class ProcessNode(string program, string directory, int id, IReadOnlyList<NodePlace> places, string settings)
-    : ClusterNode(id, new Uri(places[id - 1].Http))
+internal class ProcessNode(string program, string directory, int id, IReadOnlyList<NodeEndpoints> endpoints, string settings)
+    : ClusterNode(id, new Uri(endpoints[id - 1].Http))
 {
     private Process? _process;
 
-    public override NodePlace Place => places[Id - 1];
+    public override NodeEndpoints Place => endpoints[Id - 1];
 
     public override string DataDirectory => Path.Combine(directory, $"node{Id}");
 
@@ -39,7 +39,7 @@ internal class ProcessNode(string program, string directory, int id, IReadOnlyLi
 
     public override void Send(int signal) => Signals.Send(ProcessId, signal);
 
-    public override int WaitForEnd()
+    public override int WaitForExit()
     {
         if (!_process!.WaitForExit(TimeSpan.FromSeconds(30))) throw new IOException($"Node {Id} did not exit within 30 s.");
         return _process.ExitCode;
@@ -63,8 +63,8 @@ internal class ProcessNode(string program, string directory, int id, IReadOnlyLi
 
     private string Config()
     {
-        IEnumerable<string> members = places.Select((place, index) =>
-            $$"""{ "Id": {{index + 1}}, "Peer": "{{place.Peer}}", "Http": "{{place.Http}}" }""");
+        IEnumerable<string> members = endpoints.Select((endpoint, index) =>
+            $$"""{ "Id": {{index + 1}}, "Peer": "{{endpoint.Peer}}", "Http": "{{endpoint.Http}}" }""");
         var text = new StringBuilder();
         text.AppendLine($$"""{ "RaftQueue": { "ClusterId": "processes", {{settings}} "NodeId": {{Id}}, "DataDirectory": "{{DataDirectory}}",""");
         text.AppendLine($$"""  "Http": "{{Place.Http}}", "Peer": "{{Place.Peer}}", "ClusterSecret": "of these processes alone",""");

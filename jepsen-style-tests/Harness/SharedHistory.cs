@@ -16,7 +16,7 @@ internal sealed class SharedHistory
     private JobId? _changed;
 
     /// <summary>The job affected by the most recently applied write, or null if there has been none.</summary>
-    public JobId? Changed
+    public JobId? LastChangedJob
     {
         get
         {
@@ -25,13 +25,13 @@ internal sealed class SharedHistory
     }
 
     /// <summary>
-    /// Records a call that is about to be sent. <paramref name="make"/> receives the call's id and invocation time.
+    /// Records a call that is about to be sent. <paramref name="create"/> receives the call's id and invocation time.
     /// </summary>
-    public Operation Begin(Func<int, long, Operation> make)
+    public Operation Begin(Func<int, long, Operation> create)
     {
         lock (_gate)
         {
-            Operation call = make(_history.NextId, _history.NextNs());
+            Operation call = create(_history.NextId, _history.NextNs());
             _history.Add(call);
             return call;
         }

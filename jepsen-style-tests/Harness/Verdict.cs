@@ -10,7 +10,7 @@ internal sealed class Verdict
     /// <summary>The descriptions of the failed checks.</summary>
     public List<string> Failures { get; } = [];
 
-    public void Check(string meaning, bool holds)
+    public void Check(string description, bool holds)
     {
         if (holds)
         {
@@ -18,7 +18,7 @@ internal sealed class Verdict
             return;
         }
 
-        Failures.Add(meaning);
-        Console.WriteLine($"FAILED: {meaning}");
+        Failures.Add(description);
+        Console.WriteLine($"FAILED: {description}");
     }
 }

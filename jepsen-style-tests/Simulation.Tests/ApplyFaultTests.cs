@@ -9,7 +9,7 @@ namespace RaftQueue.Simulation.Tests;
 public sealed class ApplyFaultTests
 {
     [Fact]
-    public void ALeaderWhoseApplyHangsMakesWayAndComesBack()
+    public void ALeaderWhoseApplyLoopHangsStepsDownAndRecovers()
     {
         using var cluster = new SimulatedCluster(3, 1, seed: 71);
         cluster.StartAll();
@@ -19,19 +19,19 @@ public sealed class ApplyFaultTests
         Assert.Equal("its apply loop is stuck", hung.Node!.Parts.Replica.Shards[0].Raft.LastStepDownReason);
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster.AwaitLeader(), "work", "1").Kind);
         cluster.RunFor(3_000);
-        Assert.Null(hung.Loops!.StandsSince(Loop.Apply));
+        Assert.Null(hung.Loops!.StalledSince(Loop.Apply));
         Assert.Equal(0, hung.Node.Parts.Shared.ApplyBusySinceMicroseconds);
         cluster.AwaitSameState();
     }
 
     [Fact]
-    public void WhoLeadsOnWithAHungApplyIsNoticed()
+    public void ALeaderThatStaysWithAHungApplyLoopIsDetected()
     {
         using var cluster = new SimulatedCluster(3, 1, seed: 72);
         cluster.StartAll();
         SimulatedNode hung = cluster.AwaitLeader();
         var watch = new LeaderWatch(cluster);
-        cluster.AfterStep = () => watch.Look(hung, hung.Node!, cluster.Clock.MonotonicMicroseconds);
+        cluster.AfterStep = () => watch.Observe(hung, hung.Node!, cluster.Clock.MonotonicMicroseconds);
         Hang(cluster, hung, 3_000);
         // Simulate a server that does not monitor its apply loop.
         NodeShared shared = hung.Node!.Parts.Shared;
@@ -48,13 +48,13 @@ public sealed class ApplyFaultTests
 
     /// <summary>This resembles all nodes waiting for one shared disk: any newly elected leader would be stalled too.</summary>
     [Fact]
-    public void WhereTheAppliesOfAllHangTheLeaderStaysAndAnotherLeadsOnceOneMoves()
+    public void IfAllApplyLoopsHangTheLeaderStaysUntilAnotherResumes()
     {
         using var cluster = new SimulatedCluster(3, 1, seed: 74);
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         var watch = new LeaderWatch(cluster);
-        cluster.AfterStep = () => watch.Look(leader, leader.Node!, cluster.Clock.MonotonicMicroseconds);
+        cluster.AfterStep = () => watch.Observe(leader, leader.Node!, cluster.Clock.MonotonicMicroseconds);
         ShardReplica replica = leader.Node!.Parts.Replica.Shards[0];
         Term term = replica.Raft.Term;
         List<SimulatedNode> others = cluster.Nodes.FindAll(node => node != leader);
@@ -73,7 +73,7 @@ public sealed class ApplyFaultTests
     /// The silent node may be cut off only from the leader, and the other node, whose apply loop also hangs, would vote for it.
     /// </summary>
     [Fact]
-    public void WhereTheOthersHangOrAreNotHeardTheLeaderGoesAfterAWhile()
+    public void IfTheOthersHangOrAreSilentTheLeaderEventuallyStepsDown()
     {
         using var cluster = new SimulatedCluster(3, 1, seed: 75);
         cluster.StartAll();
@@ -81,7 +81,7 @@ public sealed class ApplyFaultTests
         ShardReplica replica = leader.Node!.Parts.Replica.Shards[0];
         List<SimulatedNode> others = cluster.Nodes.FindAll(node => node != leader);
         var watch = new LeaderWatch(cluster);
-        cluster.AfterStep = () => watch.Look(leader, leader.Node!, cluster.Clock.MonotonicMicroseconds);
+        cluster.AfterStep = () => watch.Observe(leader, leader.Node!, cluster.Clock.MonotonicMicroseconds);
         Hang(cluster, others[0], 9_000);
         cluster.Network.Cut(leader.Id, others[1].Id);
         cluster.Network.Cut(others[1].Id, leader.Id);
@@ -95,14 +95,14 @@ public sealed class ApplyFaultTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void WhoLeadsOnThoughAnotherCouldIsNoticed(bool isSilent)
+    public void ALeaderThatStaysAlthoughAnotherCouldLeadIsDetected(bool isSilent)
     {
         using var cluster = new SimulatedCluster(3, 1, seed: 76);
         cluster.StartAll();
         SimulatedNode hung = cluster.AwaitLeader();
         List<SimulatedNode> others = cluster.Nodes.FindAll(node => node != hung);
         var watch = new LeaderWatch(cluster);
-        cluster.AfterStep = () => watch.Look(hung, hung.Node!, cluster.Clock.MonotonicMicroseconds);
+        cluster.AfterStep = () => watch.Observe(hung, hung.Node!, cluster.Clock.MonotonicMicroseconds);
         Hang(cluster, others[0], 9_000);
         if (isSilent) cluster.Network.Isolate(others[1].Id);
         else Hang(cluster, others[1], 2_000);
@@ -123,7 +123,7 @@ public sealed class ApplyFaultTests
     }
 
     [Fact]
-    public void SlowApplyOnAllNodesMovesNoLeader()
+    public void SlowApplyOnAllNodesCausesNoLeaderChange()
     {
         using var cluster = new SimulatedCluster(3, 1, seed: 73);
         cluster.StartAll();
@@ -131,14 +131,14 @@ public sealed class ApplyFaultTests
         Term term = leader.Node!.Parts.Replica.Shards[0].Raft.Term;
         long end = cluster.Clock.MonotonicMicroseconds + 5_000_000;
         foreach (SimulatedNode node in cluster.Nodes) node.Loops!.Slow(Loop.Apply, 120_000, end);
-        int answered = 0;
+        int completed = 0;
         while (cluster.Clock.MonotonicMicroseconds < end)
         {
-            Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(leader, "work", $"{answered++}").Kind);
+            Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(leader, "work", $"{completed++}").Kind);
         }
 
         // Each enqueue waits for slow slices of the apply loop.
-        Assert.InRange(answered, 10, 60);
+        Assert.InRange(completed, 10, 60);
         Assert.Equal((Role.Leader, term), (leader.Node.Parts.Replica.Shards[0].Raft.Role, leader.Node.Parts.Replica.Shards[0].Raft.Term));
     }
 

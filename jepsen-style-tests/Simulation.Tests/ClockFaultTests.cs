@@ -12,7 +12,7 @@ public sealed class ClockFaultTests
     [InlineData(50_000)]
     [InlineData(-50_000)]
     [InlineData(37)]
-    public void ADriftingClockRunsOnWithoutJumpsAndTellsWhenItWillShowATime(long ppm)
+    public void ADriftingClockIsContinuousAndPredictsWhenItReachesATime(long ppm)
     {
         var shared = new FakeClock();
         var clock = new SimulatedClock(shared);
@@ -36,7 +36,7 @@ public sealed class ClockFaultTests
     }
 
     [Fact]
-    public void TheMonotonicClockOfAMachineThatSleepsStandsStill()
+    public void TheMonotonicClockStopsWhileAMachineSleeps()
     {
         var shared = new FakeClock();
         var clock = new SimulatedClock(shared);
@@ -51,10 +51,10 @@ public sealed class ClockFaultTests
 
     /// <summary>Elections depend only on durations, on which drifting clocks agree closely enough.</summary>
     [Fact]
-    public void ClocksThatDriftDeposeNobody()
+    public void DriftingClocksCauseNoLeaderChange()
     {
         using var cluster = new SimulatedCluster(5, 1, seed: 51);
-        for (int node = 1; node <= 5; node++) cluster[node].Clock.Drift((node - 3) * SeedPlan.MostDriftPpm / 2);
+        for (int node = 1; node <= 5; node++) cluster[node].Clock.Drift((node - 3) * SeedPlan.MaxDriftPpm / 2);
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         Term term = leader.Node!.Parts.Replica.Shards[0].Raft.Term;
@@ -91,7 +91,7 @@ public sealed class ClockFaultTests
     /// sample only while the clock is set back must not report a failure to converge.
     /// </summary>
     [Fact]
-    public void AClockSetToAndFroIsFollowedToAndFro()
+    public void FollowingAClockThatJumpsBackAndForthIsNoViolation()
     {
         List<FaultEvent> faults = [new(5_000, FaultKind.RemoveMember, FaultTarget.LeaderOf(0), FaultTarget.Node(2))];
         for (int set = 0; set < 40; set++) faults.Add(new FaultEvent(6_000 + (set * 250), FaultKind.JumpWall, FaultTarget.LeaderOf(0), Amount: set % 2 == 0 ? -1_000_000 : 0));
@@ -101,12 +101,12 @@ public sealed class ClockFaultTests
             Shards = 1,
             DurationMs = 17_000,
             WrongClocks = [1],
-            Weather = new NetworkWeather(),
+            Weather = new NetworkConditions(),
         };
         using SeedRun run = (RunCase.Draw(1, plan) with { Schedule = new FaultSchedule(faults), Workload = new Workload(1, 1, 1, 1_000, 0) }).Prepare();
         RunVerdict verdict = RunVerdict.Of(run);
-        Assert.False(verdict.Failed, verdict.Failed ? $"{verdict.Headline}\n{verdict.Told()}" : "");
-        Assert.Equal(1, run.FaultsMade[FaultKind.RemoveMember]);
-        Assert.Equal(40, run.FaultsMade[FaultKind.JumpWall]);
+        Assert.False(verdict.Failed, verdict.Failed ? $"{verdict.Headline}\n{verdict.Describe()}" : "");
+        Assert.Equal(1, run.FaultsInjected[FaultKind.RemoveMember]);
+        Assert.Equal(40, run.FaultsInjected[FaultKind.JumpWall]);
     }
 }

@@ -11,7 +11,7 @@ public sealed class ClusterWatchTests
     /// </summary>
     [Fact]
     [Trait("Category", "Long")]
-    public void NoLifeEndsUnseen()
+    public void TheLastStepOfEveryProcessIsObserved()
     {
         int ended = 0;
         for (ulong seed = 1; seed <= 3; seed++)
@@ -24,7 +24,7 @@ public sealed class ClusterWatchTests
                 FaultGapMs = 250,
                 Weights = [(FaultPattern.Die, 1), (FaultPattern.LosePower, 1), (FaultPattern.HangLog, 1)],
                 WrongClocks = [1],
-                Weather = new NetworkWeather(),
+                Weather = new NetworkConditions(),
             };
             using SeedRun run = (RunCase.Draw(seed, plan) with { Workload = new Workload(1, 6, 2, 4, 0) }).Prepare();
             run.Run();
@@ -42,7 +42,7 @@ public sealed class ClusterWatchTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void TheCommitThatTakesTheLeaderOutIsCounted(bool isHeard)
+    public void TheCommitThatRemovesTheLeaderIsCheckedForAQuorum(bool observesAcks)
     {
         using var cluster = new SimulatedCluster(3, 1, seed: 82);
         var findings = new Findings(_ => "");
@@ -64,10 +64,10 @@ public sealed class ClusterWatchTests
         Assert.Equal(Role.Leader, raft.Role);
 
         // Hide the acknowledgements from the checker.
-        if (!isHeard) cluster.Network.Sent = null;
+        if (!observesAcks) cluster.Network.Sent = null;
         cluster.RunUntil(() => raft.CommitIndex >= raft.MembershipIndex, "that is committed", 3_000);
         Assert.NotEqual(Role.Leader, raft.Role);
-        if (isHeard) Assert.Empty(findings.All);
+        if (observesAcks) Assert.Empty(findings.All);
         else Assert.Contains(findings.All, finding => finding.Headline.Contains("as committed without a majority", StringComparison.Ordinal));
     }
 
@@ -76,7 +76,7 @@ public sealed class ClusterWatchTests
     /// leader's clock is wrong again when the next entry is timestamped.
     /// </summary>
     [Fact]
-    public void AStepOfClusterTimeIsJudgedByTheClocksOfItsMoment()
+    public void AStepOfClusterTimeIsCheckedAgainstTheClocksAtThatTime()
     {
         const long WrongMs = -60_000;
         using var cluster = new SimulatedCluster(3, 1, seed: 83);

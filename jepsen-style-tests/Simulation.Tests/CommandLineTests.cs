@@ -15,7 +15,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("--minutes", "0")]
     [InlineData("--schedule", "/no/such/file")]
     [InlineData("--seed", "5", "--mutant", "VoteBeforeDurable")]
-    public async Task WrongUsageIsTwo(params string[] arguments)
+    public async Task InvalidUsageExitsWithCodeTwo(params string[] arguments)
     {
         (int code, _, string error) = await RunAsync(arguments);
         Assert.Equal(2, code);
@@ -29,7 +29,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("{\"Seed\": 5}")]
     [InlineData("[]")]
     [InlineData("null")]
-    public async Task AFileThatIsNoRunIsWrongUsage(string content)
+    public async Task AnInvalidRunFileIsAUsageError(string content)
     {
         await File.WriteAllTextAsync(_file, content);
         (int code, _, string error) = await RunAsync("--schedule", _file);
@@ -44,11 +44,11 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("at=5 kind=Die node=leader7")]
     [InlineData("at=x kind=Die node=n1")]
     [InlineData("anything")]
-    public void AFaultThatIsNoneIsToldWithItsFile(string line)
+    public void AnInvalidFaultIsReportedWithItsFileName(string line)
     {
         File.WriteAllText(_file, line);
-        var refused = Assert.Throws<InputException>(() => InputFiles.Schedule(_file, RunCase.Draw(5).Plan));
-        Assert.StartsWith($"'{_file}' cannot be used: ", refused.Message, StringComparison.Ordinal);
+        var error = Assert.Throws<InputException>(() => InputFiles.Schedule(_file, RunCase.Draw(5).Plan));
+        Assert.StartsWith($"'{_file}' cannot be used: ", error.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -56,7 +56,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData(8, 1, 1)]
     [InlineData(3, 0, 0)]
     [InlineData(3, 1, 3)]
-    public void ARunThatCannotBeIsToldWithItsFile(int nodes, int shards, int shardsOfLoad)
+    public void AnImpossibleRunIsRejected(int nodes, int shards, int shardsOfLoad)
     {
         RunCase run = RunCase.Draw(5);
         run = run with { Plan = run.Plan with { Nodes = nodes, Shards = shards }, Workload = run.Workload with { Shards = shardsOfLoad }, Schedule = FaultSchedule.Empty };
@@ -65,7 +65,7 @@ public sealed class CommandLineTests : IDisposable
     }
 
     [Fact]
-    public void SeedsOfAFileAreReadWithoutRemarks()
+    public void SeedFilesIgnoreComments()
     {
         File.WriteAllText(_file, "# all\n12\n\n  7 # once failed\n");
         Assert.Equal([12UL, 7UL], InputFiles.Seeds(_file));
@@ -74,18 +74,18 @@ public sealed class CommandLineTests : IDisposable
     }
 
     [Fact]
-    public async Task ARunOfAFileIsReplayedLineByLine()
+    public async Task ARunFromAFileIsReplayedWithVerboseOutput()
     {
         RunCase run = RunCase.Draw(5);
         run = RunCase.Draw(5, run.Plan with { DurationMs = 2_000, HealsMajorityFirst = false });
         await File.WriteAllTextAsync(_file, run.ToText());
-        (int code, string said, _) = await RunAsync("--schedule", _file, "--verbose");
+        (int code, string output, _) = await RunAsync("--schedule", _file, "--verbose");
         Assert.Equal(0, code);
-        Assert.Contains(" ms  everything heals", said, StringComparison.Ordinal);
-        Assert.Contains("#1 client ", said, StringComparison.Ordinal);
-        double[] times = [.. said.Split('\n').Where(line => line.Contains(" ms  ", StringComparison.Ordinal)).Select(line => double.Parse(line.Split(" ms  ")[0], CultureInfo.InvariantCulture))];
+        Assert.Contains(" ms  everything heals", output, StringComparison.Ordinal);
+        Assert.Contains("#1 client ", output, StringComparison.Ordinal);
+        double[] times = [.. output.Split('\n').Where(line => line.Contains(" ms  ", StringComparison.Ordinal)).Select(line => double.Parse(line.Split(" ms  ")[0], CultureInfo.InvariantCulture))];
         Assert.Equal(times.Order(), times);
-        Assert.EndsWith("passes\n", said, StringComparison.Ordinal);
+        Assert.EndsWith("passes\n", output, StringComparison.Ordinal);
     }
 
     private static async Task<(int Code, string Said, string Error)> RunAsync(params string[] arguments)
@@ -95,8 +95,8 @@ public sealed class CommandLineTests : IDisposable
         foreach (string argument in (string[])[simulation, .. arguments]) start.ArgumentList.Add(argument);
         using Process process = Process.Start(start)!;
         Task<string> error = process.StandardError.ReadToEndAsync();
-        string said = await process.StandardOutput.ReadToEndAsync();
+        string output = await process.StandardOutput.ReadToEndAsync();
         await process.WaitForExitAsync();
-        return (process.ExitCode, said, await error);
+        return (process.ExitCode, output, await error);
     }
 }

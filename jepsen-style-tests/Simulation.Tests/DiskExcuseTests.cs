@@ -9,13 +9,13 @@ namespace RaftQueue.Simulation.Tests;
 /// <summary>Tests that a disk error or corruption excuses only the failures that it can cause.</summary>
 public sealed class DiskExcuseTests : IDisposable
 {
-    private static readonly DiskException Refused = new("fdatasync", "/data/x", 5);
+    private static readonly DiskException SyncError = new("fdatasync", "/data/x", 5);
 
     private readonly SimulatedCluster _cluster = new(3, 1, seed: 65);
 
     public DiskExcuseTests()
     {
-        var history = new History(() => _cluster.Clock.MonotonicMicroseconds, _cluster.Tell);
+        var history = new History(() => _cluster.Clock.MonotonicMicroseconds, _cluster.AddToTimeline);
         _ = new FaultInjector(_cluster, new FaultSchedule([]), history, new DiskWatch(_cluster), shards: 1);
         _cluster.StartAll();
         _cluster.AwaitLeader();
@@ -27,53 +27,53 @@ public sealed class DiskExcuseTests : IDisposable
     public void Dispose() => _cluster.Dispose();
 
     [Fact]
-    public void AnErrorExcusesTheLifeInWhichItHappensAlone()
+    public void AnErrorExcusesOnlyTheProcessInWhichItOccurs()
     {
-        Assert.False(MayEnd(Refused));
+        Assert.False(MayFailWith(SyncError));
         One.Disk.FailNext(DiskOperation.DataSync);
-        Assert.False(MayEnd(Refused), "the error is scheduled but has not occurred yet");
+        Assert.False(MayFailWith(SyncError), "the error is scheduled but has not occurred yet");
         _cluster.Enqueue(_cluster[2], "work", "1");
         _cluster.RunUntil(() => !One.IsRunning, "the error stops the node");
         Assert.True(One.HasFailed);
 
         _cluster.Start(One);
         Assert.False(One.HasFailed);
-        Assert.False(MayEnd(Refused));
+        Assert.False(MayFailWith(SyncError));
         _cluster.AwaitSameState();
     }
 
     [Fact]
-    public void OnlyAReadThatFailedExcusesAPageThatLacks()
+    public void OnlyAFailedReadExcusesAMissingPage()
     {
-        Assert.Throws<PropertyViolatedException>(Lacks);
+        Assert.Throws<PropertyViolatedException>(ReportMissingPage);
         using IDiskFile file = One.Disk.Open("/data/hardstate-a", create: false);
         One.Disk.FailNext(DiskOperation.Allocate);
         Assert.Throws<DiskException>(() => file.Allocate(4096));
-        Assert.Throws<PropertyViolatedException>(Lacks);
+        Assert.Throws<PropertyViolatedException>(ReportMissingPage);
         One.Disk.FailNext(DiskOperation.Read);
         Assert.Throws<DiskException>(() => file.ReadAt(0, new byte[8]));
-        Lacks();
+        ReportMissingPage();
         _cluster.Crash(One, CrashMode.ProcessDeath);
         _cluster.Start(One);
-        Assert.Throws<PropertyViolatedException>(Lacks);
-        One.Damaged = DamagedParts.Checkpoints;
-        Lacks();
+        Assert.Throws<PropertyViolatedException>(ReportMissingPage);
+        One.Damaged = CorruptedParts.Checkpoints;
+        ReportMissingPage();
     }
 
     [Fact]
-    public void DamageExcusesWhatItMayLeadTo()
+    public void CorruptionExcusesOnlyTheFailuresItCanCause()
     {
-        One.Damaged = DamagedParts.Checkpoints;
-        Assert.False(MayEnd(Refused));
-        Assert.False(MayEnd(new StorageDamagedException("a log")));
-        One.Damaged = DamagedParts.Log | DamagedParts.HardState | DamagedParts.Identity;
-        Assert.False(MayEnd(new CheckpointDamagedException("a file", new CheckpointDamage(null, null, "a page"))));
-        Assert.True(MayEnd(new InvalidOperationException("outside", new StorageDamagedException("a log"))));
+        One.Damaged = CorruptedParts.Checkpoints;
+        Assert.False(MayFailWith(SyncError));
+        Assert.False(MayFailWith(new StorageCorruptedException("a log")));
+        One.Damaged = CorruptedParts.Log | CorruptedParts.HardState | CorruptedParts.Identity;
+        Assert.False(MayFailWith(new CheckpointCorruptedException("a file", new CheckpointCorruption(null, null, "a page"))));
+        Assert.True(MayFailWith(new InvalidOperationException("outside", new StorageCorruptedException("a log"))));
         Assert.False(One.IsRunning);
     }
 
     /// <summary>Returns whether a node's loop may fail with this exception. If so, the node is stopped.</summary>
-    private bool MayEnd(Exception exception) => _cluster.NodeFailed!(One, exception);
+    private bool MayFailWith(Exception exception) => _cluster.NodeFailed!(One, exception);
 
-    private void Lacks() => _cluster.Network.PageLacking!(One.Id);
+    private void ReportMissingPage() => _cluster.Network.PageMissing!(One.Id);
 }

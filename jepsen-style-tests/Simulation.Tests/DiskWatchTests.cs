@@ -27,40 +27,40 @@ public sealed class DiskWatchTests : IDisposable
     public void Dispose() => _cluster.Dispose();
 
     [Fact]
-    public void EntriesThatCountAsDurableAreOnTheMedium()
+    public void EntriesConsideredDurableMustBeOnTheMedium()
     {
         LogIndex last = Running.Parts.Replica.Shards[0].Raft.DurableIndex;
-        (string? path, int offset, int bytes) = Running.Parts.Shared.Wal.PlaceOf(Shard, last)!.Value;
+        (string? path, int offset, int bytes) = Running.Parts.Shared.Wal.LocationOf(Shard, last)!.Value;
         byte[] held = One.Disk.ReadAll(path!)[offset..(offset + bytes)];
         One.Disk.Open(path!, create: false).WriteAt(offset, held);
-        Fails(() => _watch.Look(One, Running, hasCheckpoint: true), $"node 1 considers entry {last} of shard 0 durable, but the medium does not have it");
+        Fails(() => _watch.Check(One, Running, hasCheckpoint: true), $"node 1 considers entry {last} of shard 0 durable, but the medium does not have it");
         One.Disk.Open(path!, create: false).DataSync();
-        _watch.Look(One, Running, hasCheckpoint: true);
+        _watch.Check(One, Running, hasCheckpoint: true);
     }
 
     [Fact]
-    public void ATermAndAVoteAreOnTheMediumBeforeAnybodyIsToldOfThem()
+    public void ATermAndAVoteMustBeDurableBeforeTheyAreSent()
     {
-        Incarnation life = Running.Parts.Shared.Incarnation;
+        Incarnation incarnation = Running.Parts.Shared.Incarnation;
         Term term = Running.Parts.Replica.Shards[0].Raft.Term;
-        _watch.Promises(One.Id, life, Shard, term, NodeId.None);
-        Fails(() => _watch.Promises(One.Id, life, Shard, new Term(term.Value + 1), NodeId.None), $"sends a message in term {term.Value + 1} of shard 0");
-        Fails(() => _watch.Promises(One.Id, life, Shard, term, new NodeId(9)), "votes for 9, but the medium has");
+        _watch.OnMessageSent(One.Id, incarnation, Shard, term, NodeId.None);
+        Fails(() => _watch.OnMessageSent(One.Id, incarnation, Shard, new Term(term.Value + 1), NodeId.None), $"sends a message in term {term.Value + 1} of shard 0");
+        Fails(() => _watch.OnMessageSent(One.Id, incarnation, Shard, term, new NodeId(9)), "votes for 9, but the medium has");
         const string Path = "/data/hardstate-b";
         IDiskFile copy = One.Disk.Open(Path, create: false);
         copy.WriteAt(0, new byte[copy.Length]);
-        _watch.Promises(One.Id, new Incarnation(7), Shard, term, NodeId.None);
+        _watch.OnMessageSent(One.Id, new Incarnation(7), Shard, term, NodeId.None);
         copy.DataSync();
-        Fails(() => _watch.Promises(One.Id, new Incarnation(8), Shard, term, NodeId.None), $"the medium has no intact copy in {Path}");
+        Fails(() => _watch.OnMessageSent(One.Id, new Incarnation(8), Shard, term, NodeId.None), $"the medium has no intact copy in {Path}");
         // Copies that were corrupted on purpose are not checked.
         One.Disk.FlipBit(Path, 30, 1);
-        _watch.Promises(One.Id, new Incarnation(8), Shard, term, NodeId.None);
+        _watch.OnMessageSent(One.Id, new Incarnation(8), Shard, term, NodeId.None);
     }
 
-    private static void Fails(Action act, string says)
+    private static void Fails(Action act, string expected)
     {
         var violated = Assert.Throws<PropertyViolatedException>(act);
         Assert.Equal("P10", violated.Property);
-        Assert.Contains(says, violated.Message, StringComparison.Ordinal);
+        Assert.Contains(expected, violated.Message, StringComparison.Ordinal);
     }
 }

@@ -3,32 +3,32 @@ namespace RaftQueue.Simulation.Tests;
 public sealed class FaultScheduleTests
 {
     [Fact]
-    public void AScheduleIsReadBackFromItsText()
+    public void AScheduleRoundTripsThroughText()
     {
         for (ulong seed = 1; seed <= 50; seed++)
         {
-            FaultSchedule drawn = Draw(seed);
-            Assert.Equal(drawn.Events, FaultSchedule.Parse(drawn.ToString()).Events);
+            FaultSchedule generated = Draw(seed);
+            Assert.Equal(generated.Events, FaultSchedule.Parse(generated.ToString()).Events);
         }
     }
 
     [Fact]
-    public void ASeedAlwaysDrawsTheSameFaultsInTheOrderOfTime()
+    public void ASeedAlwaysGeneratesTheSameFaultsInTimeOrder()
     {
-        FaultSchedule drawn = Draw(7);
-        Assert.NotEmpty(drawn.Events);
-        Assert.Equal(drawn.Events, Draw(7).Events);
-        Assert.Equal(drawn.Events.Select(fault => fault.AtMs).Order(), drawn.Events.Select(fault => fault.AtMs));
+        FaultSchedule generated = Draw(7);
+        Assert.NotEmpty(generated.Events);
+        Assert.Equal(generated.Events, Draw(7).Events);
+        Assert.Equal(generated.Events.Select(fault => fault.AtMs).Order(), generated.Events.Select(fault => fault.AtMs));
     }
 
     [Fact]
-    public void WithoutLeavesOutWhatItIsTold()
+    public void WithoutOmitsTheGivenFaults()
     {
-        FaultSchedule drawn = Draw(7);
-        FaultSchedule rest = drawn.Without(new HashSet<int> { 0, 2 });
-        Assert.Equal(drawn.Events.Count - 2, rest.Events.Count);
-        Assert.Equal(drawn.Events[1], rest.Events[0]);
-        Assert.Equal(drawn.Events[3], rest.Events[1]);
+        FaultSchedule generated = Draw(7);
+        FaultSchedule rest = generated.Without(new HashSet<int> { 0, 2 });
+        Assert.Equal(generated.Events.Count - 2, rest.Events.Count);
+        Assert.Equal(generated.Events[1], rest.Events[0]);
+        Assert.Equal(generated.Events[3], rest.Events[1]);
     }
 
     private static FaultSchedule Draw(ulong seed)

@@ -8,7 +8,7 @@ namespace RaftQueue.Simulation.Tests;
 public sealed class FaultTests
 {
     [Fact]
-    public void AtASilentPowerLossPeersSeeNothingUntilTheNodeIsBack()
+    public void PeersDoNotNoticeASilentPowerLossUntilTheNodeReturns()
     {
         using var cluster = new SimulatedCluster(3, 1, seed: 41);
         cluster.StartAll();
@@ -32,7 +32,7 @@ public sealed class FaultTests
     }
 
     [Fact]
-    public void OfTwoThatVanishOneAfterTheOtherBothComeBack()
+    public void TwoNodesThatLosePowerSilentlyBothRecover()
     {
         using var cluster = new SimulatedCluster(3, 1, seed: 42);
         cluster.StartAll();
@@ -80,26 +80,26 @@ public sealed class FaultTests
     [Fact]
     public void ErrorsOfRareOperationsAndBrokenDevicesLoseNothing()
     {
-        var made = new HashSet<FaultKind>();
+        var injected = new HashSet<FaultKind>();
         long errors = 0;
-        for (ulong seed = 1; seed <= 6; seed++) errors += Passes(Often(seed, FaultPattern.RareDiskError, FaultPattern.BreakDisk), made);
+        for (ulong seed = 1; seed <= 6; seed++) errors += Passes(RunWithFrequent(seed, FaultPattern.RareDiskError, FaultPattern.BreakDisk), injected);
         Assert.Superset(
             new HashSet<FaultKind>
             {
                 FaultKind.FailCreate, FaultKind.FailAllocate, FaultKind.FailSetLength, FaultKind.FailRename, FaultKind.FailDelete,
                 FaultKind.FailSyncDirectory, FaultKind.BreakDisk,
             },
-            made);
+            injected);
         Assert.InRange(errors, 30, long.MaxValue);
     }
 
     [Fact]
-    public void WhomNoClientReachesLeadsOn()
+    public void ALeaderThatNoClientCanReachKeepsLeading()
     {
-        var made = new HashSet<FaultKind>();
-        for (ulong seed = 1; seed <= 2; seed++) Passes(Often(seed, FaultPattern.CutClients), made);
-        Assert.Contains(FaultKind.CutClients, made);
-        RunCase none = Often(3, FaultPattern.CutClients);
+        var injected = new HashSet<FaultKind>();
+        for (ulong seed = 1; seed <= 2; seed++) Passes(RunWithFrequent(seed, FaultPattern.CutClients), injected);
+        Assert.Contains(FaultKind.CutClients, injected);
+        RunCase none = RunWithFrequent(3, FaultPattern.CutClients);
         FaultSchedule all = new([.. Enumerable.Range(1, 3).Select(node => new FaultEvent(0, FaultKind.CutClients, FaultTarget.Node(node), DurationMs: 60_000))]);
         using SeedRun run = (none with { Schedule = all, Plan = none.Plan with { HealsMajorityFirst = false } }).Prepare();
         run.Run();
@@ -111,7 +111,7 @@ public sealed class FaultTests
     [Fact]
     public void ARingOfThreeIsOneWayAndABridgeHasBothSides()
     {
-        IReadOnlyList<FaultEvent> rings = Often(5, FaultPattern.Ring).Schedule.Events;
+        IReadOnlyList<FaultEvent> rings = RunWithFrequent(5, FaultPattern.Ring).Schedule.Events;
         Assert.NotEmpty(rings);
         foreach (FaultEvent ring in rings)
         {
@@ -122,7 +122,7 @@ public sealed class FaultTests
             }
         }
 
-        IReadOnlyList<FaultEvent> bridges = Often(5, FaultPattern.Bridge).Schedule.Events;
+        IReadOnlyList<FaultEvent> bridges = RunWithFrequent(5, FaultPattern.Bridge).Schedule.Events;
         Assert.NotEmpty(bridges);
         foreach (FaultEvent bridge in bridges)
         {
@@ -134,7 +134,7 @@ public sealed class FaultTests
 
     private static bool Sees(SimulatedNode one, SimulatedNode other) => one.Node!.Parts.Replica.Peers.IsConnected(other.Id);
 
-    private static RunCase Often(ulong seed, params FaultPattern[] patterns)
+    private static RunCase RunWithFrequent(ulong seed, params FaultPattern[] patterns)
     {
         SeedPlan plan = SeedPlan.Draw(new RandomStreams(seed)) with
         {
@@ -144,18 +144,18 @@ public sealed class FaultTests
             FaultGapMs = 300,
             Weights = [.. patterns.Select(pattern => (pattern, 1))],
             WrongClocks = [1],
-            Weather = new NetworkWeather(),
+            Weather = new NetworkConditions(),
         };
         return RunCase.Draw(seed, plan) with { Workload = new Workload(1, 4, 2, 20, 20) };
     }
 
     /// <summary>Asserts that a run passes and returns the number of disk operations that failed in it.</summary>
-    private static long Passes(RunCase run, HashSet<FaultKind> made)
+    private static long Passes(RunCase run, HashSet<FaultKind> injected)
     {
         using SeedRun prepared = run.Prepare();
         RunVerdict verdict = RunVerdict.Of(prepared);
-        Assert.False(verdict.Failed, verdict.Failed ? $"{verdict.Headline}\n{verdict.Told()}" : "");
-        made.UnionWith(prepared.FaultsMade.Keys);
+        Assert.False(verdict.Failed, verdict.Failed ? $"{verdict.Headline}\n{verdict.Describe()}" : "");
+        injected.UnionWith(prepared.FaultsInjected.Keys);
         return prepared.DiskErrors;
     }
 }

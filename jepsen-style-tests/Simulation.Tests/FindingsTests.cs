@@ -13,7 +13,7 @@ public sealed class FindingsTests
     [InlineData("not within 20 ms: P11: the nodes run", "P11", "P11: not within 20 ms: P11: the nodes run")]
     [InlineData("P99: is none", "PropertyViolatedException", "PropertyViolatedException: P99: is none")]
     [InlineData("nothing named", "PropertyViolatedException", "PropertyViolatedException: nothing named")]
-    public void AFindingIsHeadedByItsPropertyAndItsWholeFirstLine(string message, string property, string headline)
+    public void AHeadlineContainsThePropertyAndTheCompleteFirstLine(string message, string property, string headline)
     {
         var finding = Finding.Of(new PropertyViolatedException(message));
         Assert.Equal((property, headline), (finding.Property, finding.Headline));
@@ -30,22 +30,22 @@ public sealed class FindingsTests
     }
 
     [Fact]
-    public void OneJudgeDoesNotKeepTheOthersFromJudging()
+    public void AFailingCheckerDoesNotStopTheOthers()
     {
         Assert.False(_findings.Try(() => throw new PropertyViolatedException("P10: first")));
-        Assert.True(_findings.Try(() => Assert.Equal("the story", _findings.Story)));
+        Assert.True(_findings.Try(() => Assert.Equal("the story", _findings.Report)));
         Assert.False(_findings.Try(() => throw new PropertyViolatedException("P1: second")));
         Assert.False(_findings.Try(() => throw new PropertyViolatedException("P1: second")));
         Assert.Equal(["P10", "P1"], _findings.All.Select(finding => finding.Property));
-        var verdict = new RunVerdict(_findings.All, _findings.Story);
+        var verdict = new RunVerdict(_findings.All, _findings.Report);
         Assert.Equal(("P10", "P10: first", "P10 P1"), (verdict.Property, verdict.Headline, verdict.Properties));
-        Assert.StartsWith("also P1: second\n\nthe story\n", verdict.Told(), StringComparison.Ordinal);
+        Assert.StartsWith("also P1: second\n\nthe story\n", verdict.Describe(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void AFewOfEachPropertyAreEnough()
+    public void FindingsPerPropertyAreLimited()
     {
-        for (int i = 0; i < 10; i++) _findings.Note(new PropertyViolatedException($"P5: number {i}"));
+        for (int i = 0; i < 10; i++) _findings.Record(new PropertyViolatedException($"P5: number {i}"));
         Assert.Equal(3, _findings.All.Count);
     }
 }

@@ -28,49 +28,49 @@ public sealed class LeaderWatchTests : IDisposable
     public void Dispose() => _cluster.Dispose();
 
     [Fact]
-    public void ALeaderWhoseLogHangsIsNoneWhileAnotherDiskStores()
+    public void ALeaderWithAHungLogIsAViolationIfAnotherDiskWorks()
     {
         HangLogAndEnqueue(Leader);
-        Look(Now);
-        Look(Now + TooLongMicroseconds - 2_000);
-        var violated = Assert.Throws<PropertyViolatedException>(() => Look(Now + TooLongMicroseconds));
+        Observe(Now);
+        Observe(Now + TooLongMicroseconds - 2_000);
+        var violated = Assert.Throws<PropertyViolatedException>(() => Observe(Now + TooLongMicroseconds));
         Assert.Equal("P11", violated.Property);
         Assert.Contains("after its disk or its apply loop stalled", violated.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void WithNothingToStoreItLeadsOn()
+    public void ALeaderWithNothingToWriteMayStay()
     {
         Leader.Loops!.Hold(Loop.Log, Leader.Clock.ToOwn(Now + 5_000_000));
-        Look(Now);
-        Look(Now + TooLongMicroseconds);
+        Observe(Now);
+        Observe(Now + TooLongMicroseconds);
     }
 
     [Fact]
-    public void WhereNoOtherDiskStoresItLeadsOn()
+    public void ALeaderMayStayIfNoOtherDiskWorks()
     {
         foreach (SimulatedNode other in _cluster.Nodes.Where(node => node != Leader)) other.Loops!.Hold(Loop.Log, other.Clock.ToOwn(Now + 5_000_000));
         HangLogAndEnqueue(Leader);
-        Look(Now);
-        Look(Now + TooLongMicroseconds);
+        Observe(Now);
+        Observe(Now + TooLongMicroseconds);
     }
 
     [Fact]
-    public void WhereNobodyElseAppliesItLeadsOn()
+    public void ALeaderMayStayIfNoOtherNodeApplies()
     {
         foreach (SimulatedNode other in _cluster.Nodes.Where(node => node != Leader)) other.Loops!.Hold(Loop.Apply, other.Clock.ToOwn(Now + 5_000_000));
         HangLogAndEnqueue(Leader);
-        Look(Now);
-        Look(Now + TooLongMicroseconds);
+        Observe(Now);
+        Observe(Now + TooLongMicroseconds);
     }
 
     [Fact]
-    public void WhereNobodyIsReachedItLeadsOnUntilItKnows()
+    public void AnIsolatedLeaderMayStayUntilItNotices()
     {
         HangLogAndEnqueue(Leader);
-        Look(Now);
+        Observe(Now);
         _cluster.Network.Isolate(Leader.Id);
-        Look(Now + TooLongMicroseconds);
+        Observe(Now + TooLongMicroseconds);
     }
 
     /// <summary>
@@ -78,7 +78,7 @@ public sealed class LeaderWatchTests : IDisposable
     /// them.
     /// </summary>
     [Fact]
-    public void WhereNobodyIsElectedWithoutItsDiskItLeadsOn()
+    public void ALeaderMayStayIfAnElectionNeedsItsDisk()
     {
         SimulatedNode leader = Leader;
         SimulatedNode other = _cluster.Nodes.Find(node => node != leader)!;
@@ -91,8 +91,8 @@ public sealed class LeaderWatchTests : IDisposable
         Change(leader, MembershipChange.Promote(other.Id));
         _cluster.RunFor(20);
         Assert.True(raft.Membership!.IsJoint);
-        Look(Now);
-        Look(Now + TooLongMicroseconds);
+        Observe(Now);
+        Observe(Now + TooLongMicroseconds);
     }
 
     private void Change(SimulatedNode leader, MembershipChange change)
@@ -112,5 +112,5 @@ public sealed class LeaderWatchTests : IDisposable
         Assert.Same(leader, _cluster.Leader());
     }
 
-    private void Look(long nowMicroseconds) => _watch.Look(Leader, Leader.Node!, nowMicroseconds);
+    private void Observe(long nowMicroseconds) => _watch.Observe(Leader, Leader.Node!, nowMicroseconds);
 }

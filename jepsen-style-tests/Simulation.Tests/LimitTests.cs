@@ -8,9 +8,9 @@ namespace RaftQueue.Simulation.Tests;
 public sealed class LimitTests
 {
     [Fact]
-    public void EveryWayToBeFullIsMet()
+    public void EveryCapacityLimitIsReached()
     {
-        var refused = new HashSet<string>();
+        var rejections = new HashSet<string>();
         for (ulong seed = 1; seed <= 3; seed++)
         {
             SeedPlan plan = SeedPlan.Draw(new RandomStreams(seed)) with
@@ -25,7 +25,7 @@ public sealed class LimitTests
                 MaxLeaseWaiters = 1,
                 MaxOpenReads = 1,
                 MaxQueuedBytes = 1_500_000, // an entry with several requests must fit
-                Weather = new NetworkWeather(),
+                Weather = new NetworkConditions(),
             };
             var settings = new ReplicatedSettings
             {
@@ -38,15 +38,15 @@ public sealed class LimitTests
             RunCase run = RunCase.Draw(seed, plan) with { Workload = new Workload(1, 8, 5, 10, 20) { Settings = settings } };
             using SeedRun prepared = run.Prepare();
             RunVerdict verdict = RunVerdict.Of(prepared);
-            Assert.False(verdict.Failed, verdict.Failed ? $"{verdict.Headline}\n{verdict.Told()}" : "");
-            refused.UnionWith(prepared.History.Operations.Where(call => call.Refusal is not null).Select(call => call.Refusal!));
+            Assert.False(verdict.Failed, verdict.Failed ? $"{verdict.Headline}\n{verdict.Describe()}" : "");
+            rejections.UnionWith(prepared.History.Operations.Where(call => call.Refusal is not null).Select(call => call.Refusal!));
         }
 
-        Assert.Superset(new HashSet<string> { "Overloaded", "StateFull", "TooManyQueues", "IdempotencyFull", "ReadUndecided" }, refused);
+        Assert.Superset(new HashSet<string> { "Overloaded", "StateFull", "TooManyQueues", "IdempotencyFull", "ReadUndecided" }, rejections);
     }
 
     [Fact]
-    public void LimitsAreDrawnAndReadBack()
+    public void LimitsAreGeneratedAndRoundTripThroughText()
     {
         List<RunCase> runs = [.. Enumerable.Range(1, 80).Select(seed => RunCase.Draw((ulong)seed))];
         Assert.Contains(runs, run => run.Plan.MaxPendingRequests < 100);
@@ -72,10 +72,10 @@ public sealed class LimitTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void ReadsThatClientsLeftDoNotKeepTheDrainFromLooking(ulong seed)
+    public void AbandonedReadsDoNotBlockTheDrain(ulong seed)
     {
-        RunCase drawn = RunCase.Draw(seed);
-        SeedPlan plan = drawn.Plan with { Nodes = 3, Shards = 1, DurationMs = 3_000, MaxOpenReads = 1, HealsMajorityFirst = false, WrongClocks = [1], Weather = new NetworkWeather() };
+        RunCase generated = RunCase.Draw(seed);
+        SeedPlan plan = generated.Plan with { Nodes = 3, Shards = 1, DurationMs = 3_000, MaxOpenReads = 1, HealsMajorityFirst = false, WrongClocks = [1], Weather = new NetworkConditions() };
         FaultEvent[] cuts = [.. Enumerable.Range(1, 3).Select(number =>
             new FaultEvent(2_990, FaultKind.CutClients, FaultTarget.Node(number), DurationMs: 10, Salt: 1))];
         using var run = new SeedRun(seed, plan, new FaultSchedule(cuts), new Workload(1, 7, 2, 5, 0));

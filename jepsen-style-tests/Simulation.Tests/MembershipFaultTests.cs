@@ -11,24 +11,24 @@ public sealed class MembershipFaultTests
     [InlineData(true, false)]
     [InlineData(false, true)]
     [InlineData(false, false)]
-    public void AVoterIsTakenOutAndComesBack(bool isLeader, bool promotesItself)
+    public void AVoterIsRemovedAndAddedBack(bool isLeader, bool promotesItself)
     {
-        using SimulatedCluster cluster = Begun(out MembershipFaults faults);
+        using SimulatedCluster cluster = StartCluster(out MembershipFaults faults);
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode node = isLeader ? leader : cluster.Nodes.Find(each => each != leader)!;
-        Assert.Null(faults.Make(Event(FaultKind.RemoveMember, node), leader));
+        Assert.Null(faults.Inject(Event(FaultKind.RemoveMember, node), leader));
         cluster.RunUntil(() => IsVoter(cluster, node) == false, "the node is removed", 3_000);
         cluster.RunUntil(() => cluster.Leader() is { } now && now != node, "another node is leader", 3_000);
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster.AwaitLeader(), "work", "without it").Kind);
-        Assert.Equal("too few voters are left", faults.Make(Event(FaultKind.RemoveMember, cluster.Nodes.Find(each => each != node)!), cluster.AwaitLeader()));
+        Assert.Equal("too few voters are left", faults.Inject(Event(FaultKind.RemoveMember, cluster.Nodes.Find(each => each != node)!), cluster.AwaitLeader()));
 
-        Assert.Null(faults.Make(Event(FaultKind.AddLearner, node, promotesItself ? 1 : 0), cluster.AwaitLeader()));
+        Assert.Null(faults.Inject(Event(FaultKind.AddLearner, node, promotesItself ? 1 : 0), cluster.AwaitLeader()));
         if (!promotesItself)
         {
-            Assert.NotNull(faults.Make(Event(FaultKind.PromoteLearner, node), cluster.AwaitLeader()));
+            Assert.NotNull(faults.Inject(Event(FaultKind.PromoteLearner, node), cluster.AwaitLeader()));
             cluster.RunFor(1_000);
             Assert.False(IsVoter(cluster, node));
-            cluster.RunUntil(() => faults.Make(Event(FaultKind.PromoteLearner, node), cluster.AwaitLeader()) is null, "it has caught up", 3_000);
+            cluster.RunUntil(() => faults.Inject(Event(FaultKind.PromoteLearner, node), cluster.AwaitLeader()) is null, "it has caught up", 3_000);
         }
 
         cluster.RunUntil(() => IsVoter(cluster, node) == true, "it is back", 3_000);
@@ -40,23 +40,23 @@ public sealed class MembershipFaultTests
     /// earlier memberships.
     /// </summary>
     [Fact]
-    public void APausedLeaderTakesNoChangeOn()
+    public void APausedLeaderAcceptsNoMembershipChange()
     {
-        using SimulatedCluster cluster = Begun(out MembershipFaults faults);
+        using SimulatedCluster cluster = StartCluster(out MembershipFaults faults);
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode other = cluster.Nodes.Find(each => each != leader)!;
         leader.PausedUntilMicroseconds = cluster.Clock.MonotonicMicroseconds + 100_000;
-        Assert.EndsWith("is paused", faults.Make(Event(FaultKind.RemoveMember, other), leader), StringComparison.Ordinal);
+        Assert.EndsWith("is paused", faults.Inject(Event(FaultKind.RemoveMember, other), leader), StringComparison.Ordinal);
         cluster.RunFor(100);
-        Assert.Null(faults.Make(Event(FaultKind.RemoveMember, other), leader));
+        Assert.Null(faults.Inject(Event(FaultKind.RemoveMember, other), leader));
     }
 
     [Fact]
-    public void WhatIsNotWholeIsRestored()
+    public void AnIncompleteMembershipIsRestored()
     {
-        using SimulatedCluster cluster = Begun(out MembershipFaults faults);
+        using SimulatedCluster cluster = StartCluster(out MembershipFaults faults);
         SimulatedNode leader = cluster.AwaitLeader();
-        Assert.Null(faults.Make(Event(FaultKind.RemoveMember, cluster.Nodes.Find(each => each != leader)!), leader));
+        Assert.Null(faults.Inject(Event(FaultKind.RemoveMember, cluster.Nodes.Find(each => each != leader)!), leader));
         cluster.RunFor(1_000);
         cluster.RunUntil(
             () =>
@@ -72,17 +72,17 @@ public sealed class MembershipFaultTests
     /// A node was down while another was added back and became leader, so its own membership does not include the leader.
     /// </summary>
     [Fact]
-    public void WhoDoesNotKnowThatTheLeaderIsAMemberIsReachedAllTheSame()
+    public void ANodeWhoseMembershipLacksTheLeaderStillCatchesUp()
     {
-        using SimulatedCluster cluster = Begun(out MembershipFaults faults, nodes: 5);
+        using SimulatedCluster cluster = StartCluster(out MembershipFaults faults, nodes: 5);
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode[] others = [.. cluster.Nodes.Where(node => node != leader)];
         (SimulatedNode back, SimulatedNode away) = (others[0], others[1]);
-        Assert.Null(faults.Make(Event(FaultKind.RemoveMember, back), leader));
+        Assert.Null(faults.Inject(Event(FaultKind.RemoveMember, back), leader));
         cluster.RunUntil(() => IsVoter(cluster, back) == false, "the node is removed", 3_000);
         cluster.RunUntil(() => away.Node!.Parts.Replica.Shards[0].Raft.Membership?.Find(back.Id) is null, "the other node has seen the removal", 3_000);
         cluster.Crash(away, TestKit.CrashMode.ProcessDeath);
-        Assert.Null(faults.Make(Event(FaultKind.AddLearner, back, 1), cluster.AwaitLeader()));
+        Assert.Null(faults.Inject(Event(FaultKind.AddLearner, back, 1), cluster.AwaitLeader()));
         cluster.RunUntil(() => IsVoter(cluster, back) == true, "it is back", 3_000);
         cluster.AwaitLeader().Node!.Parts.Replica.Post(new HandOver(default, back.Id));
         cluster.RunUntil(() => cluster.Leader() == back, "the re-added node is leader", 3_000);
@@ -92,7 +92,7 @@ public sealed class MembershipFaultTests
     }
 
     [Fact]
-    public void RunsFullOfMembershipChangesEndWell()
+    public void RunsWithFrequentMembershipChangesPass()
     {
         int removed = 0;
         int promoted = 0;
@@ -108,20 +108,20 @@ public sealed class MembershipFaultTests
             };
             using SeedRun run = RunCase.Draw(seed, plan).Prepare();
             RunVerdict verdict = RunVerdict.Of(run);
-            Assert.False(verdict.Failed, verdict.Failed ? $"{verdict.Headline}\n{verdict.Told()}" : "");
-            removed += run.FaultsMade.GetValueOrDefault(FaultKind.RemoveMember);
-            promoted += run.FaultsMade.GetValueOrDefault(FaultKind.PromoteLearner);
+            Assert.False(verdict.Failed, verdict.Failed ? $"{verdict.Headline}\n{verdict.Describe()}" : "");
+            removed += run.FaultsInjected.GetValueOrDefault(FaultKind.RemoveMember);
+            promoted += run.FaultsInjected.GetValueOrDefault(FaultKind.PromoteLearner);
         }
 
         Assert.InRange(removed, 8, int.MaxValue);
         Assert.InRange(promoted, 1, int.MaxValue);
     }
 
-    private static SimulatedCluster Begun(out MembershipFaults faults, int nodes = 3)
+    private static SimulatedCluster StartCluster(out MembershipFaults faults, int nodes = 3)
     {
         var cluster = new SimulatedCluster(nodes, 1, seed: 81);
-        var budget = new DamageBudget(cluster, shards: 1);
-        faults = new MembershipFaults(cluster, budget, cluster.Tell);
+        var budget = new CorruptionBudget(cluster, shards: 1);
+        faults = new MembershipFaults(cluster, budget, cluster.AddToTimeline);
         cluster.StartAll();
         cluster.Enqueue(cluster.AwaitLeader(), "work", "1");
         cluster.AwaitSameState();

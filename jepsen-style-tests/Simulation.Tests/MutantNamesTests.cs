@@ -4,13 +4,13 @@ namespace RaftQueue.Simulation.Tests;
 public sealed class MutantNamesTests
 {
     [Fact]
-    public void NamesAreKnownWithoutTheirBuild()
+    public void NamesAreValidatedWithoutBuildingTheMutants()
     {
         MutantBuild.CheckNames(["VoteBeforeDurable", "LocalByteInJobPage"]);
-        foreach (string wrong in (string[])["VoteBeforeDurabel", "votebeforedurable", "0", "None", ""])
+        foreach (string invalid in (string[])["VoteBeforeDurabel", "votebeforedurable", "0", "None", ""])
         {
-            string said = Assert.Throws<InputException>(() => MutantBuild.CheckNames(["VoteBeforeDurable", wrong])).Message;
-            Assert.StartsWith($"'{wrong}' is not a mutant; the mutants are: VoteBeforeDurable TermBeforeDurable ", said, StringComparison.Ordinal);
+            string message = Assert.Throws<InputException>(() => MutantBuild.CheckNames(["VoteBeforeDurable", invalid])).Message;
+            Assert.StartsWith($"'{invalid}' is not a mutant; the mutants are: VoteBeforeDurable TermBeforeDurable ", message, StringComparison.Ordinal);
         }
     }
 }

@@ -13,21 +13,21 @@ public sealed class QuorumMemoryTests : IDisposable
     private const ulong LosesAll = 2;
 
     private readonly SimulatedCluster _cluster = new(3, 1, seed: 70, options => options with { Durability = Durability.QuorumMemory });
-    private readonly DamageBudget _budget;
+    private readonly CorruptionBudget _budget;
     private readonly SimulatedNode _leader;
     private readonly SimulatedNode _follower;
-    private readonly SimulatedNode _behind;
+    private readonly SimulatedNode _lagging;
 
     public QuorumMemoryTests()
     {
-        _budget = new DamageBudget(_cluster, shards: 1) { RepliesFromMemory = true };
+        _budget = new CorruptionBudget(_cluster, shards: 1) { RepliesFromMemory = true };
         _cluster.StartAll();
         _leader = _cluster.AwaitLeader();
         _cluster.AwaitSameState();
         _cluster.RunFor(200);
         _budget.Observe();
         _follower = _cluster.Nodes.Find(node => node != _leader)!;
-        _behind = _cluster.Nodes.Find(node => node != _leader && node != _follower)!;
+        _lagging = _cluster.Nodes.Find(node => node != _leader && node != _follower)!;
     }
 
     public void Dispose() => _cluster.Dispose();
@@ -35,21 +35,21 @@ public sealed class QuorumMemoryTests : IDisposable
     [Fact]
     public void TheDeathOfAllProcessesLosesNothing()
     {
-        (LogIndex Index, Term Term) entry = Answered();
+        (LogIndex Index, Term Term) entry = EnqueueAcknowledged();
         foreach (SimulatedNode node in _cluster.Nodes) _cluster.Crash(node, CrashMode.ProcessDeath);
         _cluster.StartAll();
         Assert.True(Has(_cluster.AwaitLeader(), entry));
     }
 
     [Fact]
-    public void APowerLossIsCoveredWhereTheOthersHaveWhatIsLost()
+    public void APowerLossIsCoveredIfTheOtherNodesHaveTheLostEntries()
     {
-        (LogIndex Index, Term Term) entry = Answered();
+        (LogIndex Index, Term Term) entry = EnqueueAcknowledged();
         _cluster.RunUntil(() => _budget.RefusesPowerLoss(_follower) is null, "all nodes have the entry and know that it is committed", 30);
         Assert.True(StoredCopies.HasUnsyncedLog(_follower.Disk));
         _budget.LosesPower(_follower);
         Assert.Equal(1, _budget.TailsLost);
-        Assert.NotNull(_budget.RefusesPowerLoss(_behind));
+        Assert.NotNull(_budget.RefusesPowerLoss(_lagging));
         LoseTail(_follower);
         _cluster.Start(_follower);
         _cluster.Network.Isolate(_leader.Id);
@@ -58,10 +58,10 @@ public sealed class QuorumMemoryTests : IDisposable
     }
 
     [Fact]
-    public void OnePowerLossLosesWhatTheThirdNeverHad()
+    public void OnePowerLossLosesAnEntryThatTheThirdNodeNeverHad()
     {
-        _cluster.Network.Isolate(_behind.Id);
-        (LogIndex Index, Term Term) entry = Answered();
+        _cluster.Network.Isolate(_lagging.Id);
+        (LogIndex Index, Term Term) entry = EnqueueAcknowledged();
         Assert.NotNull(_budget.RefusesPowerLoss(_follower));
         LoseTail(_follower);
         _cluster.Network.Heal();
@@ -72,10 +72,10 @@ public sealed class QuorumMemoryTests : IDisposable
     }
 
     [Fact]
-    public void WhatIsSyncedNoPowerLossTakes()
+    public void SyncedEntriesSurviveAPowerLoss()
     {
-        _cluster.Network.Isolate(_behind.Id);
-        Answered();
+        _cluster.Network.Isolate(_lagging.Id);
+        EnqueueAcknowledged();
         _cluster.RunFor(60);
         Assert.Null(_budget.RefusesPowerLoss(_follower));
         _budget.LosesPower(_follower);
@@ -83,7 +83,7 @@ public sealed class QuorumMemoryTests : IDisposable
     }
 
     /// <summary>Enqueues a job and returns the index and term of its acknowledged entry.</summary>
-    private (LogIndex Index, Term Term) Answered()
+    private (LogIndex Index, Term Term) EnqueueAcknowledged()
     {
         CommandOutcome outcome = _cluster.Enqueue(_leader, "work", "answered");
         Assert.Equal(OutcomeKind.Applied, outcome.Kind);

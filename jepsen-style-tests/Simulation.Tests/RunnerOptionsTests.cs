@@ -35,14 +35,14 @@ public sealed class RunnerOptionsTests
     [InlineData("--seeds 5 --verbose", "--verbose requires")]
     [InlineData("--seeds 5 --plain", "--plain requires")]
     [InlineData("--seeds 5 --mutant X", "--mutant requires")]
-    public void WhatMakesNoSenseIsRefusedAndSaysWhy(string line, string says)
+    public void InvalidOptionsAreRejectedWithAReason(string line, string expected)
     {
         Assert.Null(RunnerOptions.Parse(Split(line), out string error));
-        Assert.Contains(says, error, StringComparison.Ordinal);
+        Assert.Contains(expected, error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void WhatMakesSenseIsTaken()
+    public void ValidOptionsAreAccepted()
     {
         string file = Path.GetTempFileName();
         Assert.Equal((5UL, 9UL, 3), Parse("--seeds 5 --first 9 --workers 3") is var many ? (many.Seeds!.Value, many.First!.Value, many.Workers) : default);
@@ -53,9 +53,9 @@ public sealed class RunnerOptionsTests
         Assert.Equal((file, true), Parse($"--schedule {file} --verbose") is var left ? (left.Schedule, left.Verbose) : default);
         Assert.Equal((file, 8UL), Parse($"--seed 8 --schedule {file}") is var other ? (other.Schedule, other.Seed!.Value) : default);
         Assert.Equal("12", Parse("--shrink 12").Shrink);
-        Assert.Equal(["A", "B"], Parse("--mutants A B --plain").Planted);
+        Assert.Equal(["A", "B"], Parse("--mutants A B --plain").MutantNames);
         Assert.True(Parse("--mutants --plain").Plain);
-        Assert.Equal("A", Parse("--mutant A --seed 5").Bug);
+        Assert.Equal("A", Parse("--mutant A --seed 5").MutantName);
         File.Delete(file);
     }
 

@@ -11,7 +11,7 @@ public sealed class SeedTests(ITestOutputHelper output)
     private const ulong Seeds = 16;
 
     [Fact]
-    public void SeededFaultsBreakNothing()
+    public void SeededFaultsViolateNoProperty()
     {
         var watch = Stopwatch.StartNew();
         var totals = new RunTotals();
@@ -28,8 +28,8 @@ public sealed class SeedTests(ITestOutputHelper output)
         Assert.True(totals.Pages.HighestIndex > 1_000, "pages must be compared at high log indexes");
         Assert.Equal(totals.Passed, totals.Tally.RunsThatEvict);
         Assert.True(totals.Pages.Checkpoints > 0, "checkpoint pages must be compared");
-        Assert.All(Enum.GetValues<WeatherKind>(), kind => Assert.InRange(totals.Tally.Weather.RunsWith(kind), 1, totals.Passed - 1));
-        Assert.True(totals.Tally.CallsBesideMajority > totals.Passed, "clients go on while a majority alone is healed");
+        Assert.All(Enum.GetValues<NetworkEffect>(), kind => Assert.InRange(totals.Tally.Weather.RunsWith(kind), 1, totals.Passed - 1));
+        Assert.True(totals.Tally.CallsDuringMajority > totals.Passed, "clients go on while a majority alone is healed");
     }
 
     /// <summary>

@@ -7,7 +7,7 @@ public sealed class ShrinkerTests
     [InlineData(1)]
     [InlineData(7)]
     [InlineData(123_456_789)]
-    public void ARunReadFromItsTextIsTheSame(ulong seed)
+    public void ARunRoundTripsThroughText(ulong seed)
     {
         RunCase run = RunCase.Draw(seed);
         RunCase read = RunCase.Parse(run.ToText());
@@ -18,7 +18,7 @@ public sealed class ShrinkerTests
     }
 
     [Fact]
-    public void ARunReadFromItsTextGoesTheSameWay()
+    public void ARunParsedFromTextHasTheSameHash()
     {
         RunCase run = Short(5);
         using SeedRun first = run.Prepare();
@@ -29,7 +29,7 @@ public sealed class ShrinkerTests
     }
 
     [Fact]
-    public void OnlyWhatTheFailureNeedsIsLeft()
+    public void ShrinkingKeepsOnlyWhatTheFailureNeeds()
     {
         RunCase run = Large();
         FaultEvent one = run.Schedule.Events[3];
@@ -42,13 +42,13 @@ public sealed class ShrinkerTests
         Assert.True(NeedsBoth(smallest));
         Assert.Equal((1, 1), (smallest.Workload.Clients, smallest.Workload.Queues));
         Assert.Equal(0, smallest.Workload.BigPercent);
-        Assert.Equal(new NetworkWeather(), smallest.Plan.Weather);
+        Assert.Equal(new NetworkConditions(), smallest.Plan.Weather);
         Assert.True(smallest.Plan.DurationMs < run.Plan.DurationMs);
         Assert.InRange(runs, 1, 400);
     }
 
     [Fact]
-    public void NodesAndShardsThatTheFailureNeedsStay()
+    public void ShrinkingKeepsTheNodesAndShardsThatTheFailureNeeds()
     {
         RunCase run = Large();
         (RunCase smallest, _) = Shrinker.Reduce(run, candidate => candidate.Plan is { Nodes: 5, Shards: 3 }, 10_000);
@@ -60,11 +60,11 @@ public sealed class ShrinkerTests
     }
 
     [Fact]
-    public void ItStopsAfterSoManyRuns()
+    public void ShrinkingStopsAtTheRunLimit()
     {
-        int judged = 0;
-        (_, int runs) = Shrinker.Reduce(Large(), _ => ++judged > 0, 25);
-        Assert.Equal((25, 25), (runs, judged));
+        int attempts = 0;
+        (_, int runs) = Shrinker.Reduce(Large(), _ => ++attempts > 0, 25);
+        Assert.Equal((25, 25), (runs, attempts));
     }
 
     private static bool Has(RunCase run, FaultEvent wanted) =>
@@ -87,7 +87,7 @@ public sealed class ShrinkerTests
             DurationMs = 20_000,
             FaultGapMs = 400,
             Weights = [.. Enum.GetValues<FaultPattern>().Select(pattern => (pattern, 1))],
-            Weather = new NetworkWeather { LossPercent = 5, ReplayPercent = 5 },
+            Weather = new NetworkConditions { LossPercent = 5, ReplayPercent = 5 },
         };
         return RunCase.Draw(11, plan) with { Workload = new Workload(3, 6, 4, 20, 10) };
     }

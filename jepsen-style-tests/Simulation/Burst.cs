@@ -37,7 +37,7 @@ internal sealed record Burst(long AtMs, int Jobs, long DueMs, long LifeMs, long 
     /// Returns whether the settings can hold a burst. A state with little capacity would accept one batch and then reject
     /// everything.
     /// </summary>
-    public static bool HasRoom(ReplicatedSettings settings) => settings is { StateHighWaterPages: 0, MaxQueues: > 1_000 };
+    public static bool HasCapacity(ReplicatedSettings settings) => settings is { StateHighWaterPages: 0, MaxQueues: > 1_000 };
 
     /// <summary>
     /// Returns the earliest time for a client's step, in microseconds after the first batch was sent, or null if the step need

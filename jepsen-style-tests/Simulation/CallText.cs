@@ -8,15 +8,15 @@ namespace RaftQueue.Simulation;
 /// <summary>Formats a call for people: the client, the node, the request and the response.</summary>
 internal static class CallText
 {
-    private const int MostJobs = 3;
-    private const int LongestPayload = 24;
+    private const int MaxJobs = 3;
+    private const int MaxPayloadLength = 24;
 
     /// <summary>Responses are truncated because one with 30 jobs is about 10,000 characters long.</summary>
-    private const int LongestAnswer = 600;
+    private const int MaxResponseLength = 600;
 
-    public static string Begins(Operation call) => $"#{call.Id} {Client(call)} calls node {call.Node}: {Request(call)}";
+    public static string Invocation(Operation call) => $"#{call.Id} {Client(call)} calls node {call.Node}: {Request(call)}";
 
-    public static string Ends(Operation call) => $"#{call.Id} {Client(call)} from node {call.Node}, {call.Kind}: {Answer(call)}";
+    public static string Completion(Operation call) => $"#{call.Id} {Client(call)} from node {call.Node}, {call.Kind}: {Response(call)}";
 
     public static string Client(Operation call) => call.Client < 0 ? "the final drain" : $"client {call.Client}";
 
@@ -32,7 +32,7 @@ internal static class CallText
         Add(call.Shard.Value > 0, $"in shard {call.Shard}");
         Add(call.Schedule is not null, $"schedule {call.Schedule} {(call.EveryMs is null ? "" : $"every {call.EveryMs} ms")}");
         Add(call.Filter is not null, $"{call.Action} of {call.Filter}");
-        Add(call.Jobs.Count > 0, $"{string.Join(", ", call.Jobs.Take(MostJobs).Select(Job))}{(call.Jobs.Count > MostJobs ? $" and {call.Jobs.Count - MostJobs} more" : "")}");
+        Add(call.Jobs.Count > 0, $"{string.Join(", ", call.Jobs.Take(MaxJobs).Select(Job))}{(call.Jobs.Count > MaxJobs ? $" and {call.Jobs.Count - MaxJobs} more" : "")}");
         Add(call.Job is not null, $"job {call.Job?.Sequence}");
         Add(call.Rows.Count > 0, $"with {call.Rows.Count} leases, #{call.Id + 1} to #{call.Id + call.Rows.Count}");
         Add(call.Fence > 0, $"lease {call.Fence}");
@@ -42,7 +42,7 @@ internal static class CallText
         Add(call.PullAheadMs > 0, $"up to {call.PullAheadMs} ms ahead");
         Add(call.WaitMs > 0, $"waiting {call.WaitMs} ms");
         Add(call.Dead, $"as dead");
-        Add(call.NewPayload is not null, $"payload {Short(call.NewPayload ?? "", LongestPayload)}");
+        Add(call.NewPayload is not null, $"payload {Truncate(call.NewPayload ?? "", MaxPayloadLength)}");
         Add(call.IfVersion is not null, $"if version {call.IfVersion}");
         Add(call.Operated is not null && call.Kind == OperationKind.ReadOperation, $"{call.Operated?.Number}");
         Add(call.Kind == OperationKind.ListQueues, $"after '{call.After}', limit {(call.Limit == 0 ? "all" : $"{call.Limit}")}");
@@ -51,22 +51,22 @@ internal static class CallText
         return string.Join(' ', words);
     }
 
-    public static string Answer(Operation call) => call.End switch
+    public static string Response(Operation call) => call.End switch
     {
         OperationEnd.Info when call.FoundInLog => $"no response; took effect at {call.Index}: {call.Code}{Status(call)}",
         OperationEnd.Info => call.ReturnedNs == long.MaxValue ? "no response yet" : "no response",
         OperationEnd.NotApplied => $"refused, {call.Refusal}",
         _ when call.Answer is null => $"{call.Code} at {call.Index}{Status(call)}",
         _ when call.Kind is OperationKind.Read or OperationKind.ReadQueue or OperationKind.ListQueues or OperationKind.ReadOperation =>
-            $"at {call.Index}: {Short(AnswerText.Line(call.Answer), LongestAnswer)}",
-        _ => Short(AnswerText.Line(call.Answer), LongestAnswer),
+            $"at {call.Index}: {Truncate(ResponseSummary.Line(call.Answer), MaxResponseLength)}",
+        _ => Truncate(ResponseSummary.Line(call.Answer), MaxResponseLength),
     };
 
     private static string Status(Operation call) => call.IsOnLease && call.Rows.Count == 0 ? $": {call.Status}" : "";
 
-    private static string Job(AskedJob job)
+    private static string Job(RequestedJob job)
     {
-        string text = job.Payload.Length == 0 ? "no payload" : Short(job.Payload, LongestPayload);
+        string text = job.Payload.Length == 0 ? "no payload" : Truncate(job.Payload, MaxPayloadLength);
         if (job.UniqueKey is not null) text += $" with unique key {job.UniqueKey} until {job.Until}";
         if (job.Until == UniqueUntil.Window) text += string.Create(CultureInfo.InvariantCulture, $" of {job.WindowMs} ms");
         if (job.DelayMs is not null) text += string.Create(CultureInfo.InvariantCulture, $" delayed by {job.DelayMs} ms");
@@ -75,6 +75,6 @@ internal static class CallText
         return text;
     }
 
-    private static string Short(string text, int longest) =>
-        text.Length <= longest ? text : string.Create(CultureInfo.InvariantCulture, $"{text[..longest]}... ({text.Length - longest} more characters)");
+    private static string Truncate(string text, int maxLength) =>
+        text.Length <= maxLength ? text : string.Create(CultureInfo.InvariantCulture, $"{text[..maxLength]}... ({text.Length - maxLength} more characters)");
 }

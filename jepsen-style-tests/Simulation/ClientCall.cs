@@ -4,7 +4,7 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>A command or read that is in flight.</summary>
-internal sealed class ClientCall(Operation operation, Node node, CancellationTokenSource gone)
+internal sealed class ClientCall(Operation operation, Node node, CancellationTokenSource disconnect)
 {
     public Operation Operation => operation;
 
@@ -14,18 +14,18 @@ internal sealed class ClientCall(Operation operation, Node node, CancellationTok
 
     public Task<ReadOutcome>? Read { get; init; }
 
-    public bool IsAnswered => Command?.IsCompleted ?? Read!.IsCompleted;
+    public bool IsCompleted => Command?.IsCompleted ?? Read!.IsCompleted;
 
-    public void NoteAnswer()
+    public void RecordResponse()
     {
-        if (Command is not null) ClientAnswers.Note(operation, Command.GetAwaiter().GetResult());
-        else ClientAnswers.Note(operation, Read!.GetAwaiter().GetResult());
+        if (Command is not null) ClientResponses.Record(operation, Command.GetAwaiter().GetResult());
+        else ClientResponses.Record(operation, Read!.GetAwaiter().GetResult());
     }
 
     /// <summary>Closes the client's connection, which the node observes as a cancellation.</summary>
-    public void GiveUp()
+    public void Disconnect()
     {
         operation.End = OperationEnd.Info;
-        gone.Cancel();
+        disconnect.Cancel();
     }
 }

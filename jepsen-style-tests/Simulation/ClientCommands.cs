@@ -75,7 +75,7 @@ internal static class ClientCommands
     }
 
     /// <summary>Encodes a cancel or retry of one job.</summary>
-    public static byte[] Steer(Operation operation) => Encode((in MessagePackWriter writer) =>
+    public static byte[] CancelOrRetry(Operation operation) => Encode((in MessagePackWriter writer) =>
         CancelOrRetryCommand.Write(writer, Envelope(operation), operation.Job!.Value, operation.IfVersion));
 
     public static byte[] Change(Operation operation, ChangedFields fields, PlainJob job) => Encode((in MessagePackWriter writer) =>
@@ -85,7 +85,7 @@ internal static class ClientCommands
     });
 
     /// <summary>Encodes a purge, redrive, pause or resume.</summary>
-    public static byte[] Operate(Operation operation) => Encode((in MessagePackWriter writer) =>
+    public static byte[] QueueAction(Operation operation) => Encode((in MessagePackWriter writer) =>
         QueueCommand.Write(writer, Envelope(operation), Encoding.UTF8.GetBytes(operation.Queue)));
 
     public static byte[] DeleteQueue(Operation operation, bool force) => Encode((in MessagePackWriter writer) =>

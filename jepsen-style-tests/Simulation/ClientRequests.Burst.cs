@@ -24,12 +24,12 @@ internal sealed partial class ClientRequests
         return BurstEnqueue(plain);
     }
 
-    private PlainJob BurstJob(Burst burst, int place, long untilDueMs) => new()
+    private PlainJob BurstJob(Burst burst, int position, long untilDueMs) => new()
     {
-        Payload = $"\"p{_step.Number}.{place}\"",
+        Payload = $"\"p{_step.Number}.{position}\"",
         RunAtMs = cluster.Clock.WallUnixMs + untilDueMs,
-        Key = place % 2 == 0 ? $"b{_step.Number}.{place}" : null,
-        Until = place % 4 == 0 ? UniqueUntil.Window : UniqueUntil.Finished,
+        Key = position % 2 == 0 ? $"b{_step.Number}.{position}" : null,
+        Until = position % 4 == 0 ? UniqueUntil.Window : UniqueUntil.Finished,
         WindowMs = Math.Max(1, untilDueMs + burst.LifeMs),
         MaxAttempts = 1,
         ExpireAfterMs = burst.LifeMs,
@@ -42,7 +42,7 @@ internal sealed partial class ClientRequests
         {
             Id = history.NextId,
             Client = client,
-            Node = _asked.Id.Value,
+            Node = _node.Id.Value,
             Kind = OperationKind.Enqueue,
             Shard = ShardOf(Burst.Queue),
             InvokedNs = history.NextNs(),
@@ -54,13 +54,13 @@ internal sealed partial class ClientRequests
     }
 
     /// <summary>Requests leases that expire at the same time as the other jobs of the burst.</summary>
-    private ClientCall BurstLease(Burst burst, int most, long waitMs)
+    private ClientCall BurstLease(Burst burst, int maxJobs, long waitMs)
     {
         Operation operation = new()
         {
             Id = history.NextId,
             Client = client,
-            Node = _asked.Id.Value,
+            Node = _node.Id.Value,
             Kind = OperationKind.Lease,
             Shard = ShardOf(Burst.Queue),
             InvokedNs = history.NextNs(),
@@ -73,7 +73,7 @@ internal sealed partial class ClientRequests
             WaitMs = waitMs,
             Worker = $"w{_step.Number}",
         };
-        return Lease(operation, [new LeaseSegment(operation.Shard, ClientCommands.Lease(operation, operation.Queues, most))]);
+        return Lease(operation, [new LeaseSegment(operation.Shard, ClientCommands.Lease(operation, operation.Queues, maxJobs))]);
     }
 
     private ClientCall BurstUse(Burst burst)
@@ -82,17 +82,17 @@ internal sealed partial class ClientRequests
         if (way < 2) return BurstLease(burst, 1 + (int)_random.NextBelow(3), waitMs: 0);
         if (way < 5 && shared.AnyBurstGrant(_random) is { } grant)
             return OnLeases(OnBurstLeases[(int)_random.NextBelow(OnBurstLeases.Length)], [grant], OneIn(3) ? OwnKey : null);
-        if (way is 5 or 6 && shared.AnyBurstJob(_random) is { } job) return Steer(OperationKind.Cancel, job, version: null);
-        PlainJob late = BurstJob(burst, place: 0, untilDueMs: 0) with { RunAtMs = null, OnConflict = (ConflictChoice)_random.NextBelow(3) };
-        return BurstEnqueue([.. Enumerable.Range(0, 1 + (int)_random.NextBelow(20)).Select(place => late with
+        if (way is 5 or 6 && shared.AnyBurstJob(_random) is { } job) return CancelOrRetry(OperationKind.Cancel, job, version: null);
+        PlainJob late = BurstJob(burst, position: 0, untilDueMs: 0) with { RunAtMs = null, OnConflict = (ConflictChoice)_random.NextBelow(3) };
+        return BurstEnqueue([.. Enumerable.Range(0, 1 + (int)_random.NextBelow(20)).Select(position => late with
         {
-            Payload = $"\"p{_step.Number}.{place}\"",
+            Payload = $"\"p{_step.Number}.{position}\"",
             Key = TakenKey(burst),
         })]);
     }
 
     /// <summary>Returns a unique key that a job of the initial batches holds, provided that its enqueue succeeded.</summary>
-    private string TakenKey(Burst burst) => $"b{(_random.NextBelow(Burst.Batches) * Workload.MostClients) + workload.Clients + 1}.{2 * _random.NextBelow(burst.Jobs / 2)}";
+    private string TakenKey(Burst burst) => $"b{(_random.NextBelow(Burst.Batches) * Workload.MaxClients) + workload.Clients + 1}.{2 * _random.NextBelow(burst.Jobs / 2)}";
 
     /// <summary>Converts a time relative to the burst's first batch to milliseconds from now.</summary>
     private long UntilMs(long ms) => ((shared.BurstSince(cluster.Clock.MonotonicMicroseconds) - cluster.Clock.MonotonicMicroseconds) / 1_000) + ms;

@@ -17,7 +17,7 @@ internal sealed partial class ClientRequests
         {
             Id = history.NextId,
             Client = client,
-            Node = _asked.Id.Value,
+            Node = _node.Id.Value,
             Kind = OperationKind.Change,
             Shard = job.Shard,
             InvokedNs = history.NextNs(),

@@ -9,7 +9,7 @@ namespace RaftQueue.Simulation;
 internal sealed partial class ClientRequests
 {
     /// <summary>A sequence number that no shard reaches in a run.</summary>
-    private const ulong StrangeSequence = 1_000_000_000;
+    private const ulong UnknownSequence = 1_000_000_000;
 
     /// <summary>
     /// Gives one job in eight up to three dependencies: earlier jobs of the same call, or jobs of any shard, mostly recently seen
@@ -48,5 +48,5 @@ internal sealed partial class ClientRequests
     }
 
     private Dependency Of(JobId job) =>
-        new() { Sequence = OneIn(40) ? StrangeSequence : job.Sequence, Slot = job.Slot, Shard = job.Shard.Value };
+        new() { Sequence = OneIn(40) ? UnknownSequence : job.Sequence, Slot = job.Slot, Shard = job.Shard.Value };
 }

@@ -11,7 +11,7 @@ namespace RaftQueue.Simulation;
 internal sealed partial class ClientRequests
 {
     /// <summary>An offset that produces a fence that was never granted.</summary>
-    private const ulong StrangeFence = 1_000_000;
+    private const ulong UnknownFenceOffset = 1_000_000;
 
     private ClientCall UseLease(Grant grant)
     {
@@ -42,7 +42,7 @@ internal sealed partial class ClientRequests
 
     private ClientCall OnLeases(OperationKind kind, List<Grant> grants, string? key)
     {
-        List<ModelItem> items = grants.ConvertAll(grant => Item(kind, grant, place: grants.IndexOf(grant), mayBeStrange: grants.Count > 1));
+        List<ModelItem> items = grants.ConvertAll(grant => Item(kind, grant, position: grants.IndexOf(grant), mayBeUnknown: grants.Count > 1));
         if (grants.Count == 1)
         {
             Operation one = New(kind, grants[0].Queue, grants[0].Job, items[0].Token.Fence, key, item: items[0]);
@@ -75,38 +75,38 @@ internal sealed partial class ClientRequests
         return Submit(all, ClientCommands.Tokens(all, items));
     }
 
-    private ModelItem Item(OperationKind kind, Grant grant, int place, bool mayBeStrange)
+    private ModelItem Item(OperationKind kind, Grant grant, int position, bool mayBeUnknown)
     {
-        ulong fence = mayBeStrange && OneIn(12) ? grant.Fence + StrangeFence : grant.Fence;
+        ulong fence = mayBeUnknown && OneIn(12) ? grant.Fence + UnknownFenceOffset : grant.Fence;
         var item = new ModelItem(new LeaseToken(grant.Job, fence));
-        string? text = OneIn(2) ? $"\"r{_step.Number}.{place} ✓\"" : null;
+        string? text = OneIn(2) ? $"\"r{_step.Number}.{position} ✓\"" : null;
         long? delayMs = OneIn(2) ? _random.NextBelow(3_000) : null;
-        if (kind is OperationKind.Ack or OperationKind.Nack or OperationKind.Reschedule && OneIn(4)) item = item with { FollowUps = FollowUps(place) };
+        if (kind is OperationKind.Ack or OperationKind.Nack or OperationKind.Reschedule && OneIn(4)) item = item with { FollowUps = FollowUps(position) };
         return kind switch
         {
             OperationKind.Ack => item with { Text = text },
             OperationKind.Nack => item with { Text = text, DelayMs = delayMs, Dead = OneIn(10) },
             OperationKind.Extend => item with { Text = text, LeaseMs = 1 + _random.NextBelow(3_000) },
             OperationKind.Release => item with { DelayMs = delayMs },
-            _ => Again(OneIn(2) ? item with { DelayMs = delayMs ?? 0 } : item with { RunAtMs = SomeTime() }, place),
+            _ => WithRescheduleChanges(OneIn(2) ? item with { DelayMs = delayMs ?? 0 } : item with { RunAtMs = SomeTime() }, position),
         };
     }
 
-    private List<ModelFollowUp> FollowUps(int place)
+    private List<ModelFollowUp> FollowUps(int position)
     {
         var followUps = new List<ModelFollowUp>();
-        for (int i = (int)_random.NextBelow(3); i >= 0; i--) followUps.Add(new ModelFollowUp(AnyQueue(), Job((10 * place) + i)));
+        for (int i = (int)_random.NextBelow(3); i >= 0; i--) followUps.Add(new ModelFollowUp(AnyQueue(), Job((10 * position) + i)));
         return followUps;
     }
 
-    private ModelItem Again(ModelItem item, int place)
+    private ModelItem WithRescheduleChanges(ModelItem item, int position)
     {
         bool changes = OneIn(2);
         bool bytes = changes && OneIn(3);
         return item with
         {
             PayloadKind = !changes ? null : bytes ? PayloadKind.Bytes : PayloadKind.Json,
-            Payload = !changes ? null : bytes ? $"p{_step.Number}.{place}" : $"\"p{_step.Number}.{place}\"",
+            Payload = !changes ? null : bytes ? $"p{_step.Number}.{position}" : $"\"p{_step.Number}.{position}\"",
             ContentType = bytes && OneIn(2) ? "text/again" : null,
             Priority = OneIn(2) ? (int)_random.NextBelow(JobLimits.MaxPriority + 1) : null,
         };

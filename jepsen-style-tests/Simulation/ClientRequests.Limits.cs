@@ -42,7 +42,7 @@ internal sealed partial class ClientRequests
         if (OneIn(6)) return DeleteQueue();
         OperationKind kind = OneIn(3) ? OperationKind.Pause : OperationKind.Resume;
         Operation operation = New(kind, AnyLimited(), key: OneIn(4) ? OwnKey : null);
-        return Submit(operation, ClientCommands.Operate(operation));
+        return Submit(operation, ClientCommands.QueueAction(operation));
     }
 
     private ClientCall DeleteQueue()
@@ -52,7 +52,7 @@ internal sealed partial class ClientRequests
     }
 
     /// <summary>Makes half of the jobs expire within a second unless they are leased, to exercise dead letter queues.</summary>
-    private PlainJob Dying(PlainJob job) => OneIn(2) ? job with { ExpireAfterMs = 1 + _random.NextBelow(1_000) } : job;
+    private PlainJob WithShortExpiry(PlainJob job) => OneIn(2) ? job with { ExpireAfterMs = 1 + _random.NextBelow(1_000) } : job;
 
     private ClientCall PutLimits()
     {
@@ -83,7 +83,7 @@ internal sealed partial class ClientRequests
     /// Sends an enqueue that waits for capacity if the queue allows it, as enqueues over HTTP do. A header identifies it in the
     /// log, because its node may send it several times.
     /// </summary>
-    private ClientCall EnqueueWithRoom(int count, string queue)
+    private ClientCall EnqueueWaitingForCapacity(int count, string queue)
     {
         string mark = $"room {_step.Number}";
         var plain = new List<PlainJob>();
@@ -94,7 +94,7 @@ internal sealed partial class ClientRequests
         {
             Id = history.NextId,
             Client = client,
-            Node = _asked.Id.Value,
+            Node = _node.Id.Value,
             Kind = OperationKind.Enqueue,
             Shard = ShardOf(queue),
             InvokedNs = history.NextNs(),
@@ -105,10 +105,10 @@ internal sealed partial class ClientRequests
             Mark = mark,
         };
         history.Add(operation);
-        var gone = new CancellationTokenSource();
+        var disconnect = new CancellationTokenSource();
         byte[] body = ClientCommands.Enqueue(operation, plain);
-        Task<CommandOutcome> asked = _asked.Node!.EnqueueAsync(operation.Shard, Encoding.UTF8.GetBytes(queue), body, operation.WaitMs, gone.Token).AsTask();
-        return new ClientCall(operation, _asked.Node, gone) { Command = asked };
+        Task<CommandOutcome> pending = _node.Node!.EnqueueAsync(operation.Shard, Encoding.UTF8.GetBytes(queue), body, operation.WaitMs, disconnect.Token).AsTask();
+        return new ClientCall(operation, _node.Node, disconnect) { Command = pending };
     }
 
     private ModelMap Rate()

@@ -12,7 +12,7 @@ internal sealed partial class ClientRequests
     private ClientCall Operate(OperationKind kind)
     {
         Operation operation = New(kind, AnyQueue(), key: OneIn(4) ? OwnKey : null);
-        return Submit(operation, ClientCommands.Operate(operation));
+        return Submit(operation, ClientCommands.QueueAction(operation));
     }
 
     /// <summary>
@@ -31,7 +31,7 @@ internal sealed partial class ClientRequests
         {
             Id = history.NextId,
             Client = client,
-            Node = _asked.Id.Value,
+            Node = _node.Id.Value,
             Kind = OperationKind.Bulk,
             Shard = shard,
             InvokedNs = history.NextNs(),
@@ -51,18 +51,18 @@ internal sealed partial class ClientRequests
     private ModelFilter Filter(string? queue, bool isNarrow)
     {
         long now = cluster.Clock.WallUnixMs;
-        long lookedInto = _random.NextBelow(isNarrow ? 6 : 15);
+        long criterion = _random.NextBelow(isNarrow ? 6 : 15);
         return new ModelFilter
         {
             Queue = queue,
             States = OneIn(2) ? [] : [.. Enum.GetValues<JobState>().Where(_ => OneIn(2))],
-            Type = lookedInto == 0 ? OneIn(2) ? "mail/письмо" : $"type {_random.NextBelow(3)}" : null,
-            Key = lookedInto is 1 or 2 ? UniqueKeys[(int)_random.NextBelow(UniqueKeys.Length)] : null,
-            Tags = lookedInto != 3 ? [] : OneIn(3) ? ["dflt"] : OneIn(2) ? ["großes Ding"] : ["großes Ding", "red"],
-            Worker = lookedInto == 4 ? $"w{Math.Max(0, _step.Number - 1 - _random.NextBelow(5))}" : null,
-            CreatedAfter = (isNarrow && lookedInto > 3) || OneIn(6) ? now - _random.NextBelow(isNarrow ? 2_000 : 30_000) : null,
+            Type = criterion == 0 ? OneIn(2) ? "mail/письмо" : $"type {_random.NextBelow(3)}" : null,
+            Key = criterion is 1 or 2 ? UniqueKeys[(int)_random.NextBelow(UniqueKeys.Length)] : null,
+            Tags = criterion != 3 ? [] : OneIn(3) ? ["dflt"] : OneIn(2) ? ["großes Ding"] : ["großes Ding", "red"],
+            Worker = criterion == 4 ? $"w{Math.Max(0, _step.Number - 1 - _random.NextBelow(5))}" : null,
+            CreatedAfter = (isNarrow && criterion > 3) || OneIn(6) ? now - _random.NextBelow(isNarrow ? 2_000 : 30_000) : null,
             CreatedBefore = OneIn(6) ? now - _random.NextBelow(10_000) : null,
-            Retrying = lookedInto == 5 ? true : null,
+            Retrying = criterion == 5 ? true : null,
         };
     }
 
@@ -72,7 +72,7 @@ internal sealed partial class ClientRequests
         {
             Id = history.NextId,
             Client = client,
-            Node = _asked.Id.Value,
+            Node = _node.Id.Value,
             Kind = OperationKind.ReadOperation,
             Shard = id.Shard,
             InvokedNs = history.NextNs(),

@@ -11,7 +11,7 @@ namespace RaftQueue.Simulation;
 /// <summary>Calls on recurring schedules. Their jobs go to a dedicated queue, are never leased and expire quickly.</summary>
 internal sealed partial class ClientRequests
 {
-    private const long LeastEveryMs = 1_000;
+    private const long MinEveryMs = 1_000;
 
     private ClientCall Schedule()
     {
@@ -26,7 +26,7 @@ internal sealed partial class ClientRequests
         };
         // The first schedule is never paused or run manually, so every one of its occurrences must have a job.
         if (name == Workload.Schedules[0] && kind != OperationKind.DeleteSchedule) kind = OperationKind.PutSchedule;
-        long everyMs = LeastEveryMs + (500 * _random.NextBelow(4));
+        long everyMs = MinEveryMs + (500 * _random.NextBelow(4));
         string? key = kind == OperationKind.RunSchedule && OneIn(3) ? OwnKey : null;
         Operation operation = New(kind, Workload.ScheduledQueue, key: key, schedule: name, everyMs: kind == OperationKind.PutSchedule ? everyMs : null);
         return Submit(operation, BodyOf(operation));

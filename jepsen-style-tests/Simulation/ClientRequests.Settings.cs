@@ -28,9 +28,9 @@ internal sealed partial class ClientRequests
     private List<(string Name, long? Value)> NumberDefaults()
     {
         var defaults = new List<(string, long?)>();
-        void Add(int oneIn, int nilOneIn, string name, long least, long spread)
+        void Add(int oneIn, int nilOneIn, string name, long min, long spread)
         {
-            if (OneIn(oneIn)) defaults.Add((name, OneIn(nilOneIn) ? null : least + _random.NextBelow(spread)));
+            if (OneIn(oneIn)) defaults.Add((name, OneIn(nilOneIn) ? null : min + _random.NextBelow(spread)));
         }
 
         Add(3, 3, "priority", 0, JobLimits.MaxPriority + 1);

@@ -13,21 +13,21 @@ namespace RaftQueue.Simulation;
 internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload workload, History history, ClientShared shared, int client)
 {
     /// <summary>The number of jobs that always fit into one lease response, whatever their size.</summary>
-    public const int MostJobsOfALease = 30;
+    public const int MaxJobsPerLease = 30;
 
     /// <summary>Unique keys with arbitrary UTF-8 text, including two that look identical but differ in their bytes.</summary>
     private static readonly string[] UniqueKeys = ["u0", "ключ", "鍵🔑", "caf\u00e9", "cafe\u0301"];
 
     private static readonly string[] Groups = ["g0", "группа", "g2"];
 
-    private SimulatedNode _asked = null!;
+    private SimulatedNode _node = null!;
     private SplitMix64 _random = null!;
     private ClientStep _step = null!;
 
-    public ClientCall Make(ClientStep step, SimulatedNode asked, SplitMix64 random)
+    public ClientCall CreateCall(ClientStep step, SimulatedNode asked, SplitMix64 random)
     {
         _step = step;
-        _asked = asked;
+        _node = asked;
         _random = random;
         return step.Kind switch
         {
@@ -36,16 +36,16 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
             StepKind.Lease => Lease(),
             StepKind.Ack or StepKind.Nack or StepKind.Extend or StepKind.Release or StepKind.Reschedule
                 when TakeGrant() is { } grant => UseLease(grant),
-            StepKind.Cancel when shared.AnyJobToCancel(random) is { } job => Steer(OperationKind.Cancel, job.Job, job.Version),
+            StepKind.Cancel when shared.AnyJobToCancel(random) is { } job => CancelOrRetry(OperationKind.Cancel, job.Job, job.Version),
             StepKind.Read when shared.AnyJob(random) is { } job => Read(job.Job),
             StepKind.ReadQueue => ReadQueue(),
             StepKind.ListQueues => ListQueues(),
             StepKind.BurstEnqueue => BurstEnqueue(workload.Burst!),
-            StepKind.BurstWait => BurstLease(workload.Burst!, most: 300, waitMs: 3_000),
+            StepKind.BurstWait => BurstLease(workload.Burst!, maxJobs: 300, waitMs: 3_000),
             StepKind.BurstDue or StepKind.BurstEnd or StepKind.BurstForget => BurstUse(workload.Burst!),
             StepKind.Purge => Operate(OperationKind.Purge),
             StepKind.Redrive => Operate(OperationKind.Redrive),
-            StepKind.Retry when shared.AnyJobToRetry(random) is { } job => Steer(OperationKind.Retry, job.Job, job.Version),
+            StepKind.Retry when shared.AnyJobToRetry(random) is { } job => CancelOrRetry(OperationKind.Retry, job.Job, job.Version),
             StepKind.Change when (OneIn(2) ? shared.AnyJob(random) : shared.AnyJobToRetry(random)) is { } job => Change(job.Job, job.Version),
             StepKind.Bulk => Bulk(null, OneIn(3) ? OwnKey : null),
             StepKind.ReadOperation when shared.AnyOperation(random) is { } operation => ReadOperation(operation),
@@ -60,15 +60,15 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
 
     private ClientCall Enqueue(int count, string queue, string? key)
     {
-        if (key is null && Workload.Limited.Contains(queue) && !OneIn(4)) return EnqueueWithRoom(count, queue);
+        if (key is null && Workload.Limited.Contains(queue) && !OneIn(4)) return EnqueueWaitingForCapacity(count, queue);
         var plain = new List<PlainJob>();
-        for (int i = 0; i < count; i++) plain.Add(Workload.Passing.Contains(queue) ? Passing(Job(i)) : Workload.Limited.Contains(queue) ? Dying(Job(i)) : Job(i));
+        for (int i = 0; i < count; i++) plain.Add(Workload.TransientQueues.Contains(queue) ? Transient(Job(i)) : Workload.Limited.Contains(queue) ? WithShortExpiry(Job(i)) : Job(i));
         Depend(plain);
         Operation operation = new()
         {
             Id = history.NextId,
             Client = client,
-            Node = _asked.Id.Value,
+            Node = _node.Id.Value,
             Kind = OperationKind.Enqueue,
             Shard = ShardOf(queue),
             InvokedNs = history.NextNs(),
@@ -81,9 +81,9 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         return Submit(operation, ClientCommands.Enqueue(operation, plain));
     }
 
-    private PlainJob Job(int place)
+    private PlainJob Job(int position)
     {
-        string name = $"p{_step.Number}.{place}";
+        string name = $"p{_step.Number}.{position}";
         bool big = _random.NextBelow(100) < workload.BigPercent;
         bool bytes = big || OneIn(12);
         string filler = big ? new string('~', 20_000 + (int)_random.NextBelow(180_000)) : "";
@@ -122,7 +122,7 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
     }
 
     /// <summary>Makes a job expire and be removed within a second unless it is leased.</summary>
-    private PlainJob Passing(PlainJob job) => job with
+    private PlainJob Transient(PlainJob job) => job with
     {
         DelayMs = null,
         RunAtMs = null,
@@ -145,9 +145,9 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
     /// <summary>Returns a random time between 0.5 s ago and 3.5 s from now.</summary>
     private long SomeTime() => cluster.Clock.WallUnixMs - 500 + _random.NextBelow(4_000);
 
-    private static AskedJob Asked(PlainJob job) => new()
+    private static RequestedJob Asked(PlainJob job) => new()
     {
-        Payload = job.Payload is null ? "" : Shots.PayloadText(job.PayloadKind, Encoding.UTF8.GetBytes(job.Payload)),
+        Payload = job.Payload is null ? "" : ViewText.PayloadText(job.PayloadKind, Encoding.UTF8.GetBytes(job.Payload)),
         UniqueKey = job.Key,
         Until = job.Until,
         WindowMs = job.WindowMs,
@@ -171,10 +171,10 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         if (OneIn(6) && OtherBody(call) is { } other) return other;
         ShardId shard = call.Kind is OperationKind.Lease or OperationKind.PutQueue or OperationKind.Enqueue ? ShardOf(call.Queue) : call.Shard;
         var rows = new List<Operation>();
-        Operation again = call.Again(history.NextId, client, _asked.Id.Value, shard, history.NextNs(), rows);
+        Operation repeat = call.Repeat(history.NextId, client, _node.Id.Value, shard, history.NextNs(), rows);
         foreach (Operation row in call.Rows)
-            rows.Add(row.Again(again.Id + 1 + rows.Count, client, again.Node, shard, history.NextNs()));
-        return again.Kind == OperationKind.Lease ? Lease(again, [new LeaseSegment(again.Shard, first.Body)]) : Submit(again, first.Body);
+            rows.Add(row.Repeat(repeat.Id + 1 + rows.Count, client, repeat.Node, shard, history.NextNs()));
+        return repeat.Kind == OperationKind.Lease ? Lease(repeat, [new LeaseSegment(repeat.Shard, first.Body)]) : Submit(repeat, first.Body);
     }
 
     /// <summary>
@@ -224,7 +224,7 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         {
             Id = history.NextId,
             Client = client,
-            Node = _asked.Id.Value,
+            Node = _node.Id.Value,
             Kind = OperationKind.Lease,
             Shard = ShardOf(queues[0]),
             InvokedNs = history.NextNs(),
@@ -238,48 +238,48 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
             Worker = $"w{_step.Number}",
             SpansShards = runs.Count > 1,
         };
-        int jobs = OneIn(6) ? MostJobsOfALease : 1 + (int)_random.NextBelow(4);
+        int jobs = OneIn(6) ? MaxJobsPerLease : 1 + (int)_random.NextBelow(4);
         return Lease(operation, runs.ConvertAll(run => new LeaseSegment(ShardOf(run[0]), ClientCommands.Lease(operation, run, jobs))));
     }
 
     private ClientCall Lease(Operation operation, List<LeaseSegment> segments)
     {
-        operation.Life = _asked.Lives;
+        operation.Life = _node.Lives;
         history.Add(operation);
         if (operation.IdempotencyKey is not null) shared.Remember(new Prepared(operation, CommandType.Lease, segments[0].Body.ToArray()));
-        Node node = _asked.Node!;
-        var gone = new CancellationTokenSource();
+        Node node = _node.Node!;
+        var disconnect = new CancellationTokenSource();
         ulong before = node.Parts.Shared.LastRequestNumber;
-        Task<CommandOutcome> asked = node.LeaseAsync(segments, operation.WaitMs, gone.Token).AsTask();
+        Task<CommandOutcome> asked = node.LeaseAsync(segments, operation.WaitMs, disconnect.Token).AsTask();
         // A request that spans shards sends further commands later. Those are identified by the worker name.
-        if (segments.Count == 1) NoteRequest(operation, node, before);
-        return new ClientCall(operation, node, gone) { Command = asked };
+        if (segments.Count == 1) RecordRequestNumber(operation, node, before);
+        return new ClientCall(operation, node, disconnect) { Command = asked };
     }
 
     /// <summary>Sends a cancel or a retry.</summary>
-    private ClientCall Steer(OperationKind kind, JobId job, long? version)
+    private ClientCall CancelOrRetry(OperationKind kind, JobId job, long? version)
     {
         Operation operation = New(kind, "", job, key: OneIn(4) ? OwnKey : null, ifVersion: OneIn(2) ? version : null);
-        return Submit(operation, ClientCommands.Steer(operation));
+        return Submit(operation, ClientCommands.CancelOrRetry(operation));
     }
 
     private ClientCall Submit(Operation operation, byte[] body)
     {
         history.Add(operation);
         foreach (Operation row in operation.Rows) history.Add(row);
-        CommandType type = ClientAnswers.TypeOf(operation.Kind);
+        CommandType type = ClientResponses.TypeOf(operation.Kind);
         if (operation.IdempotencyKey is not null) shared.Remember(new Prepared(operation, type, body));
-        Node node = _asked.Node!;
-        var gone = new CancellationTokenSource();
+        Node node = _node.Node!;
+        var disconnect = new CancellationTokenSource();
         ulong before = node.Parts.Shared.LastRequestNumber;
-        Task<CommandOutcome> asked = node.SubmitAsync(operation.Shard, type, body, gone.Token).AsTask();
+        Task<CommandOutcome> asked = node.SubmitAsync(operation.Shard, type, body, disconnect.Token).AsTask();
         // The call was rejected immediately, so the node's in-flight requests are still those that caused the rejection.
-        if (asked.IsCompleted) operation.FoundNoRoom = FinishingRoom.IsTaken(node, body.Length);
-        NoteRequest(operation, node, before);
-        return new ClientCall(operation, node, gone) { Command = asked };
+        if (asked.IsCompleted) operation.FoundNoCapacity = FinishingCapacity.IsExhausted(node, body.Length);
+        RecordRequestNumber(operation, node, before);
+        return new ClientCall(operation, node, disconnect) { Command = asked };
     }
 
-    private static void NoteRequest(Operation operation, Node node, ulong before)
+    private static void RecordRequestNumber(Operation operation, Node node, ulong before)
     {
         ulong after = node.Parts.Shared.LastRequestNumber;
         if (after != before) operation.Request = (node.Parts.Shared.Incarnation, after);
@@ -289,9 +289,9 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
     {
         Operation operation = New(OperationKind.Read, "", job, stale: OneIn(4), waitMs: OneIn(3) ? _random.NextBelow(3_000) : 0);
         history.Add(operation);
-        var gone = new CancellationTokenSource();
-        Task<ReadOutcome> read = _asked.Node!.ReadJobAsync(job, withPayload: true, operation.WaitMs, Consistency(operation), callerGone: gone.Token).AsTask();
-        return new ClientCall(operation, _asked.Node!, gone) { Read = read };
+        var disconnect = new CancellationTokenSource();
+        Task<ReadOutcome> read = _node.Node!.ReadJobAsync(job, withPayload: true, operation.WaitMs, Consistency(operation), callerGone: disconnect.Token).AsTask();
+        return new ClientCall(operation, _node.Node!, disconnect) { Read = read };
     }
 
     private ClientCall ReadQueue()
@@ -310,7 +310,7 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         {
             Id = history.NextId,
             Client = client,
-            Node = _asked.Id.Value,
+            Node = _node.Id.Value,
             Kind = OperationKind.ListQueues,
             Shard = before?.Shard ?? ShardOf(AnyQueue()),
             InvokedNs = history.NextNs(),
@@ -327,9 +327,9 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
     private ClientCall Read<TArgument>(Operation operation, TArgument argument, StateRead<TArgument> read)
     {
         history.Add(operation);
-        var gone = new CancellationTokenSource();
-        Task<ReadOutcome> asked = _asked.Node!.ReadAsync(operation.Shard, Consistency(operation), argument, read, cancel: gone.Token).AsTask();
-        return new ClientCall(operation, _asked.Node!, gone) { Read = asked };
+        var disconnect = new CancellationTokenSource();
+        Task<ReadOutcome> asked = _node.Node!.ReadAsync(operation.Shard, Consistency(operation), argument, read, cancellationToken: disconnect.Token).AsTask();
+        return new ClientCall(operation, _node.Node!, disconnect) { Read = asked };
     }
 
     private Operation New(
@@ -348,7 +348,7 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         {
             Id = history.NextId,
             Client = client,
-            Node = _asked.Id.Value,
+            Node = _node.Id.Value,
             Kind = kind,
             Shard = job?.Shard ?? ShardOf(queue),
             InvokedNs = history.NextNs(),
@@ -376,10 +376,10 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
     /// <summary>The idempotency key for a call that is not a repeat.</summary>
     private string OwnKey => $"k{_step.Number}";
 
-    private string AnyQueue() => workload.Limits && OneIn(3) ? AnyLimited() : OneIn(16) ? Workload.Passing[(int)_random.NextBelow(Workload.Passing.Count)] : $"q{_random.NextBelow(workload.Queues)}";
+    private string AnyQueue() => workload.Limits && OneIn(3) ? AnyLimited() : OneIn(16) ? Workload.TransientQueues[(int)_random.NextBelow(Workload.TransientQueues.Count)] : $"q{_random.NextBelow(workload.Queues)}";
 
     /// <summary>Returns a random grant, occasionally one that is likely to hit an edge case.</summary>
-    private Grant? TakeGrant() => (OneIn(4) ? shared.TakeOddGrant(cluster.Clock.WallUnixMs) : null) ?? shared.TakeGrant(_random);
+    private Grant? TakeGrant() => (OneIn(4) ? shared.TakeEdgeCaseGrant(cluster.Clock.WallUnixMs) : null) ?? shared.TakeGrant(_random);
 
     private ShardId ShardOf(string queue) => QueueName.ShardOf(Encoding.UTF8.GetBytes(queue), workload.Shards);
 

@@ -26,7 +26,7 @@ internal sealed class ClientShared
 
     public void Learn(Operation operation, SplitMix64 random)
     {
-        foreach (AskedJob asked in operation.Jobs)
+        foreach (RequestedJob asked in operation.Jobs)
         {
             if (!operation.IsOk || asked.Job is not { } job) continue;
             if (operation.Queue == Burst.Queue)
@@ -71,7 +71,7 @@ internal sealed class ClientShared
 
     private static bool MayHaveFinished(Operation call) => call.Kind switch
     {
-        OperationKind.Ack or OperationKind.Nack => call.TookToken && call.Job is not null,
+        OperationKind.Ack or OperationKind.Nack => call.TokenAccepted && call.Job is not null,
         OperationKind.Cancel => call.IsOk,
         _ => call.Found?.IsFinished == true,
     };
@@ -79,7 +79,7 @@ internal sealed class ClientShared
     public void Remember(Prepared keyed) => _keyed.Add(keyed);
 
     /// <summary>Records that the outcome of a call is unknown.</summary>
-    public void Lost(Operation call)
+    public void MarkLost(Operation call)
     {
         if (call.IdempotencyKey is not null && _keyed.FindLast(keyed => keyed.Call == call) is { } prepared) _lost.Add(prepared);
     }
@@ -118,7 +118,7 @@ internal sealed class ClientShared
     /// Returns an edge-case grant. In order of preference: one whose job's payload has since changed, one that was pulled ahead,
     /// or the most recently expired one (ignoring extends).
     /// </summary>
-    public Grant? TakeOddGrant(long nowMs)
+    public Grant? TakeEdgeCaseGrant(long nowMs)
     {
         Grant? odd = _grants.FindLast(grant => _replaced.TryGetValue(grant.Job, out string? payload) && grant.Payload != payload)
             ?? _grants.FindLast(grant => grant.RunAtMs > nowMs)

@@ -27,22 +27,22 @@ internal sealed class ClusterWatch
     /// </summary>
     private const long OldestSampleMs = 11_000;
 
-    private const int MostBytesOfASmallFrame = 1_024;
+    private const int MaxSmallFrameBytes = 1_024;
 
     /// <summary>The number of findings after which a node's process is no longer checked.</summary>
-    private const int MostOfALife = 3;
+    private const int MaxFindingsPerProcess = 3;
 
     private readonly SimulatedCluster _cluster;
     private readonly Findings _findings;
     private readonly RaftChecker _raft = new();
     private readonly CommittedLog[] _committed;
-    private readonly Dictionary<NodeId, Life> _lives = [];
+    private readonly Dictionary<NodeId, ObservedProcess> _processes = [];
     private readonly List<Message> _messages = [];
     private readonly QuorumChecker _quorums = new();
     private readonly LeaderWatch _leaders;
     private readonly MembershipWatch _memberships;
     private readonly TimeWatch _time;
-    private long _mostDriftPpm;
+    private long _maxDriftPpm;
 
     public ClusterWatch(SimulatedCluster cluster, int shards, Findings findings)
     {
@@ -54,7 +54,7 @@ internal sealed class ClusterWatch
         Pages = new PageWatch(_raft);
         Disks = new DiskWatch(cluster);
         _time = new TimeWatch(cluster);
-        cluster.Network.Sent = NoteSent;
+        cluster.Network.Sent = OnSent;
     }
 
     /// <summary>The total number of committed entries.</summary>
@@ -69,7 +69,7 @@ internal sealed class ClusterWatch
     /// <summary>
     /// Whether checking of some node was cut short, so that more entries may be committed than the watch knows.
     /// </summary>
-    public bool IsBlind { get; private set; }
+    public bool IsIncomplete { get; private set; }
 
     /// <summary>The number of node processes that ended and were followed by a restart.</summary>
     public int LivesEnded { get; private set; }
@@ -87,8 +87,8 @@ internal sealed class ClusterWatch
     /// </remarks>
     public void AfterStep()
     {
-        _time.Note();
-        foreach (SimulatedNode node in _cluster.Nodes) LookAt(node);
+        _time.RecordClocks();
+        foreach (SimulatedNode node in _cluster.Nodes) CheckNode(node);
     }
 
     /// <summary>
@@ -96,9 +96,9 @@ internal sealed class ClusterWatch
     /// running, because those loops do not touch the replica and apply state, which is inconsistent in the middle of its own
     /// slices.
     /// </summary>
-    public void Stops(SimulatedNode node)
+    public void OnStopping(SimulatedNode node)
     {
-        if (node.Loops?.LastLoop is Loop.Log or Loop.Segments or Loop.Checkpoint or Loop.Eviction) LookAt(node);
+        if (node.Loops?.LastLoop is Loop.Log or Loop.Segments or Loop.Checkpoint or Loop.Eviction) CheckNode(node);
     }
 
     /// <summary>Returns the committed entries of a shard from index 1 through <paramref name="end"/>.</summary>
@@ -108,97 +108,97 @@ internal sealed class ClusterWatch
     public long LagMs(ShardId shard, LogIndex index) => _committed[shard.Value].LagMs(index) + AheadMs;
 
     /// <summary>The maximum drift of any monotonic clock, in parts per million.</summary>
-    public long MostDriftPpm
+    public long MaxDriftPpm
     {
-        get => _mostDriftPpm;
+        get => _maxDriftPpm;
         set
         {
-            _mostDriftPpm = value;
+            _maxDriftPpm = value;
             _time.DriftMs = AheadMs;
         }
     }
 
     /// <summary>The maximum time by which a message may be delayed or replayed.</summary>
-    public long MostLateMs
+    public long MaxMessageDelayMs
     {
         set => _time.LateMs = value;
     }
 
     /// <summary>How far drifting clocks may move cluster time ahead.</summary>
-    private long AheadMs => MostDriftPpm * OldestSampleMs / 1_000_000;
+    private long AheadMs => MaxDriftPpm * OldestSampleMs / 1_000_000;
 
     /// <summary>Returns the index through which all committed entries are known.</summary>
     public LogIndex CommittedTo(int shard) => _committed[shard].KnownTo;
 
     public ulong? StateHashAt(ShardId shard, LogIndex index) => _raft.StateAt(shard, index.Value);
 
-    private void Ended(Life life)
+    private void Ended(ObservedProcess process)
     {
         LivesEnded++;
-        if (life.SlicesSeen != life.Loops.Slices && life.Findings < MostOfALife) LivesUnseen++;
+        if (process.SlicesSeen != process.Loops.Slices && process.Findings < MaxFindingsPerProcess) LivesUnseen++;
     }
 
     /// <summary>Returns null if there is nothing to check, because a node is unchanged if none of its loops has run.</summary>
-    private Life? LifeOf(SimulatedNode simulated, Node node)
+    private ObservedProcess? ProcessOf(SimulatedNode simulated, Node node)
     {
-        if (!_lives.TryGetValue(simulated.Id, out Life? life) || life.Node != node)
+        if (!_processes.TryGetValue(simulated.Id, out ObservedProcess? process) || process.Node != node)
         {
-            if (life is not null) Ended(life);
-            _lives[simulated.Id] = life = new Life(node, simulated.Loops!, ViewsOf(node));
+            if (process is not null) Ended(process);
+            _processes[simulated.Id] = process = new ObservedProcess(node, simulated.Loops!, ViewsOf(node));
         }
 
         long slices = simulated.Loops!.Slices;
-        if (life.SlicesSeen == slices || life.Findings >= MostOfALife) return null;
-        life.SlicesSeen = slices;
-        return life;
+        if (process.SlicesSeen == slices || process.Findings >= MaxFindingsPerProcess) return null;
+        process.SlicesSeen = slices;
+        return process;
     }
 
     private ReplicaView[] ViewsOf(Node node) =>
         [.. node.Parts.Replica.Shards.Select(shard => new ReplicaView(node.Parts.Shared.Wal.Log(shard.Shard), _committed[shard.Shard.Value].Find))];
 
-    private void LookAt(SimulatedNode node)
+    private void CheckNode(SimulatedNode node)
     {
-        if (node.Node is not { } running || LifeOf(node, running) is not { } life) return;
-        node.Disk.IsWatched = true;
+        if (node.Node is not { } running || ProcessOf(node, running) is not { } process) return;
+        node.Disk.IsBeingInspected = true;
         try
         {
-            Look(node, running, life);
+            Check(node, running, process);
         }
-        catch (Exception exception) when (exception is StorageDamagedException or RaftQueue.Pages.CheckpointDamagedException && node.Damaged != DamagedParts.None)
+        catch (Exception exception) when (exception is StorageCorruptedException or RaftQueue.Pages.CheckpointCorruptedException && node.Damaged != CorruptedParts.None)
         {
-            _cluster.Tell($"could not inspect node {node.Id}: {exception.Message}");
+            _cluster.AddToTimeline($"could not inspect node {node.Id}: {exception.Message}");
         }
         catch (PropertyViolatedException violated)
         {
-            _findings.Note(violated);
-            life.Findings++;
-            IsBlind = true;
+            _findings.Record(violated);
+            process.Findings++;
+            IsIncomplete = true;
         }
         finally
         {
-            node.Disk.IsWatched = false;
+            node.Disk.IsBeingInspected = false;
         }
     }
 
-    private void Look(SimulatedNode simulated, Node node, Life life)
+    private void Check(SimulatedNode simulated, Node node, ObservedProcess process)
     {
         // Only the checkpoint loop can change which checkpoint is the newest.
-        long checkpointSlices = life.Loops.SlicesOf(Loop.Checkpoint);
-        bool hasCheckpoint = life.CheckpointSlicesSeen != checkpointSlices || _cluster.Spoiled.Any;
+        long checkpointSlices = process.Loops.SlicesOf(Loop.Checkpoint);
+        bool hasCheckpoint = process.CheckpointSlicesSeen != checkpointSlices || _cluster.CorruptedStates.Any;
         foreach (ShardReplica replica in node.Parts.Replica.Shards)
         {
-            _cluster.Spoiled.Look(simulated.Id, replica.Apply);
-            Look(simulated, replica, life.Views[replica.Shard.Value]);
-            if (hasCheckpoint && !_cluster.Spoiled.Has(simulated.Id, replica.Shard)) Pages.LookAtCheckpoint(simulated.Id, node, replica.Shard);
+            _cluster.CorruptedStates.Observe(simulated.Id, replica.Apply);
+            Check(simulated, replica, process.Views[replica.Shard.Value]);
+            if (hasCheckpoint && !_cluster.CorruptedStates.Has(simulated.Id, replica.Shard)) Pages.CheckCheckpoint(simulated.Id, node, replica.Shard);
         }
 
-        Disks.Look(simulated, node, hasCheckpoint);
-        life.CheckpointSlicesSeen = checkpointSlices;
-        _memberships.Look(simulated.Id, node);
-        _leaders.Look(simulated, node, _cluster.Clock.MonotonicMicroseconds);
+        Disks.Check(simulated, node, hasCheckpoint);
+        process.CheckpointSlicesSeen = checkpointSlices;
+        _memberships.Observe(simulated.Id, node);
+        _leaders.Observe(simulated, node, _cluster.Clock.MonotonicMicroseconds);
     }
 
-    private void Look(SimulatedNode simulated, ShardReplica replica, ReplicaView view)
+    private void Check(SimulatedNode simulated, ShardReplica replica, ReplicaView view)
     {
         NodeId id = simulated.Id;
         ShardId shard = replica.Shard;
@@ -207,16 +207,16 @@ internal sealed class ClusterWatch
 
         // The node has just started from a checkpoint beyond the end of its log. The stored log is discarded before it is read.
         if (raft.Effects.LogRestart is not null) return;
-        if (raft.LastIndex != view.LastIndex || raft.LastTerm != view.LastTerm) NoteEntries(simulated, replica, view);
-        LookAtLeader(id, raft, shard, view);
-        if (raft.Role == Role.Leader && raft.Membership is not null) _time.Leads(simulated, replica);
+        if (raft.LastIndex != view.LastIndex || raft.LastTerm != view.LastTerm) CheckNewEntries(simulated, replica, view);
+        CheckLeader(id, raft, shard, view);
+        if (raft.Role == Role.Leader && raft.Membership is not null) _time.CheckLeader(simulated, replica);
         Require.That(raft.CommitIndex >= view.CommitIndex, $"P10: the commit index of node {id} went back from {view.CommitIndex} to {raft.CommitIndex} in shard {shard}");
-        if (raft.CommitIndex > view.CommitIndex) NoteCommitted(id, raft, shard, view, committed);
+        if (raft.CommitIndex > view.CommitIndex) RecordCommitted(id, raft, shard, view, committed);
         AppliedView applied = replica.Link.Applied;
         if (applied.Index == view.AppliedIndex) return;
         view.AppliedIndex = applied.Index;
-        _raft.Applied(shard, id, applied.Index.Value, applied.StateHash);
-        if (!_cluster.Spoiled.Has(id, shard)) Pages.Applied(id, replica, applied.Index);
+        _raft.OnApplied(shard, id, applied.Index.Value, applied.StateHash);
+        if (!_cluster.CorruptedStates.Has(id, shard)) Pages.Applied(id, replica, applied.Index);
     }
 
     /// <summary>Checks a leader's election and commits.</summary>
@@ -225,7 +225,7 @@ internal sealed class ClusterWatch
     /// holds even if that commit removed it from leadership. If the term started in this step, it holds only for a commit that
     /// ends with an entry of the term.
     /// </remarks>
-    private void LookAtLeader(NodeId id, RaftNode raft, ShardId shard, ReplicaView view)
+    private void CheckLeader(NodeId id, RaftNode raft, ShardId shard, ReplicaView view)
     {
         if (raft.Membership is not { } membership) return;
         bool hasLed = view.LeadsTerm == raft.Term;
@@ -234,53 +234,53 @@ internal sealed class ClusterWatch
         {
             view.LeadsTerm = raft.Term;
             view.Memberships.Clear();
-            view.Memberships.Add((raft.MembershipIndex.Value, HalvesOf(membership)));
-            _raft.Leads(shard, raft.Term.Value, id);
-            _quorums.Leads(shard, raft.Term.Value, id, view.Memberships[0].Halves);
+            view.Memberships.Add((raft.MembershipIndex.Value, QuorumOf(membership)));
+            _raft.OnElected(shard, raft.Term.Value, id);
+            _quorums.OnElected(shard, raft.Term.Value, id, view.Memberships[0].Halves);
             CheckComplete(id, shard, raft.Term, view);
         }
 
-        if (raft.CommitIndex > view.CommitIndex && (hasLed || view.Find(raft.CommitIndex)?.Term == raft.Term)) CheckCounted(id, raft, shard, view);
+        if (raft.CommitIndex > view.CommitIndex && (hasLed || view.Find(raft.CommitIndex)?.Term == raft.Term)) CheckCommitQuorum(id, raft, shard, view);
     }
 
-    private static Halves HalvesOf(MembershipRecord membership) => new(
+    private static JointQuorum QuorumOf(MembershipRecord membership) => new(
         [.. membership.Voters.Select(member => (member.Id, member.Incarnation))], [.. membership.Outgoing.Select(member => (member.Id, member.Incarnation))]);
 
     /// <summary>
     /// Checks a commit against every membership that was in the log since the node became leader, including one that was appended
     /// and superseded within this step.
     /// </summary>
-    private void CheckCounted(NodeId id, RaftNode raft, ShardId shard, ReplicaView view)
+    private void CheckCommitQuorum(NodeId id, RaftNode raft, ShardId shard, ReplicaView view)
     {
         long to = raft.CommitIndex.Value;
-        if (view.Find(raft.CommitIndex) is { } last) QuorumChecker.Counts(shard, raft.Term.Value, id, last.Index.Value, last.Term.Value);
-        _quorums.Commits(shard, raft.Term.Value, id, raft.DurableIndex.Value, view.CommitIndex.Value, to, view.Memberships);
+        if (view.Find(raft.CommitIndex) is { } last) QuorumChecker.OnCountReplicas(shard, raft.Term.Value, id, last.Index.Value, last.Term.Value);
+        _quorums.OnCommit(shard, raft.Term.Value, id, raft.DurableIndex.Value, view.CommitIndex.Value, to, view.Memberships);
         while (view.Memberships.Count > 1 && view.Memberships[1].Index <= to) view.Memberships.RemoveAt(0);
     }
 
-    private void NoteEntries(SimulatedNode simulated, ShardReplica replica, ReplicaView view) =>
-        view.Update(replica.Raft.LastIndex, replica.Raft.LastTerm, (entry, before) => NoteEntry(simulated, replica, view, entry, before));
+    private void CheckNewEntries(SimulatedNode simulated, ShardReplica replica, ReplicaView view) =>
+        view.Update(replica.Raft.LastIndex, replica.Raft.LastTerm, (entry, before) => CheckEntry(simulated, replica, view, entry, before));
 
-    private void NoteEntry(SimulatedNode simulated, ShardReplica replica, ReplicaView view, LogEntry entry, LogEntry? before)
+    private void CheckEntry(SimulatedNode simulated, ShardReplica replica, ReplicaView view, LogEntry entry, LogEntry? before)
     {
         ShardId shard = replica.Shard;
         NodeId id = simulated.Id;
-        if (entry.Membership is { } membership && view.LeadsTerm == entry.Term) view.Memberships.Add((entry.Index.Value, HalvesOf(membership)));
+        if (entry.Membership is { } membership && view.LeadsTerm == entry.Term) view.Memberships.Add((entry.Index.Value, QuorumOf(membership)));
         if (before is not null)
-            _raft.Holds(shard, id, entry.Term.Value, entry.Index.Value, ReplicaView.ChecksumOf(entry), ReplicaView.ChecksumOf(before));
-        bool isNew = _committed[shard.Value].Saw(entry, _cluster.Clock.WallUnixMs);
+            _raft.OnLogEntry(shard, id, entry.Term.Value, entry.Index.Value, ReplicaView.ChecksumOf(entry), ReplicaView.ChecksumOf(before));
+        bool isNew = _committed[shard.Value].RecordSeen(entry, _cluster.Clock.WallUnixMs);
         long ahead = entry.Header.TimestampMs - _cluster.Clock.WallUnixMs;
         Require.That(!isNew || ahead <= StampToleranceMs + AheadMs, $"P5: the timestamp of entry {entry.Index} of shard {shard} is {ahead} ms ahead of real time");
-        if (replica.Raft.Role == Role.Leader && replica.Raft.Term == entry.Term) _time.Stamped(simulated, replica, entry, before);
+        if (replica.Raft.Role == Role.Leader && replica.Raft.Term == entry.Term) _time.CheckStamp(simulated, replica, entry, before);
     }
 
-    private void NoteCommitted(NodeId id, RaftNode raft, ShardId shard, ReplicaView view, CommittedLog committed)
+    private void RecordCommitted(NodeId id, RaftNode raft, ShardId shard, ReplicaView view, CommittedLog committed)
     {
         for (long at = view.CommitIndex.Value + 1; at <= raft.CommitIndex.Value; at++)
         {
             // Entries before the start of the log are covered by a checkpoint.
             if (view.Find(new LogIndex(at)) is not { } entry) continue;
-            _raft.Committed(shard, id, at, ReplicaView.ChecksumOf(entry));
+            _raft.OnCommitted(shard, id, at, ReplicaView.ChecksumOf(entry));
             committed.Add(entry, raft.Term);
         }
 
@@ -299,24 +299,24 @@ internal sealed class ClusterWatch
         Require.That(has, $"P10: node {id} leads term {term} of shard {shard} but lacks the committed entry {last}");
     }
 
-    private void NoteSent(NodeId from, Incarnation sender, FrameKind kind, bool urgent, ReadOnlySpan<byte> payload)
+    private void OnSent(NodeId from, Incarnation sender, FrameKind kind, bool urgent, ReadOnlySpan<byte> payload)
     {
         try
         {
-            NotePromises(from, sender, kind, urgent, payload);
+            CheckSentMessages(from, sender, kind, urgent, payload);
         }
         catch (PropertyViolatedException violated)
         {
             // Record the violation here so that the exception does not propagate into the sending node.
-            _findings.Note(violated);
+            _findings.Record(violated);
         }
     }
 
     /// <summary>A node must have persisted the term and vote of every message that it sends.</summary>
-    private void NotePromises(NodeId from, Incarnation sender, FrameKind kind, bool urgent, ReadOnlySpan<byte> payload)
+    private void CheckSentMessages(NodeId from, Incarnation sender, FrameKind kind, bool urgent, ReadOnlySpan<byte> payload)
     {
         // Skip large non-urgent frames, which carry entries. The messages of interest are in urgent or small frames.
-        if (kind != FrameKind.Raft || (!urgent && payload.Length > MostBytesOfASmallFrame)) return;
+        if (kind != FrameKind.Raft || (!urgent && payload.Length > MaxSmallFrameBytes)) return;
         _messages.Clear();
         Require.That(MessageCodec.TryDecode(payload.ToArray(), _messages), $"P10: node {from} sent messages that cannot be decoded");
         foreach (Message message in _messages)
@@ -328,12 +328,12 @@ internal sealed class ClusterWatch
                 MessageKind.Vote => from,
                 _ => NodeId.None,
             };
-            _raft.Promises(message.Shard, sender, from, message.Term.Value, vote);
-            Disks.Promises(from, sender, message.Shard, message.Term, vote);
+            _raft.OnHardState(message.Shard, sender, from, message.Term.Value, vote);
+            Disks.OnMessageSent(from, sender, message.Shard, message.Term, vote);
             if (message is { Kind: MessageKind.VoteReply, Reject: false })
-                _quorums.Votes(message.Shard, message.Term.Value, message.To, from, sender);
+                _quorums.OnVote(message.Shard, message.Term.Value, message.To, from, sender);
             else if (message is { Kind: MessageKind.AppendReply, Reject: false })
-                _quorums.Acknowledges(message.Shard, message.Term.Value, from, sender, message.Index.Value, DurableOf(from, message));
+                _quorums.OnAcknowledge(message.Shard, message.Term.Value, from, sender, message.Index.Value, DurableOf(from, message));
         }
     }
 
@@ -345,7 +345,7 @@ internal sealed class ClusterWatch
         _cluster[from.Value].Node?.Parts.Replica.Shards[message.Shard.Value].Raft is { } raft && raft.Term == message.Term ? raft.DurableIndex.Value : null;
 
     /// <summary>The most recent observation of one process of a node.</summary>
-    private sealed class Life(Node node, ManualLoopHost loops, ReplicaView[] views)
+    private sealed class ObservedProcess(Node node, ManualLoopHost loops, ReplicaView[] views)
     {
         public ManualLoopHost Loops => loops;
 

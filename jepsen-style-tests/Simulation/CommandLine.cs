@@ -15,11 +15,11 @@ internal static class CommandLine
     /// <exception cref="InputException">An input is invalid.</exception>
     public static int Run(RunnerOptions options)
     {
-        if (options.Planted is { } bugs) return MutantBuild.Run(bugs, options.Plain, options.Workers);
-        MutantBuild.Check(options.Bug);
+        if (options.MutantNames is { } mutants) return MutantBuild.Run(mutants, options.Plain, options.Workers);
+        MutantBuild.Check(options.MutantName);
         if (options.Shrink is { } shrink)
         {
-            RunCase failing = ulong.TryParse(shrink, NumberStyles.None, CultureInfo.InvariantCulture, out ulong drawn) ? RunCase.Draw(drawn) : InputFiles.Case(shrink);
+            RunCase failing = ulong.TryParse(shrink, NumberStyles.None, CultureInfo.InvariantCulture, out ulong failingSeed) ? RunCase.Draw(failingSeed) : InputFiles.Case(shrink);
             return OnOwnThread(options, () => CaseCommands.Shrink(failing));
         }
 
@@ -30,8 +30,8 @@ internal static class CommandLine
         }
 
         if (options.Schedule is not { } path) return new SeedRunner(options, options.Corpus is { } corpus ? InputFiles.Seeds(corpus) : []).Run();
-        RunCase left = InputFiles.Case(path);
-        return OnOwnThread(options, () => CaseCommands.Replay(left, path, options.Verbose));
+        RunCase saved = InputFiles.Case(path);
+        return OnOwnThread(options, () => CaseCommands.Replay(saved, path, options.Verbose));
     }
 
     /// <summary>
@@ -44,7 +44,7 @@ internal static class CommandLine
         var worker = new Thread(
             () =>
             {
-                MutantBuild.Plant(options.Bug);
+                MutantBuild.Activate(options.MutantName);
                 code = act();
             },
             StackBytes);

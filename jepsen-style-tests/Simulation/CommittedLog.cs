@@ -30,7 +30,7 @@ internal sealed class CommittedLog
     }
 
     /// <summary>Records that a node has an entry. Returns true if the entry had not been seen on any node before.</summary>
-    public bool Saw(LogEntry entry, long nowMs) => _seen.TryAdd((entry.Term, entry.Index), (entry, nowMs));
+    public bool RecordSeen(LogEntry entry, long nowMs) => _seen.TryAdd((entry.Term, entry.Index), (entry, nowMs));
 
     /// <summary>Returns an entry that was seen on some node, whether or not it was committed.</summary>
     public LogEntry? Find(Term term, LogIndex index) => _seen.TryGetValue((term, index), out (LogEntry Entry, long AtMs) seen) ? seen.Entry : null;
@@ -38,9 +38,9 @@ internal sealed class CommittedLog
     /// <summary>Returns the newest entry that was committed in a term before this one.</summary>
     public LogEntry? LastBefore(Term term)
     {
-        for (int place = _lastByTerm.Count - 1; place >= 0; place--)
+        for (int position = _lastByTerm.Count - 1; position >= 0; position--)
         {
-            if (_lastByTerm.Keys[place] < term.Value) return _lastByTerm.Values[place];
+            if (_lastByTerm.Keys[position] < term.Value) return _lastByTerm.Values[position];
         }
 
         return null;
@@ -49,9 +49,9 @@ internal sealed class CommittedLog
     /// <summary>Returns the newest committed membership at or before an index.</summary>
     public MembershipRecord? MembershipAt(LogIndex index)
     {
-        for (int place = _memberships.Count - 1; place >= 0; place--)
+        for (int position = _memberships.Count - 1; position >= 0; position--)
         {
-            if (_memberships.Keys[place] <= index.Value) return _memberships.Values[place];
+            if (_memberships.Keys[position] <= index.Value) return _memberships.Values[position];
         }
 
         return null;
@@ -60,10 +60,10 @@ internal sealed class CommittedLog
     /// <summary>Records that a node in the given term knows the entry to be committed.</summary>
     public void Add(LogEntry entry, Term term)
     {
-        int place = (int)entry.Index.Value - 1;
-        while (_entries.Count <= place) _entries.Add(null);
-        if (_entries[place] is not null) return;
-        _entries[place] = entry;
+        int position = (int)entry.Index.Value - 1;
+        while (_entries.Count <= position) _entries.Add(null);
+        if (_entries[position] is not null) return;
+        _entries[position] = entry;
         if (entry.Membership is { } membership) _memberships[entry.Index.Value] = membership;
         _lastByTerm[term.Value] = entry;
     }
@@ -71,10 +71,10 @@ internal sealed class CommittedLog
     public IReadOnlyList<ReadOnlyMemory<byte>> To(LogIndex end)
     {
         var entries = new List<ReadOnlyMemory<byte>>((int)end.Value);
-        for (int place = 0; place < end.Value; place++)
+        for (int position = 0; position < end.Value; position++)
         {
-            LogEntry? entry = place < _entries.Count ? _entries[place] : null;
-            Require.That(entry is not null, $"P10: entry {place + 1} was not seen to be committed on any node");
+            LogEntry? entry = position < _entries.Count ? _entries[position] : null;
+            Require.That(entry is not null, $"P10: entry {position + 1} was not seen to be committed on any node");
             entries.Add(entry.Bytes);
         }
 

@@ -10,15 +10,15 @@ internal sealed class DiskFaults(FaultContext context)
     private const int SectorBytes = 512;
     private const int BlockBytes = 4096;
     private const string Directory = "/data";
-    private const long TriesMicroseconds = 140_000;
+    private const long AttemptWindowMicroseconds = 140_000;
 
-    private readonly Dictionary<NodeId, (FaultKind Kind, long At)> _damaged = [];
+    private readonly Dictionary<NodeId, (FaultKind Kind, long At)> _lastCorruption = [];
 
     /// <summary>The number of hard state corruptions, by kind.</summary>
     public SortedDictionary<string, int> HardStates { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Injects a fault. Returns null on success, or the reason why it cannot be injected.</summary>
-    public string? Make(FaultEvent fault, SimulatedNode node)
+    public string? Inject(FaultEvent fault, SimulatedNode node)
     {
         switch (fault.Kind)
         {
@@ -31,11 +31,11 @@ internal sealed class DiskFaults(FaultContext context)
             case FaultKind.HangApply:
                 return Hold(Loop.Apply, fault, node);
             case FaultKind.SlowApply:
-                context.Tell($"node {node.Id}: every slice of apply takes {fault.Amount} us for {fault.DurationMs} ms");
+                context.Report($"node {node.Id}: every slice of apply takes {fault.Amount} us for {fault.DurationMs} ms");
                 node.Loops?.Slow(Loop.Apply, fault.Amount, EndOf(fault, node));
                 return null;
             case FaultKind.SlowDisk:
-                context.Tell($"node {node.Id}: every write takes {fault.Amount} us for {fault.DurationMs} ms");
+                context.Report($"node {node.Id}: every write takes {fault.Amount} us for {fault.DurationMs} ms");
                 foreach (string loop in (string[])[Loop.Log, Loop.Segments, Loop.Checkpoint, Loop.Eviction])
                     node.Loops?.Slow(loop, fault.Amount, EndOf(fault, node));
                 return null;
@@ -62,13 +62,13 @@ internal sealed class DiskFaults(FaultContext context)
             case FaultKind.FullDisk:
                 return Fill(fault, node);
             default:
-                return context.Budget.RefusesDamage(node) ?? Damage(fault, node);
+                return context.Budget.RefusesCorruption(node) ?? Corrupt(fault, node);
         }
     }
 
     private string? Hold(string loop, FaultEvent fault, SimulatedNode node)
     {
-        context.Tell($"node {node.Id}: the {loop} loop stands still for {fault.DurationMs} ms");
+        context.Report($"node {node.Id}: the {loop} loop stands still for {fault.DurationMs} ms");
         node.Loops?.Hold(loop, EndOf(fault, node));
         return null;
     }
@@ -78,7 +78,7 @@ internal sealed class DiskFaults(FaultContext context)
 
     private string? Fail(DiskOperation operation, FaultEvent fault, SimulatedNode node)
     {
-        context.Tell($"node {node.Id}: the {fault.Amount}th {operation} from now fails");
+        context.Report($"node {node.Id}: the {fault.Amount}th {operation} from now fails");
         node.Disk.FailNext(operation, (int)fault.Amount);
         node.FailSalt = fault.Salt;
         return null;
@@ -89,12 +89,12 @@ internal sealed class DiskFaults(FaultContext context)
         FakeDisk disk = node.Disk;
         disk.Broken = fault.Amount == 0 ? BrokenParts.Writes : BrokenParts.All;
         node.FailSalt = fault.Salt;
-        context.Tell($"node {node.Id}: {disk.Broken} fail on its disk for {fault.DurationMs} ms");
+        context.Report($"node {node.Id}: {disk.Broken} fail on its disk for {fault.DurationMs} ms");
         context.Later(fault.DurationMs, () =>
         {
             disk.Broken = BrokenParts.None;
             bool replaced = (fault.Salt & 1) == 1 && node.Disk == disk && context.Budget.Refuses(node) is null;
-            context.Tell($"node {node.Id}: its disk {(replaced ? "is replaced" : "works again")}");
+            context.Report($"node {node.Id}: its disk {(replaced ? "is replaced" : "works again")}");
             if (replaced) context.Replace(node);
         });
         return null;
@@ -104,57 +104,57 @@ internal sealed class DiskFaults(FaultContext context)
     {
         FakeDisk disk = node.Disk;
         disk.CapacityBytes = disk.UsedBytes + fault.Amount;
-        context.Tell($"node {node.Id}: {fault.Amount} bytes are left on the disk for {fault.DurationMs} ms");
+        context.Report($"node {node.Id}: {fault.Amount} bytes are left on the disk for {fault.DurationMs} ms");
         context.Later(fault.DurationMs, () => disk.CapacityBytes = null);
         return null;
     }
 
-    private string? Damage(FaultEvent fault, SimulatedNode node)
+    private string? Corrupt(FaultEvent fault, SimulatedNode node)
     {
         // The schedule contains several attempts in a row, because the first often cannot be carried out.
-        bool isDone = _damaged.TryGetValue(node.Id, out (FaultKind Kind, long At) last) && last.Kind == fault.Kind
-            && context.Now - last.At < TriesMicroseconds;
+        bool isDone = _lastCorruption.TryGetValue(node.Id, out (FaultKind Kind, long At) last) && last.Kind == fault.Kind
+            && context.Now - last.At < AttemptWindowMicroseconds;
         if (isDone) return "an earlier try has done it";
         var random = new SplitMix64(fault.Salt);
         if (fault.Kind == FaultKind.DamageHardState) return DamageHardState(node, random);
         string? path = fault.Kind switch
         {
-            FaultKind.DamageLog => Drawn(node, $"{Directory}/wal", name => name.EndsWith(".seg", StringComparison.Ordinal), random),
-            FaultKind.DamageCheckpoint => Drawn(node, $"{Directory}/shard-{fault.Amount}", name => name == "checkpoint", random),
-            FaultKind.DamageIdentity => Drawn(node, Directory, name => name.StartsWith("identity", StringComparison.Ordinal), random),
+            FaultKind.DamageLog => PickFile(node, $"{Directory}/wal", name => name.EndsWith(".seg", StringComparison.Ordinal), random),
+            FaultKind.DamageCheckpoint => PickFile(node, $"{Directory}/shard-{fault.Amount}", name => name == "checkpoint", random),
+            FaultKind.DamageIdentity => PickFile(node, Directory, name => name.StartsWith("identity", StringComparison.Ordinal), random),
             _ => throw new InvalidOperationException($"unsupported disk fault kind {fault.Kind}"),
         };
         long used = path is null ? 0 : node.Disk.UsedLengthOf(path);
         if (used == 0) return "there is nothing to damage";
-        string what = Damage(node.Disk, path!, used, random, onlyFlips: fault.Kind == FaultKind.DamageIdentity);
-        NoteDamage(fault.Kind, node, $"{path}: {what}");
+        string what = Corrupt(node.Disk, path!, used, random, onlyFlips: fault.Kind == FaultKind.DamageIdentity);
+        RecordCorruption(fault.Kind, node, $"{path}: {what}");
         return null;
     }
 
-    private void NoteDamage(FaultKind kind, SimulatedNode node, string what)
+    private void RecordCorruption(FaultKind kind, SimulatedNode node, string what)
     {
-        context.Budget.Damage(node, kind switch
+        context.Budget.RecordCorruption(node, kind switch
         {
-            FaultKind.DamageLog => DamagedParts.Log,
-            FaultKind.DamageCheckpoint => DamagedParts.Checkpoints,
-            FaultKind.DamageHardState => DamagedParts.HardState,
-            _ => DamagedParts.Identity,
+            FaultKind.DamageLog => CorruptedParts.Log,
+            FaultKind.DamageCheckpoint => CorruptedParts.Checkpoints,
+            FaultKind.DamageHardState => CorruptedParts.HardState,
+            _ => CorruptedParts.Identity,
         });
-        _damaged[node.Id] = (kind, context.Now);
-        context.Tell($"node {node.Id}: {what}");
+        _lastCorruption[node.Id] = (kind, context.Now);
+        context.Report($"node {node.Id}: {what}");
     }
 
     private string? DamageHardState(SimulatedNode node, SplitMix64 random)
     {
-        if (HardStateDamage.Draw(node.Disk, random) is not { } damage) return "there is nothing to damage";
-        if (DamageBudget.RefusesHardState(node.Disk, damage) is { } reason) return reason;
-        damage.Do(node.Disk);
-        RunTally.Count(HardStates, damage.Way.ToString());
-        NoteDamage(FaultKind.DamageHardState, node, $"{damage}");
+        if (HardStateCorruption.Draw(node.Disk, random) is not { } corruption) return "there is nothing to damage";
+        if (CorruptionBudget.RefusesHardState(node.Disk, corruption) is { } reason) return reason;
+        corruption.Apply(node.Disk);
+        RunTally.Count(HardStates, corruption.Way.ToString());
+        RecordCorruption(FaultKind.DamageHardState, node, $"{corruption}");
         return null;
     }
 
-    private static string Damage(FakeDisk disk, string path, long used, SplitMix64 random, bool onlyFlips)
+    private static string Corrupt(FakeDisk disk, string path, long used, SplitMix64 random, bool onlyFlips)
     {
         long blocks = (used + BlockBytes - 1) / BlockBytes;
         long block = random.NextBelow(blocks) * BlockBytes;
@@ -177,7 +177,7 @@ internal sealed class DiskFaults(FaultContext context)
         }
     }
 
-    private static string? Drawn(SimulatedNode node, string directory, Func<string, bool> fits, SplitMix64 random)
+    private static string? PickFile(SimulatedNode node, string directory, Func<string, bool> fits, SplitMix64 random)
     {
         List<string> names = [.. node.Disk.ListFiles(directory).Where(fits)];
         return names.Count == 0 ? null : $"{directory}/{names[(int)random.NextBelow(names.Count)]}";

@@ -18,12 +18,12 @@ namespace RaftQueue.Simulation;
 /// </remarks>
 internal sealed class DiskWatch
 {
-    private const int MostEntries = 16;
+    private const int MaxEntries = 16;
 
     private readonly SimulatedCluster _cluster;
-    private readonly StoredChecker _stored = new();
+    private readonly LogDurabilityChecker _stored = new();
     private readonly Dictionary<(NodeId, ShardId), Seen> _seen = [];
-    private readonly Dictionary<(Incarnation, ShardId), (Term Term, NodeId Vote)> _promised = [];
+    private readonly Dictionary<(Incarnation, ShardId), (Term Term, NodeId Vote)> _sentHardStates = [];
     private readonly Dictionary<(NodeId, string Path, int Place), IReadOnlySet<long>> _unsyncedAtSuperblock = [];
     private readonly Dictionary<CheckpointFile, CheckpointState> _newest = [];
 
@@ -35,7 +35,7 @@ internal sealed class DiskWatch
 
     /// <summary>Checks a running node after each step in which it did any work.</summary>
     /// <param name="hasCheckpoint">Whether the node may have a new checkpoint.</param>
-    public void Look(SimulatedNode node, Node running, bool hasCheckpoint)
+    public void Check(SimulatedNode node, Node running, bool hasCheckpoint)
     {
         bool grew = false;
         foreach (ShardReplica replica in running.Parts.Replica.Shards)
@@ -47,24 +47,24 @@ internal sealed class DiskWatch
                 seen = new Seen(replica, LogIndex.Zero, LogIndex.Zero);
             }
 
-            if (hasCheckpoint) LookAtCheckpoint(node, running.Parts.Files[replica.Shard], running, replica.Shard);
+            if (hasCheckpoint) CheckCheckpoint(node, running.Parts.Files[replica.Shard], running, replica.Shard);
             LogIndex durable = replica.Raft.DurableIndex;
             if (replica.Raft.Effects.LogRestart is not null || durable == seen.Durable) continue;
             // In quorum-memory mode, an entry counts as durable once it is written, and later batches do not prove that it was
             // synced.
             bool isWritten = running.Parts.Shared.Options.Durability == Durability.QuorumMemory;
             bool isFirst = seen.Durable == LogIndex.Zero;
-            grew |= !isWritten && LookAtEntries(node, running, replica.Shard, seen.Durable, durable) && !isFirst;
+            grew |= !isWritten && CheckEntries(node, running, replica.Shard, seen.Durable, durable) && !isFirst;
             seen = seen with { Durable = durable };
         }
 
-        NoteStored(node, running, grew);
+        RecordStored(node, running, grew);
     }
 
     /// <summary>Checks that the term of a message, and its vote if any, are on the sender's medium.</summary>
-    public void Promises(NodeId from, Incarnation life, ShardId shard, Term term, NodeId vote)
+    public void OnMessageSent(NodeId from, Incarnation incarnation, ShardId shard, Term term, NodeId vote)
     {
-        if (!_promised.TryGetValue((life, shard), out (Term Term, NodeId Vote) known)) known = default;
+        if (!_sentHardStates.TryGetValue((incarnation, shard), out (Term Term, NodeId Vote) known)) known = default;
         if (known.Term == term && (vote.IsNone || vote == known.Vote)) return;
         SimulatedNode node = _cluster[from.Value];
         foreach (string path in StoredCopies.HardStates)
@@ -72,33 +72,33 @@ internal sealed class DiskWatch
             (Term Term, NodeId Vote)? held = ReadHardState(node.Disk, path, shard);
             bool has = held is { } copy && (copy.Term > term || (copy.Term == term && (vote.IsNone || copy.Vote == vote)));
             Require.That(
-                has || node.Disk.DamagedFiles().Contains(path),
+                has || node.Disk.CorruptedFiles().Contains(path),
                 $"P10: node {from} sends a message in term {term} of shard {shard}{(vote.IsNone ? "" : $" and votes for {vote}")}, but the medium has {(held is null ? "no intact copy" : $"term {held.Value.Term} and vote {held.Value.Vote}")} in {path}");
         }
 
-        _promised[(life, shard)] = (term, vote.IsNone && known.Term == term ? known.Vote : vote);
+        _sentHardStates[(incarnation, shard)] = (term, vote.IsNone && known.Term == term ? known.Vote : vote);
     }
 
     /// <summary>Checks that a node that has just started either has the entries that it had stored or does not vote.</summary>
-    public void Starts(SimulatedNode node)
+    public void OnStart(SimulatedNode node)
     {
         foreach (ShardReplica shard in node.Node!.Parts.Replica.Shards)
-            _stored.Starts(shard.Shard, node.Node.Parts.Shared.Incarnation, node.Id, shard.Raft.LastIndex.Value, shard.Raft.CanVote);
+            _stored.OnStart(shard.Shard, node.Node.Parts.Shared.Incarnation, node.Id, shard.Raft.LastIndex.Value, shard.Raft.CanVote);
     }
 
     /// <summary>
     /// Checks that a node that has just started either retains every term and vote that it has sent, or reports that it lost its
     /// hard state.
     /// </summary>
-    public void KeepsPromises(SimulatedNode node)
+    public void CheckHardStateAfterStart(SimulatedNode node)
     {
-        Incarnation life = node.Node!.Parts.Shared.Incarnation;
+        Incarnation incarnation = node.Node!.Parts.Shared.Incarnation;
         foreach (ShardReplica replica in node.Node.Parts.Replica.Shards)
         {
             if (node.Node.Parts.Shared.Wal.Recovered(replica.Shard).HardState is not { } held) continue;
-            if (!_promised.TryGetValue((life, replica.Shard), out (Term Term, NodeId Vote) told)) continue;
-            bool keeps = held.Term > told.Term || (held.Term == told.Term && (told.Vote.IsNone || held.Vote == told.Vote));
-            Require.That(keeps, $"P10: node {node.Id} had sent term {told.Term} and vote {told.Vote} in shard {replica.Shard}, but starts with term {held.Term} and vote {held.Vote}");
+            if (!_sentHardStates.TryGetValue((incarnation, replica.Shard), out (Term Term, NodeId Vote) sent)) continue;
+            bool keeps = held.Term > sent.Term || (held.Term == sent.Term && (sent.Vote.IsNone || held.Vote == sent.Vote));
+            Require.That(keeps, $"P10: node {node.Id} had sent term {sent.Term} and vote {sent.Vote} in shard {replica.Shard}, but starts with term {held.Term} and vote {held.Vote}");
         }
     }
 
@@ -116,21 +116,21 @@ internal sealed class DiskWatch
         foreach ((NodeId, string, int) old in _unsyncedAtSuperblock.Keys.Where(key => key.Item1 == node.Id).ToList()) _unsyncedAtSuperblock.Remove(old);
         disk.OnWrite = (path, offset) =>
         {
-            int place = (int)(offset / PageStore.PageSize);
-            if (place < Superblock.Places && path.EndsWith("/checkpoint", StringComparison.Ordinal))
-                _unsyncedAtSuperblock[(node.Id, path, place)] = disk.UnsyncedPages(path);
+            int location = (int)(offset / PageStore.PageSize);
+            if (location < Superblock.SlotCount && path.EndsWith("/checkpoint", StringComparison.Ordinal))
+                _unsyncedAtSuperblock[(node.Id, path, location)] = disk.UnsyncedPages(path);
         };
     }
 
     /// <summary>Checks that newly durable entries are on the medium. Returns whether the log contains any such entry.</summary>
-    private static bool LookAtEntries(SimulatedNode node, Node running, ShardId shard, LogIndex from, LogIndex to)
+    private static bool CheckEntries(SimulatedNode node, Node running, ShardId shard, LogIndex from, LogIndex to)
     {
         bool found = false;
-        for (long at = Math.Max(from.Value + 1, to.Value - MostEntries + 1); at <= to.Value; at++)
+        for (long at = Math.Max(from.Value + 1, to.Value - MaxEntries + 1); at <= to.Value; at++)
         {
-            if (running.Parts.Shared.Wal.PlaceOf(shard, new LogIndex(at)) is not { } place) continue;
-            bool isDurable = place.Path is not null && node.Disk.IsDurable(place.Path, place.Offset, place.Bytes);
-            Require.That(isDurable, $"P10: node {node.Id} considers entry {at} of shard {shard} durable, but the medium does not have it at {place}");
+            if (running.Parts.Shared.Wal.LocationOf(shard, new LogIndex(at)) is not { } location) continue;
+            bool isDurable = location.Path is not null && node.Disk.IsDurable(location.Path, location.Offset, location.Bytes);
+            Require.That(isDurable, $"P10: node {node.Id} considers entry {at} of shard {shard} durable, but the medium does not have it at {location}");
             found = true;
         }
 
@@ -141,7 +141,7 @@ internal sealed class DiskWatch
     /// Records the entries that every later start must either find or report as corrupt: those before a sync mark, and those
     /// before a durable batch, whose header marks them as synced.
     /// </summary>
-    private void NoteStored(SimulatedNode node, Node running, bool grew)
+    private void RecordStored(SimulatedNode node, Node running, bool grew)
     {
         bool isMarked = running.Parts.Shared.Wal.IsMarked;
         if (!isMarked && !grew) return;
@@ -150,12 +150,12 @@ internal sealed class DiskWatch
             ref Seen seen = ref CollectionsMarshal.GetValueRefOrAddDefault(_seen, (node.Id, replica.Shard), out _);
             LogIndex proven = isMarked ? replica.Raft.DurableIndex : grew ? seen.Before : LogIndex.Zero;
             if (proven > LogIndex.Zero)
-                _stored.Stores(replica.Shard, running.Parts.Shared.Incarnation, LogIndex.Min(proven, replica.Raft.CommitIndex).Value);
+                _stored.OnStored(replica.Shard, running.Parts.Shared.Incarnation, LogIndex.Min(proven, replica.Raft.CommitIndex).Value);
             if (grew) seen = seen with { Before = seen.Durable };
         }
     }
 
-    private void LookAtCheckpoint(SimulatedNode node, CheckpointFile file, Node running, ShardId shard)
+    private void CheckCheckpoint(SimulatedNode node, CheckpointFile file, Node running, ShardId shard)
     {
         if (file.NewestState is not { } newest || _newest.GetValueOrDefault(file) == newest) return;
         _newest[file] = newest;

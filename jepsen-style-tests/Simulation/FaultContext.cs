@@ -8,9 +8,9 @@ namespace RaftQueue.Simulation;
 /// </param>
 /// <param name="Replace">Gives a node an empty disk.</param>
 internal sealed record FaultContext(
-    SimulatedCluster Cluster, History History, DamageBudget Budget, Action<long, Action> Later, Action<SimulatedNode> Replace)
+    SimulatedCluster Cluster, History History, CorruptionBudget Budget, Action<long, Action> Later, Action<SimulatedNode> Replace)
 {
     public long Now => Cluster.Clock.MonotonicMicroseconds;
 
-    public void Tell(string what) => History.Fault(what);
+    public void Report(string description) => History.Fault(description);
 }

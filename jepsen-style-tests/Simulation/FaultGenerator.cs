@@ -22,35 +22,35 @@ internal static class FaultGenerator
     /// Generates schedules of at most FsCheck's size in fault sequences, placed anywhere in the run and sorted by time.
     /// </summary>
     public static Gen<FaultSchedule> Schedules(SeedPlan plan) =>
-        from rows in Gen.ListOf(
+        from sequences in Gen.ListOf(
             from atMs in Gen.Choose(0, (int)plan.DurationMs - 1)
-            from row in Row(plan)
-            select row.Select(fault => fault with { AtMs = fault.AtMs + atMs }))
-        select new FaultSchedule([.. rows.SelectMany(row => row).OrderBy(fault => fault.AtMs)]);
+            from sequence in Sequence(plan)
+            select sequence.Select(fault => fault with { AtMs = fault.AtMs + atMs }))
+        select new FaultSchedule([.. sequences.SelectMany(sequence => sequence).OrderBy(fault => fault.AtMs)]);
 
     /// <summary>Generates one fault of any kind, at time 0.</summary>
     public static Gen<FaultEvent> Fault(SeedPlan plan) => Gen.Elements(Kinds).SelectMany(kind => Of(kind, plan));
 
-    private static Gen<FaultEvent[]> Row(SeedPlan plan) => Gen.Frequency(
+    private static Gen<FaultEvent[]> Sequence(SeedPlan plan) => Gen.Frequency(
         (12, Fault(plan).Select(fault => (FaultEvent[])[fault])),
-        (1, OneAfterTheOther(plan, FaultKind.Stop)),
-        (1, OneAfterTheOther(plan, FaultKind.LosePower)),
-        (1, OneAfterTheOther(plan, FaultKind.Die)),
-        (1, OneAfterTheOther(plan, FaultKind.Sleep)),
+        (1, OnEveryNode(plan, FaultKind.Stop)),
+        (1, OnEveryNode(plan, FaultKind.LosePower)),
+        (1, OnEveryNode(plan, FaultKind.Die)),
+        (1, OnEveryNode(plan, FaultKind.Sleep)),
         (1, DiesThenLosesPower(plan)),
-        (2, Damage(plan)),
+        (2, Corruption(plan)),
         (1, Tries(plan, FaultKind.Wipe, 120)),
-        (1, FailsWhileItStarts(plan)),
+        (1, FailsDuringStartup(plan)),
         (1, Strobe(plan)),
         (2, Membership(plan)));
 
     private static Gen<FaultEvent> Of(FaultKind kind, SeedPlan plan) => kind switch
     {
         FaultKind.JumpWall => JumpWall(plan),
-        FaultKind.HandOver or FaultKind.RemoveMember or FaultKind.AddLearner or FaultKind.PromoteLearner => OfLeader(kind, plan),
+        FaultKind.HandOver or FaultKind.RemoveMember or FaultKind.AddLearner or FaultKind.PromoteLearner => LeaderFault(kind, plan),
         _ =>
             from node in Targets(plan)
-            from other in NodeBut(plan, node)
+            from other in NodeOtherThan(plan, node)
             from durationMs in DurationMs(kind)
             from amount in Amount(kind, plan)
             from salt in Salts()
@@ -62,7 +62,7 @@ internal static class FaultGenerator
     private static Gen<FaultTarget> Targets(SeedPlan plan) => Gen.Frequency(
         (2, Gen.Choose(1, plan.Nodes).Select(FaultTarget.Node)), (1, Gen.Choose(0, plan.Shards - 1).Select(FaultTarget.LeaderOf)));
 
-    private static Gen<FaultTarget> NodeBut(SeedPlan plan, FaultTarget one) =>
+    private static Gen<FaultTarget> NodeOtherThan(SeedPlan plan, FaultTarget one) =>
         Gen.Elements(Enumerable.Range(1, plan.Nodes).Where(number => one.IsLeader || number != one.Number)).Select(FaultTarget.Node);
 
     private static Gen<ulong> Salts() => Gen.Choose(1, int.MaxValue).Select(salt => (ulong)salt);
@@ -83,12 +83,12 @@ internal static class FaultGenerator
 
     private static Gen<long> Amount(FaultKind kind, SeedPlan plan) => kind switch
     {
-        FaultKind.Partition => Ways(plan),
+        FaultKind.Partition => CutLinks(plan),
         FaultKind.LoseMessages => Gen.Elements(Enum.GetValues<MessageKind>()).Select(message => (long)message),
         FaultKind.LosePower or FaultKind.BreakDisk => Between(0, 1),
         FaultKind.CrashInDisk => MostlyUpTo(1, 20, 200),
         FaultKind.Stop => Between(0, 4_000),
-        FaultKind.DriftClock => Gen.OneOf(Between(-1_000, 1_000), Between((int)-SeedPlan.MostDriftPpm, (int)SeedPlan.MostDriftPpm)),
+        FaultKind.DriftClock => Gen.OneOf(Between(-1_000, 1_000), Between((int)-SeedPlan.MaxDriftPpm, (int)SeedPlan.MaxDriftPpm)),
         FaultKind.SlowDisk => MostlyUpTo(200, 10_000, 100_000),
         FaultKind.SlowApply => MostlyUpTo(500, 20_000, 400_000),
         FaultKind.FailSync or FaultKind.FailWrite => Between(1, 60),
@@ -103,36 +103,36 @@ internal static class FaultGenerator
     /// Generates the bit mask of cut links for a <see cref="FaultKind.Partition"/>: either arbitrary links, or two sides that are
     /// separated, possibly in one direction only and possibly with a bridge node that reaches both.
     /// </summary>
-    private static Gen<long> Ways(SeedPlan plan) => Gen.Frequency(
-        (1, Gen.ArrayOf(Gen.Elements(false, true), plan.Nodes * plan.Nodes).Select(cut => Ways(plan, (from, to) => cut[(from * plan.Nodes) + to]))),
+    private static Gen<long> CutLinks(SeedPlan plan) => Gen.Frequency(
+        (1, Gen.ArrayOf(Gen.Elements(false, true), plan.Nodes * plan.Nodes).Select(cut => CutLinks(plan, (from, to) => cut[(from * plan.Nodes) + to]))),
         (3,
             from side in Gen.Choose(1, (1 << plan.Nodes) - 2)
             from oneWay in Gen.Elements(false, false, true)
             from bridge in Gen.Choose(-plan.Nodes, plan.Nodes - 1)
-            select Ways(plan, side, oneWay, bridge)));
+            select CutLinks(plan, side, oneWay, bridge)));
 
     /// <summary>
     /// Cuts the links from the first side to the second and, unless <paramref name="oneWay"/> is set, the reverse links. The
     /// bridge, if it is a valid node, keeps all its links.
     /// </summary>
-    private static long Ways(SeedPlan plan, int side, bool oneWay, int bridge)
+    private static long CutLinks(SeedPlan plan, int side, bool oneWay, int bridge)
     {
         bool IsIn(int node) => (side >> node & 1) == 1;
-        return Ways(plan, (from, to) => IsIn(from) != IsIn(to) && from != bridge && to != bridge && (!oneWay || IsIn(from)));
+        return CutLinks(plan, (from, to) => IsIn(from) != IsIn(to) && from != bridge && to != bridge && (!oneWay || IsIn(from)));
     }
 
-    private static long Ways(SeedPlan plan, Func<int, int, bool> isCut)
+    private static long CutLinks(SeedPlan plan, Func<int, int, bool> isCut)
     {
-        long ways = 0;
+        long links = 0;
         for (int from = 0; from < plan.Nodes; from++)
         {
             for (int to = 0; to < plan.Nodes; to++)
             {
-                if (from != to && isCut(from, to)) ways |= 1L << ((from * NetworkFaults.Width) + to);
+                if (from != to && isCut(from, to)) links |= 1L << ((from * NetworkFaults.Width) + to);
             }
         }
 
-        return ways;
+        return links;
     }
 
     /// <summary>
@@ -146,7 +146,7 @@ internal static class FaultGenerator
         select new FaultEvent(
             0, FaultKind.JumpWall, FaultTarget.Node(node), Amount: node == plan.WrongClocks[0] ? byMs : -Math.Abs(byMs), Salt: salt);
 
-    private static Gen<FaultEvent> OfLeader(FaultKind kind, SeedPlan plan) =>
+    private static Gen<FaultEvent> LeaderFault(FaultKind kind, SeedPlan plan) =>
         from shard in Gen.Choose(0, plan.Shards - 1)
         from other in Gen.Choose(1, plan.Nodes)
         from more in kind == FaultKind.AddLearner ? Gen.Choose(0, 1) : Gen.Constant(0)
@@ -160,7 +160,7 @@ internal static class FaultGenerator
             Salt: salt);
 
     /// <summary>Generates the same kind of fault on every node, either simultaneously or staggered.</summary>
-    private static Gen<FaultEvent[]> OneAfterTheOther(SeedPlan plan, FaultKind kind) =>
+    private static Gen<FaultEvent[]> OnEveryNode(SeedPlan plan, FaultKind kind) =>
         from gapMs in Gen.Frequency((1, Gen.Constant(0)), (1, Gen.Choose(1, 400)), (1, Gen.Choose(200, 3_000)))
         from faults in Gen.CollectToArray(Enumerable.Range(1, plan.Nodes), number => Of(kind, plan).Select(fault =>
             fault with { AtMs = (number - 1) * gapMs, Node = FaultTarget.Node(number) }))
@@ -178,7 +178,7 @@ internal static class FaultGenerator
     /// Generates several corruption attempts, because they are rejected while the other nodes lack committed entries. A crash
     /// usually follows, so that the restart reads the corrupt data.
     /// </summary>
-    private static Gen<FaultEvent[]> Damage(SeedPlan plan) =>
+    private static Gen<FaultEvent[]> Corruption(SeedPlan plan) =>
         from kind in Gen.Elements(FaultKind.DamageLog, FaultKind.DamageLog, FaultKind.DamageCheckpoint, FaultKind.DamageHardState, FaultKind.DamageIdentity)
         from tries in Tries(plan, kind, 37)
         from crash in Gen.Elements(FaultKind.Die, FaultKind.LosePower).SelectMany(crash => Of(crash, plan))
@@ -189,10 +189,10 @@ internal static class FaultGenerator
     private static Gen<FaultEvent[]> Tries(SeedPlan plan, FaultKind kind, int gapMs) =>
         from number in Gen.Choose(1, plan.Nodes)
         from fault in Of(kind, plan)
-        select Enumerable.Range(0, 4).Select(place => fault with { Node = FaultTarget.Node(number), AtMs = place * gapMs }).ToArray();
+        select Enumerable.Range(0, 4).Select(attempt => fault with { Node = FaultTarget.Node(number), AtMs = attempt * gapMs }).ToArray();
 
     /// <summary>Generates a disk error during startup, because some operations occur only then.</summary>
-    private static Gen<FaultEvent[]> FailsWhileItStarts(SeedPlan plan) =>
+    private static Gen<FaultEvent[]> FailsDuringStartup(SeedPlan plan) =>
         from number in Gen.Choose(1, plan.Nodes)
         from down in Gen.Elements(FaultKind.Die, FaultKind.Die, FaultKind.Wipe).SelectMany(kind => Of(kind, plan))
         from error in Gen.Elements(Kinds.Where(kind => kind is >= FaultKind.FailSync and <= FaultKind.FailSyncDirectory)).SelectMany(kind => Of(kind, plan))
@@ -214,17 +214,17 @@ internal static class FaultGenerator
     /// leader.
     /// </summary>
     private static Gen<FaultEvent[]> Membership(SeedPlan plan) =>
-        from removal in OfLeader(FaultKind.RemoveMember, plan)
+        from removal in LeaderFault(FaultKind.RemoveMember, plan)
         from backMs in Gen.Choose(200, 6_000)
-        from byItself in Gen.Choose(0, 1)
+        from autoPromote in Gen.Choose(0, 1)
         select Enumerable.Range(0, 4).SelectMany(attempt => (FaultEvent[])
         [
             removal with { AtMs = attempt * 50 },
-            removal with { Kind = FaultKind.AddLearner, Amount = removal.Amount + byItself, AtMs = backMs + (attempt * 300) },
+            removal with { Kind = FaultKind.AddLearner, Amount = removal.Amount + autoPromote, AtMs = backMs + (attempt * 300) },
             removal with { Kind = FaultKind.PromoteLearner, AtMs = backMs + 200 + (attempt * 300) },
         ]).OrderBy(fault => fault.AtMs).ToArray();
 
-    private static Gen<long> Between(int least, int most) => Gen.Choose(least, most).Select(drawn => (long)drawn);
+    private static Gen<long> Between(int min, int max) => Gen.Choose(min, max).Select(value => (long)value);
 
-    private static Gen<long> MostlyUpTo(int least, int mostly, int most) => Gen.Frequency((3, Between(least, mostly)), (1, Between(least, most)));
+    private static Gen<long> MostlyUpTo(int min, int mostly, int max) => Gen.Frequency((3, Between(min, mostly)), (1, Between(min, max)));
 }

@@ -9,7 +9,7 @@ namespace RaftQueue.Simulation;
 /// <summary>Injects the faults of a schedule at their times and ends them after their durations.</summary>
 /// <remarks>
 /// The injector makes no random decisions. An event that cannot happen, because its node is down, there is no leader or the
-/// <see cref="DamageBudget"/> rejects it, is skipped and counted.
+/// <see cref="CorruptionBudget"/> rejects it, is skipped and counted.
 /// </remarks>
 internal sealed class FaultInjector
 {
@@ -24,8 +24,8 @@ internal sealed class FaultInjector
     private readonly PriorityQueue<Action, (long At, long Order)> _endings = new();
     private readonly Dictionary<NodeId, (Task Stopped, long DownMs)> _stopping = [];
     private readonly Dictionary<NodeId, FaultEvent> _armed = [];
-    private readonly SortedDictionary<FaultKind, int> _made = [];
-    private readonly SortedDictionary<FaultKind, int> _leftOut = [];
+    private readonly SortedDictionary<FaultKind, int> _injected = [];
+    private readonly SortedDictionary<FaultKind, int> _skipped = [];
     private int _next;
     private long _order;
     private bool _isOver;
@@ -37,25 +37,25 @@ internal sealed class FaultInjector
         _schedule = schedule;
         _history = history;
         _startedAt = Now;
-        Budget = new DamageBudget(cluster, shards);
-        Starts = new StartJudge(Budget, watch);
-        Damaged = new DamagedDisks(shards);
+        Budget = new CorruptionBudget(cluster, shards);
+        Startup = new StartChecker(Budget, watch);
+        CorruptDisks = new CorruptDiskScan(shards);
         var context = new FaultContext(cluster, history, Budget, Later, Replace);
         _network = new NetworkFaults(context);
         Disks = new DiskFaults(context);
         _members = new MembershipFaults(cluster, Budget, history.Fault);
         cluster.NodeFailed = NodeFailed;
-        cluster.Network.PageLacking = id =>
+        cluster.Network.PageMissing = id =>
             Require.That(
-                StartJudge.MayLackPages(cluster[id.Value]), $"P10: node {id} lacks a page of the checkpoint that it is sending, although no fault was injected into its disk");
+                StartChecker.MayLackPages(cluster[id.Value]), $"P10: node {id} lacks a page of the checkpoint that it is sending, although no fault was injected into its disk");
     }
 
-    public DamageBudget Budget { get; }
+    public CorruptionBudget Budget { get; }
 
     /// <summary>
     /// Called for a node that is being stopped in the middle of a slice, while its state can still be inspected.
     /// </summary>
-    public Action<SimulatedNode>? Stops { get; set; }
+    public Action<SimulatedNode>? OnStopping { get; set; }
 
     /// <summary>The time of the next event, in monotonic microseconds.</summary>
     public long NextMicroseconds
@@ -68,17 +68,17 @@ internal sealed class FaultInjector
     }
 
     /// <summary>The number of injected faults of each kind.</summary>
-    public IReadOnlyDictionary<FaultKind, int> Made => _made;
+    public IReadOnlyDictionary<FaultKind, int> Injected => _injected;
 
-    public StartJudge Starts { get; }
+    public StartChecker Startup { get; }
 
     public DiskFaults Disks { get; }
 
     /// <summary>The disks that were still corrupt when all faults healed.</summary>
-    public DamagedDisks Damaged { get; }
+    public CorruptDiskScan CorruptDisks { get; }
 
     /// <summary>The number of skipped faults of each kind.</summary>
-    public IReadOnlyDictionary<FaultKind, int> LeftOut => _leftOut;
+    public IReadOnlyDictionary<FaultKind, int> Skipped => _skipped;
 
     private long Now => _cluster.Clock.MonotonicMicroseconds;
 
@@ -97,10 +97,10 @@ internal sealed class FaultInjector
         {
             FaultEvent fault = _schedule.Events[_next++];
             Budget.Observe();
-            string? hindrance = Make(fault);
-            SortedDictionary<FaultKind, int> counts = hindrance is null ? _made : _leftOut;
+            string? skipReason = Inject(fault);
+            SortedDictionary<FaultKind, int> counts = skipReason is null ? _injected : _skipped;
             counts[fault.Kind] = counts.GetValueOrDefault(fault.Kind) + 1;
-            if (hindrance is not null) _history.Fault($"left out, {hindrance}: {fault}");
+            if (skipReason is not null) _history.Fault($"left out, {skipReason}: {fault}");
             worked = true;
         }
 
@@ -112,16 +112,16 @@ internal sealed class FaultInjector
     {
         _history.Fault("everything heals");
         Heal(_cluster.Nodes.Select(node => node.Id).ToHashSet());
-        _cluster.Network.Weather = new NetworkWeather();
+        _cluster.Network.Conditions = new NetworkConditions();
         foreach (SimulatedNode node in _cluster.Nodes)
         {
-            if (StoredCopies.DamageOn(node.Disk) != DamagedParts.None)
+            if (StoredCopies.CorruptionOn(node.Disk) != CorruptedParts.None)
             {
                 // Restart the node so that its startup checks read the corrupt data now.
-                Damaged.Add(node);
+                CorruptDisks.Add(node);
                 if (node.IsRunning) Crash(node, CrashMode.ProcessDeath, new FaultEvent(0, FaultKind.Die, default, DurationMs: RetryMs));
             }
-            else if (node.IsRunning && !StoredCopies.HasPromises(node.Disk))
+            else if (node.IsRunning && !StoredCopies.HasIntactHardState(node.Disk))
             {
                 Replace(node);
             }
@@ -141,7 +141,7 @@ internal sealed class FaultInjector
         _cluster.Network.KeepClogs((from, to) => healed.Contains(from) && healed.Contains(to));
         foreach (SimulatedNode node in _cluster.Nodes.Where(node => !healed.Contains(node.Id)))
         {
-            node.Loops?.StayAsTheyAre();
+            node.Loops?.MakeStallsPermanent();
             if (node.IsPaused) node.PausedUntilMicroseconds = ManualLoopHost.Forever;
         }
 
@@ -151,7 +151,7 @@ internal sealed class FaultInjector
             node.Disk.CrashAtOperation = null;
             node.Disk.CapacityBytes = null;
             node.Disk.Broken = BrokenParts.None;
-            node.Disk.ForgetErrors();
+            node.Disk.ClearPlannedErrors();
             node.IsCutFromClients = false;
             node.Wake();
             node.Clock.WallOffsetMs = 0;
@@ -185,29 +185,29 @@ internal sealed class FaultInjector
     /// <summary>
     /// Clears the record of corruption once all nodes have healed and been checked, so that it no longer excuses any failure.
     /// </summary>
-    public void NothingIsDamaged()
+    public void ClearCorruption()
     {
-        foreach (SimulatedNode node in _cluster.Nodes) node.Damaged = DamagedParts.None;
+        foreach (SimulatedNode node in _cluster.Nodes) node.Damaged = CorruptedParts.None;
     }
 
     /// <summary>Injects a permanent fault into a node.</summary>
-    public void Afflict(FaultKind kind, SimulatedNode node, ulong salt)
+    public void InjectPermanent(FaultKind kind, SimulatedNode node, ulong salt)
     {
         FaultEvent fault = new(0, kind, FaultTarget.Node(node.Id.Value), DurationMs: long.MaxValue / 4000, Salt: salt);
         _history.Fault($"for ever: {kind} of node {node.Id}");
-        Make(fault);
+        Inject(fault);
     }
 
     private bool IsHealed(SimulatedNode node) => _healed?.Contains(node.Id) ?? true;
 
     /// <summary>Injects a fault. Returns null on success, or the reason why it cannot be injected.</summary>
-    private string? Make(FaultEvent fault)
+    private string? Inject(FaultEvent fault)
     {
-        if (fault.Node.In(_cluster) is not { } node) return $"nobody is {fault.Node}";
+        if (fault.Node.Resolve(_cluster) is not { } node) return $"nobody is {fault.Node}";
         switch (fault.Kind)
         {
             case <= FaultKind.SpoilTransfers:
-                return _network.Make(fault, node);
+                return _network.Inject(fault, node);
             case FaultKind.JumpWall:
                 node.Clock.WallOffsetMs = fault.Amount;
                 _history.Fault($"node {node.Id}: wall clock is wrong by {fault.Amount} ms");
@@ -232,15 +232,15 @@ internal sealed class FaultInjector
             case FaultKind.DamageLog or FaultKind.DamageCheckpoint or FaultKind.DamageHardState or FaultKind.DamageIdentity:
             case >= FaultKind.FailCreate and <= FaultKind.BreakDisk:
                 // If the node is down, the fault takes effect when it starts.
-                return _stopping.ContainsKey(node.Id) ? "the node is stopping" : Disks.Make(fault, node);
+                return _stopping.ContainsKey(node.Id) ? "the node is stopping" : Disks.Inject(fault, node);
             case FaultKind.CutClients:
                 return CutClients(fault, node);
             default:
-                return node.IsRunning ? MakeOfProcess(fault, node) : "the node is down";
+                return node.IsRunning ? InjectIntoProcess(fault, node) : "the node is down";
         }
     }
 
-    private string? MakeOfProcess(FaultEvent fault, SimulatedNode node)
+    private string? InjectIntoProcess(FaultEvent fault, SimulatedNode node)
     {
         switch (fault.Kind)
         {
@@ -253,7 +253,7 @@ internal sealed class FaultInjector
             case FaultKind.Wipe:
                 return Wipe(fault, node);
             case FaultKind.SpoilState:
-                return SpoilState(fault, node);
+                return CorruptState(fault, node);
             case FaultKind.Pause:
                 _history.Fault($"node {node.Id} is paused for {fault.DurationMs} ms");
                 node.Pause(fault.DurationMs);
@@ -263,12 +263,12 @@ internal sealed class FaultInjector
                 node.Sleep(fault.DurationMs);
                 return null;
             case FaultKind.HandOver:
-                if (fault.Other.In(_cluster) is not { } other || other == node) return "no other node";
+                if (fault.Other.Resolve(_cluster) is not { } other || other == node) return "no other node";
                 _history.Fault($"node {node.Id} is asked to hand shard {fault.Amount} over to node {other.Id}");
                 node.Node!.Parts.Replica.Post(new HandOver(new ShardId((ushort)fault.Amount), other.Id));
                 return null;
             case FaultKind.RemoveMember or FaultKind.AddLearner or FaultKind.PromoteLearner:
-                return _members.Make(fault, node);
+                return _members.Inject(fault, node);
             case FaultKind.Stop:
                 if (_stopping.ContainsKey(node.Id)) return "the node is stopping";
                 node.Disk.CrashAtOperation = null;
@@ -276,7 +276,7 @@ internal sealed class FaultInjector
                 _stopping.Add(node.Id, (node.Node!.StopAsync(TimeSpan.FromMilliseconds(fault.Amount)), fault.DurationMs));
                 return null;
             default:
-                return _stopping.ContainsKey(node.Id) ? "the node is stopping" : Disks.Make(fault, node);
+                return _stopping.ContainsKey(node.Id) ? "the node is stopping" : Disks.Inject(fault, node);
         }
     }
 
@@ -286,11 +286,11 @@ internal sealed class FaultInjector
     private bool NodeFailed(SimulatedNode node, Exception exception)
     {
         bool planned = exception is SimulatedCrashException && _armed.ContainsKey(node.Id);
-        bool differs = exception is StateDivergedException && _cluster.Spoiled.MayStop(node);
-        if (!planned && !differs && !MayEnd(node, exception)) return exception.InnerException is { } inner && NodeFailed(node, inner);
+        bool differs = exception is StateDivergedException && _cluster.CorruptedStates.MayStop(node);
+        if (!planned && !differs && !IsExplainedByDiskFault(node, exception)) return exception.InnerException is { } inner && NodeFailed(node, inner);
         FaultEvent fault = _armed.GetValueOrDefault(node.Id) ?? new FaultEvent(0, FaultKind.Die, default, DurationMs: RetryMs, Salt: node.FailSalt);
         _history.Fault($"node {node.Id} fails: {exception.Message}");
-        Stops?.Invoke(node);
+        OnStopping?.Invoke(node);
         Crash(node, (fault.Salt & 1) == 0 ? CrashMode.PowerLoss : CrashMode.ProcessDeath, fault);
         return true;
     }
@@ -299,11 +299,11 @@ internal sealed class FaultInjector
     /// Returns whether a disk fault explains the exception: either an operation failed in this process, or the data was corrupted
     /// earlier. An I/O error does not excuse later processes, which find only what a crash at that point would have left behind.
     /// </summary>
-    private static bool MayEnd(SimulatedNode node, Exception exception) => exception switch
+    private static bool IsExplainedByDiskFault(SimulatedNode node, Exception exception) => exception switch
     {
         DiskException => node.HasFailed,
-        StorageDamagedException => node.Damaged.HasFlag(DamagedParts.Log),
-        Pages.CheckpointDamagedException => node.Damaged.HasFlag(DamagedParts.Checkpoints),
+        StorageCorruptedException => node.Damaged.HasFlag(CorruptedParts.Log),
+        Pages.CheckpointCorruptedException => node.Damaged.HasFlag(CorruptedParts.Checkpoints),
         _ => false,
     };
 
@@ -317,12 +317,12 @@ internal sealed class FaultInjector
         return null;
     }
 
-    private string? SpoilState(FaultEvent fault, SimulatedNode node)
+    private string? CorruptState(FaultEvent fault, SimulatedNode node)
     {
         var shard = new ShardId((ushort)fault.Amount);
-        if ((Budget.Refuses(node) ?? _cluster.Spoiled.Flip(node, shard)) is { } reason) return reason;
+        if ((Budget.Refuses(node) ?? _cluster.CorruptedStates.Flip(node, shard)) is { } reason) return reason;
         _history.Fault($"node {node.Id}: a bit flips in its state of shard {shard}");
-        Later(fault.DurationMs, () => FaultTarget.LeaderOf(shard.Value).In(_cluster)?.Node!.Parts.Replica.Post(new NameCheckpoint(shard)));
+        Later(fault.DurationMs, () => FaultTarget.LeaderOf(shard.Value).Resolve(_cluster)?.Node!.Parts.Replica.Post(new ForceCheckpointPosition(shard)));
         return null;
     }
 
@@ -343,7 +343,7 @@ internal sealed class FaultInjector
     {
         if (node.IsRunning) return;
         _history.Fault($"node {node.Id} starts");
-        Starts.Begins(node);
+        Startup.BeforeStart(node);
         try
         {
             _cluster.Start(node);
@@ -355,13 +355,13 @@ internal sealed class FaultInjector
         }
 
         // Replace the data directory, as an operator would after reading that the node has lost its hard state.
-        if (Starts.Succeeds(node)) Later(RetryMs, () => Replace(node));
+        if (Startup.CheckSuccess(node)) Later(RetryMs, () => Replace(node));
     }
 
     private void StartFailed(SimulatedNode node, Exception exception)
     {
         FaultEvent? armed = _armed.GetValueOrDefault(node.Id);
-        bool isLost = Starts.Fails(node, exception, mayCrash: armed is not null);
+        bool isLost = Startup.CheckFailure(node, exception, mayCrash: armed is not null);
         _history.Fault($"node {node.Id} does not start: {exception.Message}");
         if (armed is not null && exception is SimulatedCrashException)
         {
@@ -387,7 +387,7 @@ internal sealed class FaultInjector
         if (_stopping.ContainsKey(victim.Id)) return "the node is stopping";
         if (Budget.Refuses(victim) is { } reason) return reason;
         _history.Fault($"node {victim.Id} is wiped");
-        Empty(victim);
+        EraseDisk(victim);
         Later(fault.DurationMs, () => Start(victim));
         return null;
     }
@@ -399,11 +399,11 @@ internal sealed class FaultInjector
     {
         _history.Fault($"node {node.Id} gets an empty directory");
         Budget.Observe();
-        Empty(node);
+        EraseDisk(node);
         Start(node);
     }
 
-    private void Empty(SimulatedNode node)
+    private void EraseDisk(SimulatedNode node)
     {
         node.Wake();
         node.FailSalt = 1;
@@ -426,7 +426,7 @@ internal sealed class FaultInjector
             _stopping.Remove(id);
             SimulatedNode node = _cluster[id.Value];
             Budget.Observe();
-            _cluster.Forget(node);
+            _cluster.ReleaseProcess(node);
             _history.Fault($"node {id} has stopped");
             if (IsHealed(node)) Later(downMs, () => Start(node));
             worked = true;

@@ -152,7 +152,7 @@ internal enum FaultKind
     /// <summary>Corrupts a shard's checkpoint file in the same ways. The amount selects the shard.</summary>
     DamageCheckpoint,
 
-    /// <summary>Corrupts one copy of the hard state; see <see cref="DamageWay"/>.</summary>
+    /// <summary>Corrupts one copy of the hard state; see <see cref="DiskCorruptionKind"/>.</summary>
     DamageHardState,
 
     /// <summary>Flips a bit in one copy of the identity.</summary>

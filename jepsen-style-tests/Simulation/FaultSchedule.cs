@@ -11,13 +11,13 @@ internal sealed record FaultSchedule(IReadOnlyList<FaultEvent> Events)
     /// <summary>
     /// Generates a seed's schedule for a plan. Each pattern uses its own random stream, numbered by its position.
     /// </summary>
-    public static FaultSchedule Draw(SeedPlan plan, RandomStreams streams) => new FaultDraw(plan, streams).All();
+    public static FaultSchedule Draw(SeedPlan plan, RandomStreams streams) => new SeededFaultGenerator(plan, streams).All();
 
     public static FaultSchedule Parse(string text) =>
         new([.. text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(FaultEvent.Parse)]);
 
     /// <summary>Returns a copy without the events at the given indexes.</summary>
-    public FaultSchedule Without(IReadOnlySet<int> places) => new([.. Events.Where((_, place) => !places.Contains(place))]);
+    public FaultSchedule Without(IReadOnlySet<int> indexes) => new([.. Events.Where((_, index) => !indexes.Contains(index))]);
 
     public override string ToString() => string.Join('\n', Events);
 }

@@ -18,7 +18,7 @@ internal readonly record struct FaultTarget(bool IsLeader, int Number)
         : Node(int.Parse(text.AsSpan(1), CultureInfo.InvariantCulture));
 
     /// <summary>Returns the node that is currently targeted, or null if the shard has no leader.</summary>
-    public SimulatedNode? In(SimulatedCluster cluster)
+    public SimulatedNode? Resolve(SimulatedCluster cluster)
     {
         if (!IsLeader) return cluster[Number];
         SimulatedNode? found = null;

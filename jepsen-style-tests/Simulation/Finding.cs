@@ -6,8 +6,8 @@ namespace RaftQueue.Simulation;
 /// <summary>One violation found in a run.</summary>
 /// <param name="Property">P1 to P17, "invariant" for an invariant of the server itself, or else the exception's type.</param>
 /// <param name="Message">What was observed.</param>
-/// <param name="Place">The stack trace.</param>
-internal sealed record Finding(string Property, string Message, string Place)
+/// <param name="Location">The stack trace.</param>
+internal sealed record Finding(string Property, string Message, string Location)
 {
     private const string InvariantName = "invariant";
 
@@ -44,6 +44,6 @@ internal sealed record Finding(string Property, string Message, string Place)
     public override string ToString()
     {
         int rest = Message.IndexOf('\n', StringComparison.Ordinal);
-        return $"{Headline}{(rest < 0 ? "" : Message[rest..])}\n{Place}";
+        return $"{Headline}{(rest < 0 ? "" : Message[rest..])}\n{Location}";
     }
 }

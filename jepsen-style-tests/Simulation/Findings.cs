@@ -4,9 +4,9 @@ namespace RaftQueue.Simulation;
 /// The violations of a run, in the order they were found. A failing checker does not prevent the others from running. Only the
 /// first few findings per property are kept, and the report is captured at the very first finding.
 /// </summary>
-internal sealed class Findings(Func<Finding, string> story)
+internal sealed class Findings(Func<Finding, string> buildReport)
 {
-    private const int MostOfAProperty = 3;
+    private const int MaxPerProperty = 3;
 
     private readonly List<Finding> _all = [];
 
@@ -15,26 +15,26 @@ internal sealed class Findings(Func<Finding, string> story)
     /// <summary>
     /// The plan, the timeline of recent events and the node states at the first finding; empty if there is none.
     /// </summary>
-    public string Story { get; private set; } = "";
+    public string Report { get; private set; } = "";
 
-    public void Note(Exception exception)
+    public void Record(Exception exception)
     {
         var finding = Finding.Of(exception);
-        if (_all.Count == 0) Story = story(finding);
-        if (_all.Count(known => known.Property == finding.Property) < MostOfAProperty && !_all.Exists(known => known.Message == finding.Message)) _all.Add(finding);
+        if (_all.Count == 0) Report = buildReport(finding);
+        if (_all.Count(known => known.Property == finding.Property) < MaxPerProperty && !_all.Exists(known => known.Message == finding.Message)) _all.Add(finding);
     }
 
     /// <summary>Runs the action and returns whether it completed. An exception is recorded as a finding.</summary>
-    public bool Try(Action act)
+    public bool Try(Action action)
     {
         try
         {
-            act();
+            action();
             return true;
         }
         catch (Exception exception)
         {
-            Note(exception);
+            Record(exception);
             return false;
         }
     }

@@ -18,20 +18,20 @@ internal sealed class FullQueue(SimulatedCluster cluster, SeedEnd end, History h
 
     private readonly List<(Operation Call, Task<CommandOutcome> Answer)> _waiting = [];
 
-    public void Demand(string queue)
+    public void Verify(string queue)
     {
-        int room = 1 + (int)random.NextBelow(3);
-        if (end.Limit(queue, room))
+        int capacity = 1 + (int)random.NextBelow(3);
+        if (end.Limit(queue, capacity))
         {
-            for (int i = room + 2 + (int)random.NextBelow(5); i > 0; i--) Enqueue(queue);
-            int got = NoteAnswered();
+            for (int i = capacity + 2 + (int)random.NextBelow(5); i > 0; i--) Enqueue(queue);
+            int admitted = RecordCompleted();
             // Any of them may have been rejected because of low node limits or a full state.
-            Require.That(_waiting.Count == 0 || got == room, $"P11: {_waiting.Count} enqueues are waiting while {queue} holds {got} jobs and has a limit of {room}");
+            Require.That(_waiting.Count == 0 || admitted == capacity, $"P11: {_waiting.Count} enqueues are waiting while {queue} holds {admitted} jobs and has a limit of {capacity}");
             RunTally.Count(tally.Healed, "enqueues that waited for capacity", _waiting.Count);
-            while (_waiting.Count > 0) MakeRoom(queue);
+            while (_waiting.Count > 0) FreeOneSlot(queue);
         }
 
-        end.WorkOff(queue);
+        end.DrainQueue(queue);
         end.Limit(queue, maxJobs: null);
     }
 
@@ -43,36 +43,36 @@ internal sealed class FullQueue(SimulatedCluster cluster, SeedEnd end, History h
         cluster.RunFor(ArrivedMs);
     }
 
-    private void MakeRoom(string queue)
+    private void FreeOneSlot(string queue)
     {
         if (end.LeaseAndAck(queue, maxJobs: 1).Grants.Count == 0)
         {
             // Abandoned requests may still occupy a node that has low limits.
             cluster.RunFor(100);
-            NoteAnswered();
+            RecordCompleted();
             return;
         }
 
         cluster.RunUntil(() => _waiting.Exists(call => call.Answer.IsCompleted), $"a waiting enqueue is admitted once there is capacity: {_waiting[0].Call}", SoonMs);
         cluster.RunFor(ArrivedMs);
-        int got = NoteAnswered();
-        Require.That(got <= 1, $"P11: {queue} had capacity for one job but admitted {got}");
+        int admitted = RecordCompleted();
+        Require.That(admitted <= 1, $"P11: {queue} had capacity for one job but admitted {admitted}");
     }
 
     /// <summary>Records the requests that have completed.</summary>
     /// <returns>The number that were admitted.</returns>
-    private int NoteAnswered()
+    private int RecordCompleted()
     {
-        int got = 0;
+        int admitted = 0;
         foreach ((Operation call, Task<CommandOutcome> answer) in _waiting)
         {
             if (!answer.IsCompleted) continue;
-            ClientAnswers.Note(call, answer.GetAwaiter().GetResult());
+            ClientResponses.Record(call, answer.GetAwaiter().GetResult());
             history.Returned(call);
-            if (call.IsOk) got++;
+            if (call.IsOk) admitted++;
         }
 
         _waiting.RemoveAll(call => call.Answer.IsCompleted);
-        return got;
+        return admitted;
     }
 }

@@ -8,7 +8,7 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal static class InputFiles
 {
-    private const int MostShards = 64;
+    private const int MaxShards = 64;
 
     /// <summary>Reads a run that was saved after a failure.</summary>
     public static RunCase Case(string path) => Read(path, text =>
@@ -18,7 +18,7 @@ internal static class InputFiles
         if (run is not { Plan: { } plan, Workload: { } load, Schedule: { } schedule }) throw new FormatException("the plan, workload or schedule is missing");
         Check(plan, schedule);
         if (load.Shards != plan.Shards) throw new FormatException($"the workload has {load.Shards} shards but the plan has {plan.Shards}");
-        if (load is not { Clients: > 0 and < Workload.MostClients, Queues: > 0, ThinkMs: > 0 }) throw new FormatException($"invalid workload: {load}");
+        if (load is not { Clients: > 0 and < Workload.MaxClients, Queues: > 0, ThinkMs: > 0 }) throw new FormatException($"invalid workload: {load}");
         return run;
     });
 
@@ -39,8 +39,8 @@ internal static class InputFiles
 
     private static void Check(SeedPlan plan, FaultSchedule schedule)
     {
-        if (plan.Nodes is < 1 or >= SimulatedNetwork.MostNodes) throw new FormatException($"{plan.Nodes} nodes");
-        if (plan.Shards is < 1 or > MostShards) throw new FormatException($"{plan.Shards} shards");
+        if (plan.Nodes is < 1 or >= SimulatedNetwork.MaxNodes) throw new FormatException($"{plan.Nodes} nodes");
+        if (plan.Shards is < 1 or > MaxShards) throw new FormatException($"{plan.Shards} shards");
         if (plan is { Weather: null } or { Weights: null } or { WrongClocks: null } || plan.DurationMs <= 0) throw new FormatException("the plan is incomplete");
         foreach (FaultEvent fault in schedule.Events)
         {

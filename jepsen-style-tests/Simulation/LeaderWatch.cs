@@ -15,53 +15,53 @@ internal sealed class LeaderWatch(SimulatedCluster cluster)
     /// <summary>
     /// One election timeout (or the time for news of another leader to arrive), plus the next housekeeping round.
     /// </summary>
-    private const long MostStuckMs = 300 + 100;
+    private const long MaxStuckMs = 300 + 100;
 
-    private const long MostLateMs = 200;
+    private const long MaxLateMs = 200;
 
     /// <summary>Requests that finish work are still admitted when new work is rejected.</summary>
-    private const int RoomFactor = 2;
+    private const int CapacityFactor = 2;
 
     /// <summary>
     /// The pages by which the state may exceed its high-water mark, for the largest batches of several clients and for work on
     /// existing jobs.
     /// </summary>
-    private const long PagesAtOnce = 400;
+    private const long PageAllowance = 400;
 
     /// <summary>
     /// The allowance above the key limit. It covers requests made before the first leader wrote the settings to the log, and
     /// purges, bulk changes and messages from other shards, which are always accepted.
     /// </summary>
-    private const long KeysOnTop = 300;
+    private const long KeyAllowance = 300;
 
     private readonly StuckLogs _logs = new();
     private readonly Rivals _rivals = new(cluster);
-    private readonly LeaderChecker _checker = new(MostStuckMs, MostLateMs);
+    private readonly LeaderChecker _checker = new(MaxStuckMs, MaxLateMs);
 
     /// <summary>
     /// Called after every step for each running node that did any work. A leader does work at least every 25 ms.
     /// </summary>
-    public void Look(SimulatedNode node, Node running, long nowMicroseconds)
+    public void Observe(SimulatedNode node, Node running, long nowMicroseconds)
     {
-        bool isItself = nowMicroseconds - node.PausedUntilMicroseconds > MostStuckMs * 1000 && running.Parts.Replica.Stopping is null;
+        bool isActive = nowMicroseconds - node.PausedUntilMicroseconds > MaxStuckMs * 1000 && running.Parts.Replica.Stopping is null;
         NodeShared shared = running.Parts.Shared;
-        RoomChecker.Requests(node.Id, shared.Replies.Count, RoomFactor * shared.Options.MaxPendingRequests);
-        RoomChecker.Waiting(node.Id, "reads", shared.Reads.Count, shared.Options.MaxOpenReads);
+        CapacityChecker.Requests(node.Id, shared.Replies.Count, CapacityFactor * shared.Options.MaxPendingRequests);
+        CapacityChecker.Waiting(node.Id, "reads", shared.Reads.Count, shared.Options.MaxOpenReads);
         foreach (ShardReplica replica in running.Parts.Replica.Shards)
         {
             RaftNode raft = replica.Raft;
-            RoomChecker.Waiting(node.Id, "lease requests", replica.Apply.Leases.Count, shared.Options.MaxLeaseWaiters);
+            CapacityChecker.Waiting(node.Id, "lease requests", replica.Apply.Leases.Count, shared.Options.MaxLeaseWaiters);
             JobStore store = replica.Apply.Store;
-            RoomChecker.State(node.Id, replica.Shard, replica.Apply.State.Pages.AllocatedPages, store.Settings.StateHighWaterPages, PagesAtOnce);
-            RoomChecker.Keys(node.Id, replica.Shard, store.IdempotencyKeyCount, store.Settings.MaxIdempotencyKeys + KeysOnTop);
-            if (!isItself || raft.Role != Role.Leader)
+            CapacityChecker.State(node.Id, replica.Shard, replica.Apply.State.Pages.AllocatedPages, store.Settings.StateHighWaterPages, PageAllowance);
+            CapacityChecker.Keys(node.Id, replica.Shard, store.IdempotencyKeyCount, store.Settings.MaxIdempotencyKeys + KeyAllowance);
+            if (!isActive || raft.Role != Role.Leader)
             {
-                _checker.Rests(replica.Shard, node.Id);
+                _checker.ObserveInactive(replica.Shard, node.Id);
                 continue;
             }
 
-            Works(replica, node, nowMicroseconds);
-            _checker.Due(replica.Shard, node.Id, raft.Term.Value, IsDue(replica), nowMicroseconds / 1000);
+            CheckNotStuck(replica, node, nowMicroseconds);
+            _checker.ObserveDueWork(replica.Shard, node.Id, raft.Term.Value, IsDue(replica), nowMicroseconds / 1000);
         }
     }
 
@@ -69,13 +69,13 @@ internal sealed class LeaderWatch(SimulatedCluster cluster)
     /// A leader may keep its role if the disks or apply loops of all nodes hang, or if no other node could lead for another
     /// reason.
     /// </summary>
-    private void Works(ShardReplica replica, SimulatedNode node, long nowMicroseconds)
+    private void CheckNotStuck(ShardReplica replica, SimulatedNode node, long nowMicroseconds)
     {
         long log = _logs.Since(node, replica, nowMicroseconds) ?? long.MaxValue;
-        long apply = node.Loops!.StandsSince(Loop.Apply) is { } stands ? node.Clock.ToTrue(stands) : long.MaxValue;
+        long apply = node.Loops!.StalledSince(Loop.Apply) is { } stalledSince ? node.Clock.ToTrue(stalledSince) : long.MaxValue;
         if (Math.Min(log, apply) == long.MaxValue) return;
         long since = Math.Max(Math.Min(log, apply), node.PausedUntilMicroseconds);
-        _checker.Works(replica.Shard, node.Id, _rivals.Since(node, replica, since, nowMicroseconds) / 1000, nowMicroseconds / 1000);
+        _checker.ObserveProgress(replica.Shard, node.Id, _rivals.Since(node, replica, since, nowMicroseconds) / 1000, nowMicroseconds / 1000);
     }
 
     /// <summary>Returns whether work is due and nothing in flight has to complete first.</summary>

@@ -10,15 +10,15 @@ namespace RaftQueue.Simulation;
 internal sealed class LivelockGuard(FakeClock clock)
 {
     /// <summary>A busy cluster processes a few thousand events per window.</summary>
-    public const long Most = 2_000_000;
+    public const long MaxEvents = 2_000_000;
 
     private const long WindowMicroseconds = 100_000;
 
     private long _windowEnds;
     private long _done;
 
-    /// <summary>Counts one event. <paramref name="who"/> describes its source if the limit is exceeded.</summary>
-    public void Did(Func<string> who)
+    /// <summary>Counts one event. <paramref name="source"/> describes its source if the limit is exceeded.</summary>
+    public void RecordEvent(Func<string> source)
     {
         if (clock.MonotonicMicroseconds >= _windowEnds)
         {
@@ -26,7 +26,7 @@ internal sealed class LivelockGuard(FakeClock clock)
             _done = 0;
         }
 
-        if (++_done <= Most) return;
-        Require.That(false, $"P11: {Most} events occurred within {WindowMicroseconds / 1000} ms of virtual time, the last in {who()}");
+        if (++_done <= MaxEvents) return;
+        Require.That(false, $"P11: {MaxEvents} events occurred within {WindowMicroseconds / 1000} ms of virtual time, the last in {source()}");
     }
 }

@@ -8,20 +8,20 @@ namespace RaftQueue.Simulation;
 /// promotes it. A majority of all nodes remain voters and most voters stay intact, because removing more is outside the
 /// guarantees.
 /// </summary>
-internal sealed class MembershipFaults(SimulatedCluster cluster, DamageBudget budget, Action<string> tell)
+internal sealed class MembershipFaults(SimulatedCluster cluster, CorruptionBudget budget, Action<string> report)
 {
     /// <summary>
     /// Returns null if the leader accepted the change, or else the reason. The amount is twice the shard number, plus 1 if the
     /// learner is promoted automatically.
     /// </summary>
-    public string? Make(FaultEvent fault, SimulatedNode leader)
+    public string? Inject(FaultEvent fault, SimulatedNode leader)
     {
-        if (fault.Other.In(cluster) is not { } node) return "no such node";
+        if (fault.Other.Resolve(cluster) is not { } node) return "no such node";
         return fault.Kind switch
         {
             FaultKind.RemoveMember => Remove((int)(fault.Amount / 2), leader, node),
             FaultKind.AddLearner => Add((int)(fault.Amount / 2), leader, node, promotes: fault.Amount % 2 == 1),
-            _ => Ask((int)(fault.Amount / 2), leader, MembershipChange.Promote(node.Id), $"promote node {node.Id}"),
+            _ => Propose((int)(fault.Amount / 2), leader, MembershipChange.Promote(node.Id), $"promote node {node.Id}"),
         };
     }
 
@@ -34,7 +34,7 @@ internal sealed class MembershipFaults(SimulatedCluster cluster, DamageBudget bu
             foreach (SimulatedNode node in cluster.Nodes.Where(node => node.IsRunning && !membership.IsVoter(node.Id)))
             {
                 if (membership.Find(node.Id) is not { } member) Add(shard, leader, node, promotes: true);
-                else if (!member.PromoteWhenCaughtUp) Ask(shard, leader, MembershipChange.Promote(node.Id), $"promote node {node.Id}");
+                else if (!member.PromoteWhenCaughtUp) Propose(shard, leader, MembershipChange.Promote(node.Id), $"promote node {node.Id}");
             }
         }
     }
@@ -42,7 +42,7 @@ internal sealed class MembershipFaults(SimulatedCluster cluster, DamageBudget bu
     private string? Remove(int shard, SimulatedNode leader, SimulatedNode node)
     {
         if (RaftOf(shard, leader).Membership is not { } membership) return "there is no membership";
-        return budget.RefusesRemoval(membership, node.Id) ?? Ask(shard, leader, MembershipChange.Remove(node.Id), $"remove node {node.Id}");
+        return budget.RefusesRemoval(membership, node.Id) ?? Propose(shard, leader, MembershipChange.Remove(node.Id), $"remove node {node.Id}");
     }
 
     private string? Add(int shard, SimulatedNode leader, SimulatedNode node, bool promotes)
@@ -52,17 +52,17 @@ internal sealed class MembershipFaults(SimulatedCluster cluster, DamageBudget bu
         {
             PromoteWhenCaughtUp = promotes,
         };
-        return Ask(shard, leader, MembershipChange.AddLearner(learner), $"add node {node.Id} as a learner{(promotes ? " that is promoted" : "")}");
+        return Propose(shard, leader, MembershipChange.AddLearner(learner), $"add node {node.Id} as a learner{(promotes ? " that is promoted" : "")}");
     }
 
-    private string? Ask(int shard, SimulatedNode leader, MembershipChange change, string what)
+    private string? Propose(int shard, SimulatedNode leader, MembershipChange change, string what)
     {
         // A paused leader would start the change only when it resumes. Until then it would be unknown which memberships need a
         // majority.
         if (leader.IsPaused) return $"{what}: node {leader.Id} is paused";
         MembershipChangeResult result = RaftOf(shard, leader).ProposeMembershipChange(change, leader.Clock.MonotonicMicroseconds / 1000);
         if (result != MembershipChangeResult.Accepted) return $"{what}: {result}";
-        tell($"node {leader.Id} is asked, as the leader of shard {shard}, to {what}");
+        report($"node {leader.Id} is asked, as the leader of shard {shard}, to {what}");
         ReplicaLoop replica = leader.Node!.Parts.Replica;
         replica.Handle!.Wake();
         return null;

@@ -17,7 +17,7 @@ internal sealed class MembershipWatch(IReadOnlyList<CommittedLog> committed)
     private readonly List<LogEntry> _tail = [];
 
     /// <summary>Called after every step for each running node that did any work.</summary>
-    public void Look(NodeId id, Node node)
+    public void Observe(NodeId id, Node node)
     {
         foreach (ShardReplica replica in node.Parts.Replica.Shards)
         {
@@ -60,8 +60,8 @@ internal sealed class MembershipWatch(IReadOnlyList<CommittedLog> committed)
 
         LogIndex inEffect = raft.MembershipIndex;
         // A membership that comes from a checkpoint has the checkpoint's index.
-        bool right = inEffect == newest || (inEffect > newest && inEffect <= LogIndex.Max(raft.CommitIndex, settled));
-        Require.That(right, $"P10: node {id}: the membership at {inEffect} is in effect, but the newest in its log up to {raft.LastIndex} is at {newest}");
+        bool isCorrect = inEffect == newest || (inEffect > newest && inEffect <= LogIndex.Max(raft.CommitIndex, settled));
+        Require.That(isCorrect, $"P10: node {id}: the membership at {inEffect} is in effect, but the newest in its log up to {raft.LastIndex} is at {newest}");
     }
 
     /// <summary>Checks that a truncated membership is no longer in effect, even if the log has grown past it since.</summary>

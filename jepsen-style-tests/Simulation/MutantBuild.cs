@@ -14,45 +14,45 @@ internal static class MutantBuild
     /// <summary>
     /// Throws <see cref="InputException"/> for the first unknown name, before minutes are spent on the mutant build.
     /// </summary>
-    public static void CheckNames(IEnumerable<string> bugs)
+    public static void CheckNames(IEnumerable<string> mutants)
     {
         string[] known = [.. Enum.GetNames<Mutant>().Where(name => name != nameof(Mutant.None))];
-        foreach (string bug in bugs)
+        foreach (string mutant in mutants)
         {
             // Compare names, because enum parsing would also accept numbers.
-            if (!known.Contains(bug, StringComparer.Ordinal)) throw new InputException($"'{bug}' is not a mutant; the mutants are: {string.Join(' ', known)}");
+            if (!known.Contains(mutant, StringComparer.Ordinal)) throw new InputException($"'{mutant}' is not a mutant; the mutants are: {string.Join(' ', known)}");
         }
     }
 
 #if MUTANTS
-    public static int Run(IReadOnlyList<string> bugs, bool plain, int workers)
+    public static int Run(IReadOnlyList<string> mutants, bool plain, int workers)
     {
-        CheckNames(bugs);
-        return plain ? PlainCommand.Run(bugs, workers) : MutantCommand.Run(bugs, workers);
+        CheckNames(mutants);
+        return plain ? PlainCommand.Run(mutants, workers) : MutantCommand.Run(mutants, workers);
     }
 
     /// <summary>Throws <see cref="InputException"/> if the name is not a mutant.</summary>
-    public static void Check(string? bug) => CheckNames(bug is null ? [] : [bug]);
+    public static void Check(string? mutant) => CheckNames(mutant is null ? [] : [mutant]);
 
     /// <summary>Activates the mutant on the current thread.</summary>
-    public static void Plant(string? bug) => Mutants.Active = bug is null ? Mutant.None : Enum.Parse<Mutant>(bug);
+    public static void Activate(string? mutant) => Mutants.Active = mutant is null ? Mutant.None : Enum.Parse<Mutant>(mutant);
 #else
-    public static int Run(IReadOnlyList<string> bugs, bool plain, int workers)
+    public static int Run(IReadOnlyList<string> mutants, bool plain, int workers)
     {
-        CheckNames(bugs);
-        string[] arguments = ["--workers", $"{workers}", .. plain ? ["--plain"] : Array.Empty<string>(), .. bugs];
-        using Process planted = Process.Start(Path.Combine(ProjectDirectory(), "../mutants/run.sh"), arguments);
-        planted.WaitForExit();
-        return planted.ExitCode;
+        CheckNames(mutants);
+        string[] arguments = ["--workers", $"{workers}", .. plain ? ["--plain"] : Array.Empty<string>(), .. mutants];
+        using Process process = Process.Start(Path.Combine(ProjectDirectory(), "../mutants/run.sh"), arguments);
+        process.WaitForExit();
+        return process.ExitCode;
     }
 
     /// <summary>Throws <see cref="InputException"/> for any name, because this build has no mutants.</summary>
-    public static void Check(string? bug)
+    public static void Check(string? mutant)
     {
-        if (bug is not null) throw new InputException("--mutant requires the build that jepsen-style-tests/mutants/run.sh creates in out/mutants");
+        if (mutant is not null) throw new InputException("--mutant requires the build that jepsen-style-tests/mutants/run.sh creates in out/mutants");
     }
 
-    public static void Plant(string? bug) => Check(bug);
+    public static void Activate(string? mutant) => Check(mutant);
 
     /// <summary>Finds the project directory among the ancestors of the executable's directory.</summary>
     private static string ProjectDirectory()

@@ -15,35 +15,35 @@ internal sealed class NetworkFaults(FaultContext context)
     private SimulatedNetwork Network => context.Cluster.Network;
 
     /// <summary>Returns null if the fault was injected, or else the reason why it was not.</summary>
-    public string? Make(FaultEvent fault, SimulatedNode node)
+    public string? Inject(FaultEvent fault, SimulatedNode node)
     {
         SimulatedNode? other = fault.Kind is FaultKind.CutPair or FaultKind.CutOneWay or FaultKind.Disconnect or FaultKind.Clog
-            ? fault.Other.In(context.Cluster)
+            ? fault.Other.Resolve(context.Cluster)
             : null;
         switch (fault.Kind)
         {
             case FaultKind.CutPair or FaultKind.CutOneWay or FaultKind.Disconnect or FaultKind.Clog when other is null || other == node:
                 return "no two nodes";
             case FaultKind.Disconnect:
-                context.Tell($"connection {node.Id}-{other!.Id} breaks");
+                context.Report($"connection {node.Id}-{other!.Id} breaks");
                 Network.Disconnect(node.Id, other.Id);
                 return null;
             case FaultKind.Clog:
-                context.Tell($"{node.Id}>{other!.Id} stands still for {fault.DurationMs} ms");
+                context.Report($"{node.Id}>{other!.Id} stands still for {fault.DurationMs} ms");
                 Network.Clog(node.Id, other.Id, context.Now + (fault.DurationMs * 1000));
                 return null;
             case FaultKind.BreakTransfers or FaultKind.SpoilTransfers:
-                return HarmTransfers(fault, node);
+                return DisruptTransfers(fault, node);
             case FaultKind.LoseMessages:
                 return LoseMessages(fault, node);
             default:
-                return Cut(fault, Ways(fault, node, other));
+                return Cut(fault, LinksToCut(fault, node, other));
         }
     }
 
-    private List<(NodeId From, NodeId To)> Ways(FaultEvent fault, SimulatedNode node, SimulatedNode? other)
+    private List<(NodeId From, NodeId To)> LinksToCut(FaultEvent fault, SimulatedNode node, SimulatedNode? other)
     {
-        var ways = new List<(NodeId From, NodeId To)>();
+        var links = new List<(NodeId From, NodeId To)>();
         foreach (SimulatedNode from in context.Cluster.Nodes)
         {
             foreach (SimulatedNode to in context.Cluster.Nodes)
@@ -58,19 +58,19 @@ internal sealed class NetworkFaults(FaultContext context)
                     FaultKind.Partition => (fault.Amount >> (((from.Id.Value - 1) * Width) + to.Id.Value - 1) & 1) == 1,
                     _ => throw new InvalidOperationException($"{fault.Kind} is not a network fault"),
                 };
-                if (cut) ways.Add((from.Id, to.Id));
+                if (cut) links.Add((from.Id, to.Id));
             }
         }
 
-        return ways;
+        return links;
     }
 
-    private string? Cut(FaultEvent fault, List<(NodeId From, NodeId To)> ways)
+    private string? Cut(FaultEvent fault, List<(NodeId From, NodeId To)> links)
     {
         bool breaks = (fault.Salt & 1) == 1;
-        string said = string.Join(' ', ways.Select(pair => $"{pair.From}>{pair.To}"));
-        context.Tell($"cut for {fault.DurationMs} ms{(breaks ? ", connections break" : "")}: {said}");
-        foreach ((NodeId from, NodeId to) in ways)
+        string description = string.Join(' ', links.Select(pair => $"{pair.From}>{pair.To}"));
+        context.Report($"cut for {fault.DurationMs} ms{(breaks ? ", connections break" : "")}: {description}");
+        foreach ((NodeId from, NodeId to) in links)
         {
             Network.Cut(from, to);
             if (breaks) Network.Disconnect(from, to);
@@ -78,8 +78,8 @@ internal sealed class NetworkFaults(FaultContext context)
 
         context.Later(fault.DurationMs, () =>
         {
-            context.Tell($"cut ends: {said}");
-            foreach ((NodeId from, NodeId to) in ways) Network.Mend(from, to);
+            context.Report($"cut ends: {description}");
+            foreach ((NodeId from, NodeId to) in links) Network.Uncut(from, to);
         });
         return null;
     }
@@ -87,7 +87,7 @@ internal sealed class NetworkFaults(FaultContext context)
     private string? LoseMessages(FaultEvent fault, SimulatedNode node)
     {
         var kind = (MessageKind)fault.Amount;
-        context.Tell($"every {kind} from node {node.Id} is lost for {fault.DurationMs} ms");
+        context.Report($"every {kind} from node {node.Id} is lost for {fault.DurationMs} ms");
         Set(kind);
         context.Later(fault.DurationMs, () => Set(null));
         return null;
@@ -98,10 +98,10 @@ internal sealed class NetworkFaults(FaultContext context)
         }
     }
 
-    private string? HarmTransfers(FaultEvent fault, SimulatedNode node)
+    private string? DisruptTransfers(FaultEvent fault, SimulatedNode node)
     {
-        bool spoils = fault.Kind == FaultKind.SpoilTransfers;
-        context.Tell($"checkpoints from node {node.Id} {(spoils ? "are spoilt" : "break off")} for {fault.DurationMs} ms");
+        bool corrupts = fault.Kind == FaultKind.SpoilTransfers;
+        context.Report($"checkpoints from node {node.Id} {(corrupts ? "are spoilt" : "break off")} for {fault.DurationMs} ms");
         Set(true);
         context.Later(fault.DurationMs, () => Set(false));
         return null;
@@ -111,7 +111,7 @@ internal sealed class NetworkFaults(FaultContext context)
             foreach (SimulatedNode each in context.Cluster.Nodes)
             {
                 NetworkPath path = Network.Path(node.Id, each.Id);
-                if (spoils) path.SpoilsTransfers = on;
+                if (corrupts) path.CorruptsTransfers = on;
                 else path.BreaksTransfers = on;
             }
         }

@@ -13,7 +13,7 @@ internal sealed class NetworkPath(NodeId from, NodeId to, SplitMix64 random)
     public SplitMix64 Random { get; } = random;
 
     /// <summary>The number of messages sent without delay. These overtake messages that were held back.</summary>
-    public long Taken { get; set; }
+    public long SentCount { get; set; }
 
     /// <summary>The number of faults that currently cut this path.</summary>
     public int Cuts { get; set; }
@@ -29,7 +29,7 @@ internal sealed class NetworkPath(NodeId from, NodeId to, SplitMix64 random)
     /// <summary>
     /// Whether the sender of a transfer reads corrupt data, so that frame checksums are valid but page checksums are not.
     /// </summary>
-    public bool SpoilsTransfers { get; set; }
+    public bool CorruptsTransfers { get; set; }
 
     /// <summary>Consensus messages of this kind are lost.</summary>
     public MessageKind? LosesKind { get; set; }

@@ -6,8 +6,8 @@ internal static class OneSeed
     /// <summary>Returns the seed's run, with its faults replaced by the schedule file if one was given.</summary>
     public static RunCase CaseOf(ulong seed, RunnerOptions options)
     {
-        RunCase drawn = RunCase.Draw(seed);
-        return options.Schedule is { } file ? drawn with { Schedule = InputFiles.Schedule(file, drawn.Plan) } : drawn;
+        RunCase generated = RunCase.Draw(seed);
+        return options.Schedule is { } file ? generated with { Schedule = InputFiles.Schedule(file, generated.Plan) } : generated;
     }
 
     public static int Run(RunCase run, bool verbose)
@@ -15,9 +15,9 @@ internal static class OneSeed
         Console.WriteLine($"{run.Plan}\n{run.Workload}\n{run.Schedule}");
         SeedOutcome outcome = SeedOutcome.Of(run.Seed, () =>
         {
-            SeedRun made = run.Prepare();
-            if (verbose) made.Watch = Console.WriteLine;
-            return made;
+            SeedRun prepared = run.Prepare();
+            if (verbose) prepared.Watch = Console.WriteLine;
+            return prepared;
         });
         Console.WriteLine(outcome.Failure ?? $"seed {run.Seed} passed");
         Console.WriteLine($"hash {outcome.Hash:x16}, {outcome.Events} events, {outcome.SimulatedSeconds:F1} simulated seconds");

@@ -13,9 +13,9 @@ namespace RaftQueue.Simulation;
 internal sealed class PageWatch(RaftChecker raft)
 {
     /// <summary>One in this many indexes is sampled, because hashing a state costs as much as applying several entries.</summary>
-    private const ulong OneOf = 4;
+    private const ulong SampleOneIn = 4;
 
-    private const int MostAudits = 16;
+    private const int MaxAudits = 16;
 
     private readonly Dictionary<CheckpointFile, LogIndex> _seen = [];
     private readonly Dictionary<ShardId, SortedSet<long>> _checkpoints = [];
@@ -25,18 +25,18 @@ internal sealed class PageWatch(RaftChecker raft)
     /// <summary>Called when the node's state of a shard reaches a new index.</summary>
     public void Applied(NodeId node, ShardReplica replica, LogIndex index)
     {
-        if (SplitMix64.Mix((ulong)index.Value) % OneOf == 0) Compare(node, replica.Apply, index);
+        if (SplitMix64.Mix((ulong)index.Value) % SampleOneIn == 0) Compare(node, replica.Apply, index);
     }
 
     /// <summary>Compares a node's newest checkpoint, unless it was compared before.</summary>
-    public void LookAtCheckpoint(NodeId node, Node running, ShardId shard)
+    public void CheckCheckpoint(NodeId node, Node running, ShardId shard)
     {
         CheckpointFile file = running.Parts.Files[shard];
         if (file.Newest is not { } newest || _seen.GetValueOrDefault(file) == newest.Index) return;
         _seen[file] = newest.Index;
         if (!_checkpoints.TryGetValue(shard, out SortedSet<long>? indexes)) _checkpoints.Add(shard, indexes = []);
         indexes.Add(newest.Index.Value);
-        Tell(shard, node, newest.Index, file.RootHash, checkpoints: 1);
+        Record(shard, node, newest.Index, file.RootHash, checkpoints: 1);
     }
 
     /// <summary>Compares the states of all nodes, which must be at the same index.</summary>
@@ -55,26 +55,26 @@ internal sealed class PageWatch(RaftChecker raft)
     public IReadOnlySet<long> Audits(ShardId shard, LogIndex end)
     {
         HashSet<long> audits = [end.Value];
-        if (_checkpoints.TryGetValue(shard, out SortedSet<long>? indexes)) audits.UnionWith(indexes.Reverse().Take(MostAudits));
+        if (_checkpoints.TryGetValue(shard, out SortedSet<long>? indexes)) audits.UnionWith(indexes.Reverse().Take(MaxAudits));
         return audits;
     }
 
     /// <summary>Compares the replayed log, and requires that its final state was compared with the nodes.</summary>
-    public void CompareReplay(TruthShard replayed)
+    public void CompareReplay(ShardGroundTruth replayed)
     {
         long before = Compared.Times;
-        foreach ((long index, ulong hash) in replayed.RootHashes) Tell(replayed.Shard, NodeId.None, new LogIndex(index), hash);
+        foreach ((long index, ulong hash) in replayed.RootHashes) Record(replayed.Shard, NodeId.None, new LogIndex(index), hash);
         Require.That(
             Compared.Times > before && Compared.HighestIndex >= replayed.LastIndex.Value, $"P10: the pages of shard {replayed.Shard} must have been compared at its last index {replayed.LastIndex}");
     }
 
     private void Compare(NodeId node, ShardApply apply, LogIndex index)
     {
-        if (apply.Store.AppliedIndex == index) Tell(apply.Shard, node, index, apply.State.Pages.ComputeRootHashInPlace());
+        if (apply.Store.AppliedIndex == index) Record(apply.Shard, node, index, apply.State.Pages.ComputeRootHashInPlace());
     }
 
-    private void Tell(ShardId shard, NodeId node, LogIndex index, ulong hash, int checkpoints = 0)
+    private void Record(ShardId shard, NodeId node, LogIndex index, ulong hash, int checkpoints = 0)
     {
-        if (raft.Pages(shard, node, index.Value, hash)) Compared += new PagesCompared(1, checkpoints, index.Value);
+        if (raft.OnPagesHash(shard, node, index.Value, hash)) Compared += new PagesCompared(1, checkpoints, index.Value);
     }
 }

@@ -10,7 +10,7 @@ internal sealed record PropertyFailure(RunCase First, RunCase Smallest, RunVerdi
     /// Returns the full report, with the commands that reproduce the shrunk run from its file and the original from its replay
     /// number.
     /// </summary>
-    public string Told(ulong replay, string path) =>
+    public string Describe(ulong replay, string path) =>
         $"FAILED  FsCheck {replay}, {First.Schedule.Events.Count} faults shrunk to {Smallest.Schedule.Events.Count}: {Verdict.Headline}\n"
         + $"original run: dotnet run -c Release --project jepsen-style-tests/Simulation -- --property 1 --replay {replay}\n"
         + CaseCommands.Details(Smallest, Verdict, path);

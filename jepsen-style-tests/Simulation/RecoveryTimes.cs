@@ -12,46 +12,46 @@ internal sealed class RecoveryTimes
     public List<long> MajorityMs { get; } = [];
 
     /// <summary>The time until a job was enqueued, leased and finished after everything had healed.</summary>
-    public List<long> FirstAnswerMs { get; } = [];
+    public List<long> FirstResponseMs { get; } = [];
 
     /// <summary>The time until every node was ready and a voter of every shard.</summary>
-    public List<long> WholeMs { get; } = [];
+    public List<long> FullRecoveryMs { get; } = [];
 
     /// <summary>The measured time of each time-bounded requirement that was met, by name.</summary>
-    public SortedDictionary<string, List<long>> DemandsMs { get; } = new(StringComparer.Ordinal);
+    public SortedDictionary<string, List<long>> RequirementsMs { get; } = new(StringComparer.Ordinal);
 
-    public void Met(string demand, long ms) => Of(demand).Add(ms);
+    public void Met(string requirement, long ms) => Of(requirement).Add(ms);
 
     /// <summary>Formats the median, the 99th percentile and the maximum.</summary>
-    public static string Spread(IEnumerable<long> values)
+    public static string Percentiles(IEnumerable<long> values)
     {
-        List<long> inOrder = [.. values.Order()];
-        return inOrder.Count == 0 ? "none" : $"p50 {At(inOrder, 50)} ms, p99 {At(inOrder, 99)} ms, max {inOrder[^1]} ms of {inOrder.Count}";
+        List<long> sorted = [.. values.Order()];
+        return sorted.Count == 0 ? "none" : $"p50 {At(sorted, 50)} ms, p99 {At(sorted, 99)} ms, max {sorted[^1]} ms of {sorted.Count}";
     }
 
     public void Add(RecoveryTimes other)
     {
         MajorityMs.AddRange(other.MajorityMs);
-        FirstAnswerMs.AddRange(other.FirstAnswerMs);
-        WholeMs.AddRange(other.WholeMs);
-        foreach ((string demand, List<long> ms) in other.DemandsMs) Of(demand).AddRange(ms);
+        FirstResponseMs.AddRange(other.FirstResponseMs);
+        FullRecoveryMs.AddRange(other.FullRecoveryMs);
+        foreach ((string requirement, List<long> ms) in other.RequirementsMs) Of(requirement).AddRange(ms);
     }
 
     public override string ToString() =>
-        $"majority only {Spread(MajorityMs)}; all healed, first job {Spread(FirstAnswerMs)}; all healed, voters and ready {Spread(WholeMs)}\n"
-        + $"time-bounded requirements: {string.Join("; ", DemandsMs.Select(pair => $"{pair.Key} {Highest(pair.Value)}"))}";
+        $"majority only {Percentiles(MajorityMs)}; all healed, first job {Percentiles(FirstResponseMs)}; all healed, voters and ready {Percentiles(FullRecoveryMs)}\n"
+        + $"time-bounded requirements: {string.Join("; ", RequirementsMs.Select(pair => $"{pair.Key} {Highest(pair.Value)}"))}";
 
     private static string Highest(List<long> values)
     {
-        List<long> inOrder = [.. values.OrderDescending()];
-        return $"{string.Join(" ", inOrder.Take(HighestShown))} ms of {inOrder.Count}";
+        List<long> sorted = [.. values.OrderDescending()];
+        return $"{string.Join(" ", sorted.Take(HighestShown))} ms of {sorted.Count}";
     }
 
-    private List<long> Of(string demand)
+    private List<long> Of(string requirement)
     {
-        if (!DemandsMs.TryGetValue(demand, out List<long>? ms)) DemandsMs.Add(demand, ms = []);
+        if (!RequirementsMs.TryGetValue(requirement, out List<long>? ms)) RequirementsMs.Add(requirement, ms = []);
         return ms;
     }
 
-    private static long At(List<long> inOrder, int percent) => inOrder[(inOrder.Count - 1) * percent / 100];
+    private static long At(List<long> sorted, int percent) => sorted[(sorted.Count - 1) * percent / 100];
 }

@@ -44,7 +44,7 @@ internal sealed class ReplicaView
     /// While the replica leads: the index and quorums of each membership, starting with the one in effect at the last commit or
     /// at the start of the term.
     /// </summary>
-    public List<(long Index, Halves Halves)> Memberships { get; } = [];
+    public List<(long Index, JointQuorum Halves)> Memberships { get; } = [];
 
     public static ulong ChecksumOf(LogEntry entry) => BinaryPrimitives.ReadUInt32LittleEndian(entry.Bytes.Span[ChecksumOffset..]);
 

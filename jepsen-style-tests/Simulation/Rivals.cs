@@ -22,7 +22,7 @@ internal sealed class Rivals(SimulatedCluster cluster)
     private const long StoredMicroseconds = 100_000;
 
     /// <summary>The extra time allowed if messages are lost or delayed.</summary>
-    private const long BadWeatherMicroseconds = 2_000_000;
+    private const long BadNetworkMicroseconds = 2_000_000;
 
     private readonly Dictionary<(NodeId Leader, ShardId), long> _noneUntil = [];
     private readonly Dictionary<(NodeId Leader, ShardId), long> _tooFewUntil = [];
@@ -33,38 +33,38 @@ internal sealed class Rivals(SimulatedCluster cluster)
     /// Called after every step of a stalled leader. Returns the time since which another node could have led or should have been
     /// tried, or null if there is none yet. All times are true times.
     /// </summary>
-    public long? Since(SimulatedNode leader, ShardReplica replica, long standsSince, long now)
+    public long? Since(SimulatedNode leader, ShardReplica replica, long stalledSince, long now)
     {
         bool someAble = false;
         long? silent = null;
         foreach (SimulatedNode other in cluster.Nodes)
         {
             if (other == leader || replica.Raft.Membership?.IsVoter(other.Id) != true) continue;
-            if (!IsReached(leader, other))
+            if (!IsReachable(leader, other))
             {
-                long lost = Math.Max(standsSince, _reachedAt.GetValueOrDefault((leader.Id, other.Id)) + NoticedMicroseconds);
+                long lost = Math.Max(stalledSince, _reachedAt.GetValueOrDefault((leader.Id, other.Id)) + NoticedMicroseconds);
                 silent = Math.Min(silent ?? long.MaxValue, lost);
                 continue;
             }
 
             _reachedAt[(leader.Id, other.Id)] = now;
-            someAble |= IsAble(leader, replica, other, now);
+            someAble |= CanLead(leader, replica, other, now);
         }
 
         (NodeId, ShardId) key = (leader.Id, replica.Shard);
         if (!someAble) _noneUntil[key] = now;
         if (!MayStoreVotes(leader, replica)) _tooFewUntil[key] = now;
-        long? able = someAble ? Math.Max(standsSince, _noneUntil.GetValueOrDefault(key)) + WeatherMicroseconds : null;
+        long? able = someAble ? Math.Max(stalledSince, _noneUntil.GetValueOrDefault(key)) + NetworkAllowanceMicroseconds : null;
         long? soonest = Earlier(able, silent + SilenceMicroseconds);
-        return soonest is { } since ? Math.Max(since, _tooFewUntil.GetValueOrDefault(key) + WeatherMicroseconds) : null;
+        return soonest is { } since ? Math.Max(since, _tooFewUntil.GetValueOrDefault(key) + NetworkAllowanceMicroseconds) : null;
     }
 
-    private long WeatherMicroseconds =>
-        cluster.Network.Weather is { LossPercent: 0, LatePerMille: 0, BytesPerMs: 0 } ? 0 : BadWeatherMicroseconds;
+    private long NetworkAllowanceMicroseconds =>
+        cluster.Network.Conditions is { LossPercent: 0, LatePerMille: 0, BytesPerMs: 0 } ? 0 : BadNetworkMicroseconds;
 
     private static long? Earlier(long? one, long? other) => one is null || other < one ? other : one;
 
-    private bool IsReached(SimulatedNode leader, SimulatedNode other) =>
+    private bool IsReachable(SimulatedNode leader, SimulatedNode other) =>
         other is { IsRunning: true, IsPaused: false } && cluster.Network.IsConnected(leader.Id, other.Id)
         && !cluster.Network.IsCut(leader.Id, other.Id) && !cluster.Network.IsCut(other.Id, leader.Id);
 
@@ -80,21 +80,21 @@ internal sealed class Rivals(SimulatedCluster cluster)
 
     private bool MayStoreVotes(SimulatedNode leader, IReadOnlyList<MemberInfo> voters)
     {
-        int storing = voters.Count(voter => cluster[voter.Id.Value] is var node && ((node != leader && !IsReached(leader, node)) || Stores(node)));
+        int storing = voters.Count(voter => cluster[voter.Id.Value] is var node && ((node != leader && !IsReachable(leader, node)) || CanStore(node)));
         return storing > voters.Count / 2;
     }
 
-    private static bool Stores(SimulatedNode node) =>
-        node.Loops!.StandsSince(Loop.Log) is null && node.Disk is { CapacityBytes: null, Broken: BrokenParts.None };
+    private static bool CanStore(SimulatedNode node) =>
+        node.Loops!.StalledSince(Loop.Log) is null && node.Disk is { CapacityBytes: null, Broken: BrokenParts.None };
 
-    private bool IsAble(SimulatedNode leader, ShardReplica replica, SimulatedNode other, long now)
+    private bool CanLead(SimulatedNode leader, ShardReplica replica, SimulatedNode other, long now)
     {
         ShardReplica rival = other.Node!.Parts.Replica.Shard(replica.Shard);
         ref (LogIndex Durable, long At) stored = ref CollectionsMarshal.GetValueRefOrAddDefault(_stored, (other.Id, replica.Shard), out _);
         if (stored.Durable != rival.Raft.DurableIndex) stored = (rival.Raft.DurableIndex, now);
-        bool runs = other.Loops!.StandsSince(Loop.Apply) is null && Stores(other);
+        bool runs = other.Loops!.StalledSince(Loop.Apply) is null && CanStore(other);
         bool isOpen = IsOpen(leader.Id, other.Id, now) && IsOpen(other.Id, leader.Id, now);
-        bool isNamed = replica.Raft.Membership!.Names(other.Id, other.Node.Parts.Shared.Incarnation);
+        bool isNamed = replica.Raft.Membership!.Contains(other.Id, other.Node.Parts.Shared.Incarnation);
         return runs && isOpen && isNamed && stored.Durable >= replica.Raft.CommitIndex
             && (stored.Durable >= replica.Raft.LastIndex || now - stored.At <= StoredMicroseconds);
     }

@@ -16,11 +16,11 @@ internal static class RunGenerator
     public static Gen<RunCase> Runs() =>
         from seed in Gen.Choose(1, int.MaxValue)
         from shape in Shapes()
-        from weather in Weathers()
-        from roomy in Rooms(shape with { Weather = weather })
-        from load in Loads(roomy)
-        from faults in FaultGenerator.Schedules(roomy)
-        select new RunCase((ulong)seed, roomy, load, faults);
+        from network in Networks()
+        from plan in WithLimits(shape with { Weather = network })
+        from load in Workloads(plan)
+        from faults in FaultGenerator.Schedules(plan)
+        select new RunCase((ulong)seed, plan, load, faults);
 
     private static Gen<SeedPlan> Shapes() =>
         from nodes in Gen.Elements(3, 3, 5)
@@ -36,7 +36,7 @@ internal static class RunGenerator
             Nodes = nodes,
             Shards = shards,
             DurationMs = durationMs,
-            Weather = new NetworkWeather(),
+            Weather = new NetworkConditions(),
             FaultGapMs = durationMs,
             Weights = [], // faults are generated individually
             ResidentPages = pages,
@@ -50,7 +50,7 @@ internal static class RunGenerator
         from count in Gen.Choose(1, (nodes - 1) / 2)
         select order.Take(count).ToArray();
 
-    private static Gen<NetworkWeather> Weathers() =>
+    private static Gen<NetworkConditions> Networks() =>
         from loss in Percent(30)
         from replay in Percent(50)
         from overtaken in Percent(50)
@@ -59,7 +59,7 @@ internal static class RunGenerator
         from split in SometimesUpTo(30)
         from speed in SometimesUpTo(200_000)
         from transfers in Gen.Frequency((3, Gen.Constant(0)), (1, Gen.Choose(300, 3_300)))
-        select new NetworkWeather
+        select new NetworkConditions
         {
             LossPercent = loss,
             ReplayPercent = replay,
@@ -71,13 +71,13 @@ internal static class RunGenerator
             TransferBytesPerMs = transfers,
         };
 
-    private static Gen<SeedPlan> Rooms(SeedPlan plan) =>
-        from requests in Room(2, 8, plan.MaxPendingRequests)
-        from bytes in Room(2_000, 500_000, (int)plan.MaxPendingBytes)
-        from waiters in Room(1, 3, plan.MaxLeaseWaiters)
-        from reads in Room(1, 2, plan.MaxOpenReads)
+    private static Gen<SeedPlan> WithLimits(SeedPlan plan) =>
+        from requests in Limit(2, 8, plan.MaxPendingRequests)
+        from bytes in Limit(2_000, 500_000, (int)plan.MaxPendingBytes)
+        from waiters in Limit(1, 3, plan.MaxLeaseWaiters)
+        from reads in Limit(1, 2, plan.MaxOpenReads)
             // A 1 MiB append plus its last entry must fit.
-        from queued in Room(5 * MiB / 2, 10 * MiB, (int)plan.MaxQueuedBytes)
+        from queued in Limit(5 * MiB / 2, 10 * MiB, (int)plan.MaxQueuedBytes)
         select plan with
         {
             MaxPendingRequests = requests,
@@ -87,13 +87,13 @@ internal static class RunGenerator
             MaxQueuedBytes = queued,
         };
 
-    private static Gen<Workload> Loads(SeedPlan plan) =>
+    private static Gen<Workload> Workloads(SeedPlan plan) =>
         from clients in Gen.Choose(1, 7)
         from queues in Gen.Choose(1, 5)
         from thinkMs in Gen.Frequency((1, Gen.Choose(5, 65)), (3, Gen.Choose(100, 500)))
         from big in SometimesUpTo(12)
         from settings in Gen.OneOf(Gen.Constant(new ReplicatedSettings()), Settings())
-        from burst in Burst.HasRoom(settings) ? Bursts(plan.DurationMs) : Gen.Constant<Burst?>(null)
+        from burst in Burst.HasCapacity(settings) ? Bursts(plan.DurationMs) : Gen.Constant<Burst?>(null)
         from operates in Gen.Elements(true, false, false)
         from limits in Gen.Elements(true, false, false)
         from schedules in Gen.Elements(true, false, false)
@@ -125,13 +125,13 @@ internal static class RunGenerator
     {
         var usual = new ReplicatedSettings();
         return
-            from keys in Room(2, 42, usual.MaxIdempotencyKeys)
-            from queues in Room(1, 4, usual.MaxQueues)
-            from pages in Room(30, 330, 0)
-            from kept in Room(5, 105, usual.DefaultKeepFinished)
+            from keys in Limit(2, 42, usual.MaxIdempotencyKeys)
+            from queues in Limit(1, 4, usual.MaxQueues)
+            from pages in Limit(30, 330, 0)
+            from kept in Limit(5, 105, usual.DefaultKeepFinished)
                 // Finished jobs must expire, or a full state would stay full.
-            from keepMs in pages > 0 ? Gen.Choose(2_000, 22_000).Select(ms => (long)ms) : Room(2_000, 22_000, usual.DefaultKeepMs)
-            from windowMs in Room(5_000, 25_000, usual.IdempotencyWindowMs)
+            from keepMs in pages > 0 ? Gen.Choose(2_000, 22_000).Select(ms => (long)ms) : Limit(2_000, 22_000, usual.DefaultKeepMs)
+            from windowMs in Limit(5_000, 25_000, usual.IdempotencyWindowMs)
             from leaseMs in Gen.Choose(500, 5_500)
             from attempts in Gen.Choose(1, 25)
             from horizonMs in Gen.OneOf(Gen.Constant(usual.HorizonMs), Gen.Choose(3_000, 40_000).Select(ms => (long)ms))
@@ -153,13 +153,13 @@ internal static class RunGenerator
             };
     }
 
-    private static Gen<int> SometimesUpTo(int most) => Gen.Frequency((1, Gen.Constant(0)), (1, Gen.Choose(1, most)));
+    private static Gen<int> SometimesUpTo(int max) => Gen.Frequency((1, Gen.Constant(0)), (1, Gen.Choose(1, max)));
 
-    private static Gen<int> Percent(int most) => Gen.Frequency((4, Gen.Constant(0)), (3, Gen.Choose(1, 10)), (1, Gen.Choose(1, most)));
+    private static Gen<int> Percent(int max) => Gen.Frequency((4, Gen.Constant(0)), (3, Gen.Choose(1, 10)), (1, Gen.Choose(1, max)));
 
     /// <summary>Generates a low limit in one run of six.</summary>
-    private static Gen<int> Room(int least, int most, int usual) => Gen.Frequency((5, Gen.Constant(usual)), (1, Gen.Choose(least, most)));
+    private static Gen<int> Limit(int min, int max, int usual) => Gen.Frequency((5, Gen.Constant(usual)), (1, Gen.Choose(min, max)));
 
-    private static Gen<long> Room(int least, int most, long usual) =>
-        Gen.Frequency((2, Gen.Constant(usual)), (1, Gen.Choose(least, most).Select(drawn => (long)drawn)));
+    private static Gen<long> Limit(int min, int max, long usual) =>
+        Gen.Frequency((2, Gen.Constant(usual)), (1, Gen.Choose(min, max).Select(value => (long)value)));
 }

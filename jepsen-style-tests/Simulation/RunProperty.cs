@@ -9,20 +9,20 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal static class RunProperty
 {
-    private const int MostSize = 60;
+    private const int MaxSize = 60;
 
     private static readonly Arbitrary<RunCase> Runs = Arb.From(RunGenerator.Runs(), Shrinker.Smaller);
 
     /// <summary>Returns the run that FsCheck generates for a replay number.</summary>
     public static RunCase Draw(ulong replay)
     {
-        RunCase? drawn = null;
+        RunCase? generated = null;
         FindFailure(replay, 1, run =>
         {
-            drawn = run;
+            generated = run;
             return RunVerdict.Passed;
         });
-        return drawn!;
+        return generated!;
     }
 
     /// <summary>
@@ -30,24 +30,24 @@ internal static class RunProperty
     /// different property.
     /// </summary>
     /// <param name="replay">FsCheck's seed; the same number always generates the same run.</param>
-    /// <param name="mostRuns">The number of runs after which shrinking stops.</param>
-    /// <param name="judge">Executes and checks one run.</param>
-    public static PropertyFailure? FindFailure(ulong replay, int mostRuns, Func<RunCase, RunVerdict> judge)
+    /// <param name="maxRuns">The number of runs after which shrinking stops.</param>
+    /// <param name="check">Executes and checks one run.</param>
+    public static PropertyFailure? FindFailure(ulong replay, int maxRuns, Func<RunCase, RunVerdict> check)
     {
         PropertyFailure? found = null;
         int runs = 0;
         bool Holds(RunCase run)
         {
-            if (runs == mostRuns) return true;
+            if (runs == maxRuns) return true;
             runs++;
-            RunVerdict verdict = judge(run);
+            RunVerdict verdict = check(run);
             if (!verdict.Failed || (found is not null && verdict.Property != found.Verdict.Property)) return true;
             found = new PropertyFailure(found?.First ?? run, run, verdict);
             return false;
         }
 
         // Vary the number of faults, as FsCheck would over a check with many runs.
-        int size = 1 + (int)(replay % MostSize);
+        int size = 1 + (int)(replay % MaxSize);
         // FsCheck requires the second number to be odd.
         Config config = Config.Quick.WithMaxTest(1).WithStartSize(size).WithEndSize(size).WithRunner(Silent.Instance).WithReplay(replay, (2 * replay) + 1);
         Prop.ForAll(Runs, Holds).Check(config);
@@ -58,18 +58,18 @@ internal static class RunProperty
     /// Executes the run of a replay number with all checkers. A failure is reported before it is shrunk, and is saved to a file
     /// for replay.
     /// </summary>
-    public static SeedOutcome Judge(ulong replay, int mostRuns, Action<string> tell)
+    public static SeedOutcome Check(ulong replay, int maxRuns, Action<string> report)
     {
         string path = CaseCommands.PathOf($"failure-property-{replay}.json");
         SeedOutcome? outcome = null;
-        PropertyFailure? failure = FindFailure(replay, mostRuns, run =>
+        PropertyFailure? failure = FindFailure(replay, maxRuns, run =>
         {
             using SeedRun prepared = run.Prepare();
             var verdict = RunVerdict.Of(prepared);
             if (outcome is null && verdict.Failed)
             {
                 File.WriteAllText(path, run.ToText());
-                tell($"FsCheck {replay} failed (saved to {path}); shrinking: {verdict.Headline}");
+                report($"FsCheck {replay} failed (saved to {path}); shrinking: {verdict.Headline}");
             }
 
             outcome ??= SeedOutcome.Of(run.Seed, prepared) with { IsProperty = true };
@@ -77,7 +77,7 @@ internal static class RunProperty
         });
         if (failure is null) return outcome!;
         File.WriteAllText(path, failure.Smallest.ToText());
-        return outcome! with { Failure = failure.Told(replay, path) };
+        return outcome! with { Failure = failure.Describe(replay, path) };
     }
 
     /// <summary>An FsCheck runner that prints nothing, because the caller reports the results.</summary>

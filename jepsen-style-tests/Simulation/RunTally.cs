@@ -12,19 +12,19 @@ internal sealed class RunTally
     public int Runs { get; private set; } = 1;
 
     /// <summary>Restarts after faults that were checked against everything the node had stored.</summary>
-    public int StartsJudged { get; private set; }
+    public int StartsChecked { get; private set; }
 
     /// <summary>The checked restarts that happened on a corrupted disk.</summary>
-    public int StartsDamaged { get; private set; }
+    public int StartsCorrupted { get; private set; }
 
     /// <summary>Restarts that were not checked because the log was corrupted in two places.</summary>
-    public int StartsExcused { get; private set; }
+    public int StartsUnchecked { get; private set; }
 
     /// <summary>Failed starts, by cause.</summary>
     public SortedDictionary<string, int> StartsThatFailed { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Nodes that had corrupted disks when the faults ended and recovered on their own.</summary>
-    public int DamagedThatHealed { get; private set; }
+    public int CorruptedNodesRecovered { get; private set; }
 
     /// <summary>Corrupted copies of the hard state, by kind of corruption.</summary>
     public SortedDictionary<string, int> HardStates { get; } = new(StringComparer.Ordinal);
@@ -36,7 +36,7 @@ internal sealed class RunTally
     public int LivesUnseen { get; set; }
 
     /// <summary>The effects of the network conditions on messages.</summary>
-    public WeatherTally Weather { get; } = new();
+    public NetworkEffectTally Weather { get; } = new();
 
     /// <summary>Runs that acknowledged entries once they were written, before they were synced.</summary>
     public int RunsFromMemory { get; set; }
@@ -57,19 +57,19 @@ internal sealed class RunTally
     public SortedDictionary<string, int> Majority { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Client calls made during the majority-only phase.</summary>
-    public long CallsBesideMajority { get; set; }
+    public long CallsDuringMajority { get; set; }
 
     /// <summary>The outcomes of the per-queue checks in the majority-only phase, including skipped checks.</summary>
     public SortedDictionary<string, int> Queues { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Runs in which a bit flipped in a node's state and all nodes converged again.</summary>
-    public int StatesSpoiled { get; set; }
+    public int StatesCorrupted { get; set; }
 
     /// <summary>Nodes that stopped because a majority had a different state.</summary>
     public int NodesOutvoted { get; set; }
 
     /// <summary>Nodes that stopped and replayed the log because no majority could decide which state was correct.</summary>
-    public int NodesGoneBack { get; set; }
+    public int NodesReplayed { get; set; }
 
     /// <summary>The outcomes of new jobs, and of full states, after everything had healed.</summary>
     public SortedDictionary<string, int> Healed { get; } = new(StringComparer.Ordinal);
@@ -78,31 +78,31 @@ internal sealed class RunTally
     public SortedDictionary<string, int> Accepted { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The effects of manual retries and bulk changes, according to the model.</summary>
-    public ModelSteered Steered { get; } = new();
+    public ModelCoverage Steered { get; } = new();
 
     /// <summary>Creates an empty tally for summing many runs.</summary>
     public static RunTally Empty() => new() { Runs = 0 };
 
     public void WantsMajority() => MajorityWanted++;
 
-    public void Note(StartJudge starts, DamagedDisks damaged, DiskFaults disks)
+    public void Record(StartChecker starts, CorruptDiskScan damaged, DiskFaults disks)
     {
         foreach ((string way, int times) in disks.HardStates) Count(HardStates, way, times);
-        StartsJudged = starts.Judged;
-        StartsDamaged = starts.Damaged;
-        StartsExcused = starts.Excused;
+        StartsChecked = starts.Checked;
+        StartsCorrupted = starts.Corrupted;
+        StartsUnchecked = starts.Unchecked;
         foreach ((string why, int times) in starts.Failed) Count(StartsThatFailed, why, times);
-        DamagedThatHealed = damaged.Count;
+        CorruptedNodesRecovered = damaged.Count;
     }
 
     public static void Count(SortedDictionary<string, int> counts, string what, int times = 1) => counts[what] = counts.GetValueOrDefault(what) + times;
 
     public void Add(RunTally run)
     {
-        StartsJudged += run.StartsJudged;
-        StartsExcused += run.StartsExcused;
-        StartsDamaged += run.StartsDamaged;
-        DamagedThatHealed += run.DamagedThatHealed;
+        StartsChecked += run.StartsChecked;
+        StartsUnchecked += run.StartsUnchecked;
+        StartsCorrupted += run.StartsCorrupted;
+        CorruptedNodesRecovered += run.CorruptedNodesRecovered;
         foreach ((string why, int times) in run.StartsThatFailed) Count(StartsThatFailed, why, times);
         foreach ((string way, int times) in run.HardStates) Count(HardStates, way, times);
         Weather.Add(run.Weather);
@@ -112,11 +112,11 @@ internal sealed class RunTally
         LivesUnseen += run.LivesUnseen;
         MajorityWanted += run.MajorityWanted;
         foreach ((string what, int times) in run.Majority) Count(Majority, what, times);
-        CallsBesideMajority += run.CallsBesideMajority;
+        CallsDuringMajority += run.CallsDuringMajority;
         foreach ((string what, int times) in run.Queues) Count(Queues, what, times);
-        StatesSpoiled += run.StatesSpoiled;
+        StatesCorrupted += run.StatesCorrupted;
         NodesOutvoted += run.NodesOutvoted;
-        NodesGoneBack += run.NodesGoneBack;
+        NodesReplayed += run.NodesReplayed;
         foreach ((string what, int times) in run.Healed) Count(Healed, what, times);
         foreach ((string what, int times) in run.Accepted) Count(Accepted, what, times);
         Steered.Add(run.Steered);
@@ -131,13 +131,13 @@ internal sealed class RunTally
         + $"accepted: {Join(Accepted)}\n"
         + $"jobs affected by retries and bulk changes: {Steered}\n"
         + $"node processes: {LivesEnded} ended, {LivesUnseen} with an unobserved last step\n"
-        + $"restarts after faults: {StartsJudged} checked, {StartsDamaged} of them on a corrupted disk; {StartsExcused} unchecked (log corrupted in two places); failed: {Join(StartsThatFailed)}\n"
+        + $"restarts after faults: {StartsChecked} checked, {StartsCorrupted} of them on a corrupted disk; {StartsUnchecked} unchecked (log corrupted in two places); failed: {Join(StartsThatFailed)}\n"
         + $"corrupted hard state copies: {Join(HardStates)}\n"
-        + $"still corrupted when faults ended: {DamagedThatHealed} nodes\n"
+        + $"still corrupted when faults ended: {CorruptedNodesRecovered} nodes\n"
         + $"quorum-memory: {RunsFromMemory} runs, with {TailsLost} power losses on nodes with unsynced entries\n"
         + $"evicted pages: {Evictions}, in {RunsThatEvict} of {Runs} runs\n"
-        + $"states with a flipped bit: {StatesSpoiled}; {NodesOutvoted} nodes were outvoted, {NodesGoneBack} replayed the log because no majority could decide\n"
-        + $"majority only: planned in {MajorityWanted} of {Runs} runs, {Join(Majority)}; queues: {Join(Queues)}; concurrent client calls: {CallsBesideMajority}\n"
+        + $"states with a flipped bit: {StatesCorrupted}; {NodesOutvoted} nodes were outvoted, {NodesReplayed} replayed the log because no majority could decide\n"
+        + $"majority only: planned in {MajorityWanted} of {Runs} runs, {Join(Majority)}; queues: {Join(Queues)}; concurrent client calls: {CallsDuringMajority}\n"
         + $"after everything had healed: {Join(Healed)}");
 
     private static string Join(SortedDictionary<string, int> counts) =>

@@ -12,7 +12,7 @@ internal sealed class RunTotals
     private const int ManyRuns = 500;
 
     private readonly SortedDictionary<FaultKind, long> _faults = [];
-    private readonly SortedDictionary<FaultKind, long> _leftOut = [];
+    private readonly SortedDictionary<FaultKind, long> _skipped = [];
     private readonly SortedDictionary<FaultKind, long> _propertyFaults = [];
     private readonly SortedDictionary<OperationKind, long> _operations = [];
     private readonly SortedDictionary<string, long> _refusals = new(StringComparer.Ordinal);
@@ -44,7 +44,7 @@ internal sealed class RunTotals
     public RunTally Tally { get; } = RunTally.Empty();
 
     /// <summary>How often more work was due than one entry may process.</summary>
-    public ModelBehind Behind { get; } = new();
+    public ModelBacklog Behind { get; } = new();
 
     public void Add(SeedOutcome outcome)
     {
@@ -67,7 +67,7 @@ internal sealed class RunTotals
             if (outcome.IsProperty) _propertyFaults[kind] = _propertyFaults.GetValueOrDefault(kind) + count;
         }
 
-        foreach ((FaultKind kind, int count) in outcome.LeftOut) _leftOut[kind] = _leftOut.GetValueOrDefault(kind) + count;
+        foreach ((FaultKind kind, int count) in outcome.Skipped) _skipped[kind] = _skipped.GetValueOrDefault(kind) + count;
         foreach ((string why, int count) in outcome.Refusals) _refusals[why] = _refusals.GetValueOrDefault(why) + count;
         foreach ((OperationKind kind, int count) in outcome.Operations) _operations[kind] = _operations.GetValueOrDefault(kind) + count;
     }
@@ -76,7 +76,7 @@ internal sealed class RunTotals
     /// Returns a failure if, over many runs, fewer than half required progress from a bare majority, which means that something
     /// suppresses the check. Otherwise returns null.
     /// </summary>
-    public string? JudgeMajorities()
+    public string? CheckMajorityCoverage()
     {
         int made = Tally.Majority.GetValueOrDefault(RunTally.MajorityMade);
         if (Tally.Runs < ManyRuns || made * 2 >= Tally.Runs) return null;
@@ -94,7 +94,7 @@ internal sealed class RunTotals
         CultureInfo culture = CultureInfo.InvariantCulture;
         var text = new StringBuilder();
         text.AppendLine(culture, $"faults: {_faults.Values.Sum()} ({Join(_faults)})");
-        text.AppendLine(culture, $"faults skipped as impossible when due: {_leftOut.Values.Sum()} ({Join(_leftOut)})");
+        text.AppendLine(culture, $"faults skipped as impossible when due: {_skipped.Values.Sum()} ({Join(_skipped)})");
         if (Properties > 0)
         {
             string never = string.Join(", ", Enum.GetValues<FaultKind>().Except(_propertyFaults.Keys));
@@ -106,9 +106,9 @@ internal sealed class RunTotals
         text.AppendLine(culture, $"events: {Events}, {Events / Math.Max(0.001, elapsed.TotalSeconds):F0} per second, {Events / Math.Max(0.001, processor.TotalSeconds):F0} per CPU second; hash {Hash:x16}");
         text.AppendLine(culture, $"pages: {Pages.Times} comparisons at equal indexes, {Pages.Checkpoints} with checkpoints, highest index {Pages.HighestIndex}");
         text.AppendLine(culture, $"{Tally}");
-        text.AppendLine(culture, $"more than {JobModel.TimersOfAnEntry} timers due at the same time: {Behind}");
+        text.AppendLine(culture, $"more than {JobModel.MaxTimersPerEntry} timers due at the same time: {Behind}");
         text.AppendLine(culture, $"recovery time after faults ended: {Times}");
-        text.AppendLine(culture, $"jobs became ready late by: {RecoveryTimes.Spread(_lateMs)}; after everything had healed: {RecoveryTimes.Spread(_lateHealedMs)}");
+        text.AppendLine(culture, $"jobs became ready late by: {RecoveryTimes.Percentiles(_lateMs)}; after everything had healed: {RecoveryTimes.Percentiles(_lateHealedMs)}");
         text.AppendLine(culture, $"simulated: {SimulatedHours:F2} hours in {elapsed.TotalSeconds:F0} s ({SimulatedHours / Math.Max(0.0001, elapsed.TotalMinutes):F2} hours per minute, {SimulatedHours * 3600 / Math.Max(0.001, processor.TotalSeconds):F0} s per CPU second)");
         text.AppendLine(culture, $"of these with faults: {FaultHours:F2} hours ({FaultHours / Math.Max(0.0001, elapsed.TotalMinutes):F2} hours per minute)");
         return text.Append(culture, $"{Passed} passed, {Failed} failed").ToString();

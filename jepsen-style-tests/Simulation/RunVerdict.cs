@@ -2,8 +2,8 @@ namespace RaftQueue.Simulation;
 
 /// <summary>The result of a run.</summary>
 /// <param name="Findings">The violations in the order they were found; empty if the run passed.</param>
-/// <param name="Story">The plan, the timeline of recent events and the node states.</param>
-internal sealed record RunVerdict(IReadOnlyList<Finding> Findings, string Story)
+/// <param name="Report">The plan, the timeline of recent events and the node states.</param>
+internal sealed record RunVerdict(IReadOnlyList<Finding> Findings, string Report)
 {
     public static RunVerdict Passed { get; } = new([], "");
 
@@ -39,22 +39,22 @@ internal sealed record RunVerdict(IReadOnlyList<Finding> Findings, string Story)
     }
 
     /// <summary>Returns the verdict of a run that has ended.</summary>
-    public static RunVerdict After(SeedRun run) => new(run.Findings.All, run.Findings.Story)
+    public static RunVerdict After(SeedRun run) => new(run.Findings.All, run.Findings.Report)
     {
-        Calls = run.Findings.All.Count == 0 ? "" : new CallStory(run.History.Operations, run.Findings.All).ToString(),
+        Calls = run.Findings.All.Count == 0 ? "" : new CallReport(run.History.Operations, run.Findings.All).ToString(),
     };
 
     /// <summary>
     /// Returns the text that follows the first headline: the other headlines, the calls, the recent events, and each finding with
     /// its stack trace.
     /// </summary>
-    public string Told() => string.Join(
+    public string Describe() => string.Join(
         '\n',
         [
             .. Findings.Skip(1).Select(finding => $"also {finding.Headline}"),
             .. Calls.Length == 0 ? Array.Empty<string>() : ["", Calls],
             "",
-            Story,
+            Report,
             "",
             "found at:",
             string.Join("\n\n", Findings),

@@ -26,7 +26,7 @@ internal sealed record RunnerOptions
         exit code: 0 all passed, 1 something failed, 2 usage error
         """;
 
-    private const int MostWorkers = 256;
+    private const int MaxWorkers = 256;
 
     public double? Minutes { get; init; }
 
@@ -54,11 +54,11 @@ internal sealed record RunnerOptions
     public string? Shrink { get; init; }
 
     /// <summary>The mutants to run; empty for all of them, and null without <c>--mutants</c>.</summary>
-    public IReadOnlyList<string>? Planted { get; init; }
+    public IReadOnlyList<string>? MutantNames { get; init; }
 
     public bool Plain { get; init; }
 
-    public string? Bug { get; init; }
+    public string? MutantName { get; init; }
 
     public int Workers { get; init; } = Environment.ProcessorCount;
 
@@ -70,9 +70,9 @@ internal sealed record RunnerOptions
         for (int at = 0; at < arguments.Count && options is not null; at++)
         {
             string name = arguments[at];
-            if (options.Planted is { } bugs && !name.StartsWith('-'))
+            if (options.MutantNames is { } mutants && !name.StartsWith('-'))
             {
-                options = options with { Planted = [.. bugs, name] };
+                options = options with { MutantNames = [.. mutants, name] };
                 continue;
             }
 
@@ -83,7 +83,7 @@ internal sealed record RunnerOptions
         }
 
         if (options is null) return null;
-        error = options.Contradiction() ?? "";
+        error = options.FindConflict() ?? "";
         return error.Length == 0 ? options : null;
     }
 
@@ -94,7 +94,7 @@ internal sealed record RunnerOptions
     private RunnerOptions? WithFlag(string name) => name switch
     {
         "--verbose" => this with { Verbose = true },
-        "--mutants" => this with { Planted = [] },
+        "--mutants" => this with { MutantNames = [] },
         "--plain" => this with { Plain = true },
         _ => null,
     };
@@ -107,7 +107,7 @@ internal sealed record RunnerOptions
         error = name switch
         {
             "--minutes" => $"--minutes must be a number above 0, not '{value}'",
-            "--workers" => $"--workers must be an integer from 1 to {MostWorkers}, not '{value}'",
+            "--workers" => $"--workers must be an integer from 1 to {MaxWorkers}, not '{value}'",
             "--seeds" or "--fixed" or "--property" => $"{name} must be a positive integer, not '{value}'",
             "--first" or "--seed" => $"{name} must be a seed (a non-negative integer), not '{value}'",
             "--replay" => $"--replay must be a number below 2^63, not '{value}'",
@@ -122,27 +122,27 @@ internal sealed record RunnerOptions
             "--property" when isPositive => this with { Property = number },
             "--replay" when isNumber && number <= long.MaxValue => this with { Replay = number },
             "--seed" when isNumber => this with { Seed = number },
-            "--workers" when isPositive && number <= MostWorkers => this with { Workers = (int)number },
+            "--workers" when isPositive && number <= MaxWorkers => this with { Workers = (int)number },
             "--corpus" when File.Exists(value) => this with { Corpus = value },
             "--schedule" when File.Exists(value) => this with { Schedule = value },
             "--shrink" when isNumber || File.Exists(value) => this with { Shrink = value },
-            "--mutant" => this with { Bug = value },
+            "--mutant" => this with { MutantName = value },
             _ => null,
         };
     }
 
     /// <summary>Returns an error message if the options conflict, or else null.</summary>
-    private string? Contradiction()
+    private string? FindConflict()
     {
         bool many = Minutes is not null || Seeds is not null || Corpus is not null || Fixed is not null || Property is not null;
-        bool ofFile = Schedule is not null && Seed is null;
-        int asked = (many ? 1 : 0) + (Seed is not null ? 1 : 0) + (ofFile ? 1 : 0) + (Shrink is not null ? 1 : 0) + (Planted is not null ? 1 : 0);
-        if (asked == 0) return "no mode was given";
-        if (asked > 1) return "only one mode is allowed at a time: many seeds, one seed, a file, shrinking or mutants";
+        bool fromFile = Schedule is not null && Seed is null;
+        int modes = (many ? 1 : 0) + (Seed is not null ? 1 : 0) + (fromFile ? 1 : 0) + (Shrink is not null ? 1 : 0) + (MutantNames is not null ? 1 : 0);
+        if (modes == 0) return "no mode was given";
+        if (modes > 1) return "only one mode is allowed at a time: many seeds, one seed, a file, shrinking or mutants";
         if (First is not null && Seeds is null && Minutes is null) return "--first requires --seeds or --minutes";
         if (Replay is not null && Property is null) return "--replay requires --property";
-        if (Verbose && Seed is null && !ofFile) return "--verbose requires --seed or --schedule";
-        if (Plain && Planted is null) return "--plain requires --mutants";
-        return Bug is not null && (many || Planted is not null) ? "--mutant requires --seed, --schedule or --shrink" : null;
+        if (Verbose && Seed is null && !fromFile) return "--verbose requires --seed or --schedule";
+        if (Plain && MutantNames is null) return "--plain requires --mutants";
+        return MutantName is not null && (many || MutantNames is not null) ? "--mutant requires --seed, --schedule or --shrink" : null;
     }
 }

@@ -29,7 +29,7 @@ internal sealed partial class SeedEnd
             SimulatedNode node = cluster.Nodes[history.NextId % cluster.Nodes.Count];
             Operation cancel = New(node, OperationKind.Cancel, "", id);
             cancel.Shard = id.Shard;
-            Complete(node, cancel, ClientCommands.Steer(cancel));
+            Complete(node, cancel, ClientCommands.CancelOrRetry(cancel));
         }
 
         RunTally.Count(tally.Healed, "jobs that still waited for a failed dependency", blocked.Count);

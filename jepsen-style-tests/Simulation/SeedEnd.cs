@@ -14,28 +14,28 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch watch, History history, Workload workload, RunTally tally)
 {
-    private const long AnswerMs = 15_000;
-    private const int MostAttempts = 250;
+    private const long ResponseTimeoutMs = 15_000;
+    private const int MaxAttempts = 250;
     private const long DrainMs = 120_000;
     private const int DrainClient = -1;
-    private const long ForgottenMs = 1_000; // the maximum delay before an expired job is removed
+    private const long ExpiryGraceMs = 1_000; // the maximum delay before an expired job is removed
     private const long SteadyMs = 3_600_000;
 
     private readonly Dictionary<int, Dictionary<JobId, JobSnapshot>> _finalJobs = [];
     private readonly List<LogIndex> _ends = [];
     // queues that rejected a job because the state was full
-    private readonly SortedSet<string> _refused = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _rejected = new(StringComparer.Ordinal);
 
     /// <summary>
     /// How late jobs became ready, in milliseconds of cluster time: for all jobs, and for those due after healing. Set by
-    /// <see cref="Judge"/>.
+    /// <see cref="RunCheckers"/>.
     /// </summary>
     public (IReadOnlyList<long> All, IReadOnlyList<long> Healed) LateMs { get; private set; } = ([], []);
 
     /// <summary>
-    /// How often more work was due than one entry may process, according to the model. Set by <see cref="Judge"/>.
+    /// How often more work was due than one entry may process, according to the model. Set by <see cref="RunCheckers"/>.
     /// </summary>
-    public ModelBehind Behind { get; } = new();
+    public ModelBacklog Behind { get; } = new();
 
     /// <summary>
     /// When the faults ended, on the history's clock, and the time allowed for recovery; null if they never ended.
@@ -48,16 +48,16 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     public long HealedMs { get; set; } = long.MaxValue;
 
     /// <summary>P11: every node accepts new jobs for every queue, or reports that there is no capacity.</summary>
-    public void TryEveryNode()
+    public void ProbeEveryNode()
     {
         foreach (SimulatedNode node in cluster.Nodes)
         {
             for (int queue = 0; queue < workload.Queues; queue++)
             {
-                Operation enqueue = Take(node, $"q{queue}");
+                Operation enqueue = EnqueueWithRetry(node, $"q{queue}");
                 Require.That(enqueue.IsOk || IsFull(enqueue), $"P11: {enqueue} through node {node.Id}");
                 RunTally.Count(tally.Healed, enqueue.IsOk ? "jobs accepted" : $"jobs rejected: {enqueue.Code}");
-                if (enqueue.Code == ResultCode.StateFull) _refused.Add($"q{queue}");
+                if (enqueue.Code == ResultCode.StateFull) _rejected.Add($"q{queue}");
             }
         }
     }
@@ -69,7 +69,7 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         {
             SimulatedNode node = cluster.Nodes[history.NextId % cluster.Nodes.Count];
             Operation resume = New(node, OperationKind.Resume, queue);
-            Complete(node, resume, ClientCommands.Operate(resume));
+            Complete(node, resume, ClientCommands.QueueAction(resume));
             Operation put = New(node, OperationKind.PutQueue, queue);
             Complete(node, put, ClientCommands.PutQueue(put, new SettingsPatch { ReplaceAll = true }));
             Require.That(resume.IsOk || resume.Code == ResultCode.QueueNotFound, $"P11: {resume}");
@@ -78,11 +78,11 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
 
         for (int shard = 0; workload.HasNamedLimits && shard < workload.Shards; shard++)
         {
-            foreach (string name in Workload.LimitSettings) TakeBackLimit(new ShardId((ushort)shard), name);
+            foreach (string name in Workload.LimitSettings) RemoveLimit(new ShardId((ushort)shard), name);
         }
     }
 
-    private void TakeBackLimit(ShardId shard, string name)
+    private void RemoveLimit(ShardId shard, string name)
     {
         SimulatedNode node = cluster.Nodes[history.NextId % cluster.Nodes.Count];
         Operation put = New(node, OperationKind.PutLimit, "");
@@ -124,7 +124,7 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         long end = cluster.Clock.MonotonicMicroseconds + (DrainMs * 1000);
         do
         {
-            while (HasUnderWay())
+            while (HasPendingWork())
             {
                 Require.That(cluster.Clock.MonotonicMicroseconds < end, $"P11: due work is processed and cross-shard messages are delivered within {DrainMs} ms");
                 cluster.RunFor(10);
@@ -132,9 +132,9 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
 
             foreach (string name in workload.QueueNames) Drain(name, end);
         }
-        while (workload.QueueNames.Any(name => Counts(name).Unfinished > 0) || HasUnderWay() || CancelBlockedJobs());
+        while (workload.QueueNames.Any(name => Counts(name).Unfinished > 0) || HasPendingWork() || CancelBlockedJobs());
 
-        foreach (string name in _refused) DemandRoom(name);
+        foreach (string name in _rejected) RequireSpaceRecovered(name);
     }
 
     private void Drain(string queue, long end)
@@ -152,16 +152,16 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     /// <summary>
     /// Returns whether due work or cross-shard messages remain. Both can create jobs or make them ready without a client call.
     /// </summary>
-    private bool HasUnderWay() => cluster.Nodes.Any(node => node.Node!.Parts.Applies.Any(shard => shard.Store.HasMessages || shard.Store.HasDueWork));
+    private bool HasPendingWork() => cluster.Nodes.Any(node => node.Node!.Parts.Applies.Any(shard => shard.Store.HasMessages || shard.Store.HasDueWork));
 
     /// <summary>Records the final state of every node.</summary>
-    public void NoteEnd()
+    public void RecordFinalState()
     {
         for (int shard = 0; shard < workload.Shards; shard++)
         {
             cluster.AwaitSameState(shard);
             watch.Pages.CompareAll(cluster.Nodes, shard);
-            NoteFinalJobs(shard);
+            RecordFinalJobs(shard);
         }
     }
 
@@ -170,9 +170,9 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     /// committed entries are known.
     /// </summary>
     /// <returns>The replayed logs, or null if they are not known.</returns>
-    public Truth? Judge(Findings findings, bool ended)
+    public GroundTruth? RunCheckers(Findings findings, bool ended)
     {
-        Truth? truth = null;
+        GroundTruth? truth = null;
         findings.Try(() => truth = Replay(ended));
         var record = new RunRecord(history)
         {
@@ -184,17 +184,17 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
             LagMs = watch.LagMs,
             HealedNs = ended ? Recovery?.HealedNs : null,
             RecoveryNs = Recovery?.RecoveryNs ?? long.MaxValue,
-            SlowestClock = RunRecord.SlowestTime * (1_000_000 - watch.MostDriftPpm) / 1_000_000.0,
+            SlowestClock = RunRecord.SlowestTime * (1_000_000 - watch.MaxDriftPpm) / 1_000_000.0,
         };
-        foreach (TruthShard shard in truth?.Shards ?? []) findings.Try(() => RequireSameState(shard));
-        foreach (TruthShard shard in (ended ? truth?.Shards : null) ?? []) findings.Try(() => watch.Pages.CompareReplay(shard));
+        foreach (ShardGroundTruth shard in truth?.Shards ?? []) findings.Try(() => RequireSameState(shard));
+        foreach (ShardGroundTruth shard in (ended ? truth?.Shards : null) ?? []) findings.Try(() => watch.Pages.CompareReplay(shard));
         foreach ((_, Action<RunRecord> check) in Verdicts.All) findings.Try(() => check(record));
         findings.Try(() => DefiniteChecker.Check(record, grant => grant.StampMs < HealedMs || HasEnded(grant.Call!)));
-        foreach (TruthShard shard in truth?.Shards ?? [])
+        foreach (ShardGroundTruth shard in truth?.Shards ?? [])
         {
-            findings.Try(() => LateChecker.Check(shard.Shard, shard.Due, HealedMs, shard.Behind.Entries, index => SteppedMs(shard, index)));
-            Behind.Add(shard.Behind);
-            tally.Steered.Add(shard.Steered);
+            findings.Try(() => LateChecker.Check(shard.Shard, shard.Due, HealedMs, shard.Backlog.Entries, index => SteppedMs(shard, index)));
+            Behind.Add(shard.Backlog);
+            tally.Steered.Add(shard.Coverage);
             RunTally.Count(tally.Accepted, "schedule firings", shard.Fired.Count);
         }
 
@@ -211,7 +211,7 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     /// <summary>
     /// Returns how far an entry stepped cluster time forward, from how far it and its predecessor lagged behind true time.
     /// </summary>
-    private long SteppedMs(TruthShard shard, LogIndex index) =>
+    private long SteppedMs(ShardGroundTruth shard, LogIndex index) =>
         Math.Max(0, watch.LagMs(shard.Shard, new LogIndex(index.Value - 1)) - watch.LagMs(shard.Shard, index));
 
     /// <summary>
@@ -220,19 +220,19 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     /// </summary>
     private bool HasEnded(Operation call) => cluster[call.Node].Lives > call.Life;
 
-    private Truth? Replay(bool ended)
+    private GroundTruth? Replay(bool ended)
     {
         LogIndex[] known = [.. Enumerable.Range(0, workload.Shards).Select(watch.CommittedTo)];
         LogIndex[] ends = ended ? [.. _ends] : known;
         // A watch that stopped observing may have missed committed entries.
-        if (watch.IsBlind && (!ended || ends.Zip(known).Any(pair => pair.First > pair.Second))) return null;
-        return Truth.Replay(
+        if (watch.IsIncomplete && (!ended || ends.Zip(known).Any(pair => pair.First > pair.Second))) return null;
+        return GroundTruth.Replay(
             history,
             [.. ends.Select((index, shard) => watch.Log(shard, index))],
             [.. ends.Select((index, shard) => watch.Pages.Audits(new ShardId((ushort)shard), index))]);
     }
 
-    private void RequireSameState(TruthShard shard) => Require.That(
+    private void RequireSameState(ShardGroundTruth shard) => Require.That(
         watch.StateHashAt(shard.Shard, shard.LastIndex) is not { } hash || hash == shard.StateHash,
         $"P10: shard {shard.Shard}: replaying the log to {shard.LastIndex} produces a different state hash");
 
@@ -248,9 +248,9 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         string name = $"e{history.NextId}";
         long? delayMs = isSteady ? 0 : null;
         long? expireAfterMs = isSteady ? SteadyMs : null;
-        var asked = new AskedJob { Payload = $"\"{name}\"", UniqueKey = name, DelayMs = delayMs, ExpireAfterMs = expireAfterMs };
+        var request = new RequestedJob { Payload = $"\"{name}\"", UniqueKey = name, DelayMs = delayMs, ExpireAfterMs = expireAfterMs };
         string? mark = waitMs > 0 ? name : null;
-        Operation call = New(node, OperationKind.Enqueue, queue, jobs: [asked], waitMs: waitMs, mark: mark);
+        Operation call = New(node, OperationKind.Enqueue, queue, jobs: [request], waitMs: waitMs, mark: mark);
         var job = new PlainJob { Payload = $"\"{name}\"", Key = name, DelayMs = delayMs, ExpireAfterMs = expireAfterMs, Headers = mark is null ? null : ["traceparent", mark] };
         return (call, ClientCommands.Enqueue(call, [job]));
     }
@@ -283,7 +283,7 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     {
         (Operation acks, byte[] body) = AckAll(node, grants[0].Queue, grants);
         Complete(node, acks, body);
-        foreach (Operation ack in acks.Rows) Require.That(ack.TookToken, $"P11: a lease granted during the drain is still valid: {ack}");
+        foreach (Operation ack in acks.Rows) Require.That(ack.TokenAccepted, $"P11: a lease granted during the drain is still valid: {ack}");
     }
 
     public (Operation Call, byte[] Body) Ack(SimulatedNode node, string queue, Grant grant)
@@ -298,23 +298,23 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         history.Add(operation);
         foreach (Operation row in operation.Rows) history.Add(row);
         ulong before = node.Parts.Shared.LastRequestNumber;
-        Task<CommandOutcome> asked = operation.Kind == OperationKind.Lease
+        Task<CommandOutcome> request = operation.Kind == OperationKind.Lease
             ? node.LeaseAsync([new LeaseSegment(operation.Shard, body)], operation.WaitMs, default).AsTask()
-            : operation.WaitsForRoom ? node.EnqueueAsync(operation.Shard, Encoding.UTF8.GetBytes(operation.Queue), body, operation.WaitMs, default).AsTask()
-            : node.SubmitAsync(operation.Shard, ClientAnswers.TypeOf(operation.Kind), body).AsTask();
+            : operation.WaitsForCapacity ? node.EnqueueAsync(operation.Shard, Encoding.UTF8.GetBytes(operation.Queue), body, operation.WaitMs, default).AsTask()
+            : node.SubmitAsync(operation.Shard, ClientResponses.TypeOf(operation.Kind), body).AsTask();
         ulong after = node.Parts.Shared.LastRequestNumber;
-        if (after != before && !operation.WaitsForRoom) operation.Request = (node.Parts.Shared.Incarnation, after);
-        return asked;
+        if (after != before && !operation.WaitsForCapacity) operation.Request = (node.Parts.Shared.Incarnation, after);
+        return request;
     }
 
     /// <summary>Enqueues a job through a node, retrying while abandoned requests still use up the node's low limits.</summary>
-    private Operation Take(SimulatedNode node, string queue)
+    private Operation EnqueueWithRetry(SimulatedNode node, string queue)
     {
         for (int attempt = 0; ; attempt++)
         {
             (Operation enqueue, byte[] body) = Enqueue(node, queue);
             Complete(node, enqueue, body);
-            if (attempt == MostAttempts || enqueue.Refusal != nameof(NotAppliedReason.Overloaded)) return enqueue;
+            if (attempt == MaxAttempts || enqueue.Refusal != nameof(NotAppliedReason.Overloaded)) return enqueue;
             cluster.RunFor(100);
         }
     }
@@ -323,9 +323,9 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     /// P11: a state that was full accepts jobs again as soon as it has space. Finished jobs free space when they expire, but jobs
     /// that outlive the queue's retention, such as dead jobs, may keep the state full.
     /// </summary>
-    private void DemandRoom(string queue)
+    private void RequireSpaceRecovered(string queue)
     {
-        long end = cluster.Clock.MonotonicMicroseconds + ((workload.Settings.DefaultKeepMs + ForgottenMs) * 1000);
+        long end = cluster.Clock.MonotonicMicroseconds + ((workload.Settings.DefaultKeepMs + ExpiryGraceMs) * 1000);
         while (IsStateFull(queue) && cluster.Clock.MonotonicMicroseconds < end) cluster.RunFor(100);
         if (IsStateFull(queue))
         {
@@ -333,14 +333,14 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
             return;
         }
 
-        Operation enqueue = Take(cluster.Nodes[history.NextId % cluster.Nodes.Count], queue);
+        Operation enqueue = EnqueueWithRetry(cluster.Nodes[history.NextId % cluster.Nodes.Count], queue);
         Require.That(enqueue.IsOk || enqueue.Code == ResultCode.TooManyQueues, $"P11: a state that has space again accepts jobs: {enqueue}");
         RunTally.Count(tally.Healed, "queues that accepted jobs again after a full state");
-        WorkOff(queue);
+        DrainQueue(queue);
     }
 
     /// <summary>Leases and acks until every job of the queue is finished.</summary>
-    public void WorkOff(string queue)
+    public void DrainQueue(string queue)
     {
         while (Counts(queue).Unfinished > 0) LeaseAndAck(queue);
     }
@@ -352,11 +352,11 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     private bool IsStateFull(string queue)
     {
         ShardApply apply = cluster.Nodes[0].Node!.Parts.Applies[ShardOf(queue).Value];
-        long most = apply.Store.Settings.StateHighWaterPages;
-        return most > 0 && apply.State.Pages.AllocatedPages > most;
+        long max = apply.Store.Settings.StateHighWaterPages;
+        return max > 0 && apply.State.Pages.AllocatedPages > max;
     }
 
-    public Operation LeaseAndAck(string queue, int maxJobs = ClientRequests.MostJobsOfALease)
+    public Operation LeaseAndAck(string queue, int maxJobs = ClientRequests.MaxJobsPerLease)
     {
         bool isFull = IsStateFull(queue);
         SimulatedNode node = cluster.Nodes[history.NextId % cluster.Nodes.Count];
@@ -392,7 +392,7 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
                 QueueName.ShardOf(name, workload.Shards),
                 ReadConsistency.Linearizable,
                 name,
-                static (store, asked, into) => store.TryWriteQueue(asked, new MessagePackWriter(into))),
+                static (store, request, into) => store.TryWriteQueue(request, new MessagePackWriter(into))),
             "a queue read");
         if (!read.Decided)
         {
@@ -411,15 +411,15 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     }
 
     /// <summary>Records every job mentioned in any call or response, as each node has it at the same index.</summary>
-    private void NoteFinalJobs(int shard)
+    private void RecordFinalJobs(int shard)
     {
         var ids = new HashSet<JobId>();
         foreach (Operation operation in history.Operations)
         {
             if (operation.Job is { } job) ids.Add(job);
-            foreach (AskedJob asked in operation.Jobs)
+            foreach (RequestedJob request in operation.Jobs)
             {
-                if (asked.Job is { } named) ids.Add(named);
+                if (request.Job is { } named) ids.Add(named);
             }
 
             foreach (Grant grant in operation.Grants) ids.Add(grant.Job);
@@ -445,8 +445,8 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
 
     private void Complete(SimulatedNode node, Operation operation, byte[] body)
     {
-        var asked = new ValueTask<CommandOutcome>(Send(history, operation, node.Node!, body));
-        ClientAnswers.Note(operation, cluster.Await(asked, $"{operation.Kind} through node {node.Id}", AnswerMs));
+        var request = new ValueTask<CommandOutcome>(Send(history, operation, node.Node!, body));
+        ClientResponses.Record(operation, cluster.Await(request, $"{operation.Kind} through node {node.Id}", ResponseTimeoutMs));
         history.Returned(operation);
         foreach (Operation row in operation.Rows) history.Returned(row);
     }
@@ -460,7 +460,7 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         string worker = "",
         long? delayMs = null,
         long waitMs = 0,
-        IReadOnlyList<AskedJob>? jobs = null,
+        IReadOnlyList<RequestedJob>? jobs = null,
         IReadOnlyList<string>? queues = null,
         long pullAheadMs = 0,
         string? key = null,

@@ -17,7 +17,7 @@ internal sealed record SeedOutcome(
     long Events,
     PagesCompared Pages,
     IReadOnlyDictionary<FaultKind, int> Faults,
-    IReadOnlyDictionary<FaultKind, int> LeftOut,
+    IReadOnlyDictionary<FaultKind, int> Skipped,
     IReadOnlyDictionary<OperationKind, int> Operations,
     IReadOnlyDictionary<string, int> Refusals)
 {
@@ -36,21 +36,21 @@ internal sealed record SeedOutcome(
     public bool IsProperty { get; init; }
 
     /// <summary>How often more work was due than one entry may process.</summary>
-    public required ModelBehind Behind { get; init; }
+    public required ModelBacklog Behind { get; init; }
 
     public bool Passed => Failure is null;
 
     /// <summary>Runs a seed. Any error is reported as the outcome's failure.</summary>
-    public static SeedOutcome Of(ulong seed, Func<SeedRun> make)
+    public static SeedOutcome Of(ulong seed, Func<SeedRun> create)
     {
-        using SeedRun run = make();
+        using SeedRun run = create();
         var verdict = RunVerdict.Of(run);
         SeedOutcome outcome = Of(seed, run);
         return !verdict.Failed ? outcome : outcome with
         {
             Failure = $"FAILED  seed {seed}: {verdict.Headline}\n"
                 + $"replay: dotnet run -c Release --project jepsen-style-tests/Simulation -- --seed {seed} --verbose\n"
-                + $"shrink: dotnet run -c Release --project jepsen-style-tests/Simulation -- --shrink {seed}\n{verdict.Told()}",
+                + $"shrink: dotnet run -c Release --project jepsen-style-tests/Simulation -- --shrink {seed}\n{verdict.Describe()}",
         };
     }
 
@@ -61,7 +61,7 @@ internal sealed record SeedOutcome(
         var refusals = run.History.Operations.Where(operation => operation.Refusal is not null)
             .GroupBy(operation => operation.Refusal!).ToDictionary(why => why.Key, why => why.Count());
         return new SeedOutcome(
-            seed, null, run.Hash, run.SimulatedSeconds, run.Events, run.Pages, run.FaultsMade, run.FaultsLeftOut, operations, refusals)
+            seed, null, run.Hash, run.SimulatedSeconds, run.Events, run.Pages, run.FaultsInjected, run.FaultsSkipped, operations, refusals)
         {
             FaultSeconds = run.FaultSeconds,
             Times = run.Times,

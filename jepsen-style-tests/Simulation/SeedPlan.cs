@@ -9,14 +9,14 @@ namespace RaftQueue.Simulation;
 internal sealed record SeedPlan
 {
     /// <summary>Holds a 1 MiB append plus its last entry. With less, a lagging follower could never catch up.</summary>
-    private const long LeastQueuedBytes = 2_500_000;
+    private const long MinQueuedBytes = 2_500_000;
 
-    private const int LeastResidentPages = PageStore.MinResidentPages;
+    private const int MinResidentPages = PageStore.MinResidentPages;
     private const int UsualResidentPages = 24;
-    private const int MostResidentPages = 40;
+    private const int MaxResidentPages = 40;
 
     /// <summary>The maximum drift of a monotonic clock. Real clocks stay below a hundredth of this.</summary>
-    public const long MostDriftPpm = 50_000;
+    public const long MaxDriftPpm = 50_000;
 
     public required int Nodes { get; init; }
 
@@ -25,7 +25,7 @@ internal sealed record SeedPlan
     /// <summary>The length of the fault phase, excluding healing and draining.</summary>
     public required long DurationMs { get; init; }
 
-    public required NetworkWeather Weather { get; init; }
+    public required NetworkConditions Weather { get; init; }
 
     public required long FaultGapMs { get; init; }
 
@@ -80,21 +80,21 @@ internal sealed record SeedPlan
         int nodes = OneIn(3) ? 5 : 3;
         SplitMix64 limits = streams.Open("limits");
         bool isSmall = limits.NextBelow(2) == 0;
-        long Limit(long usual, long least, long spread) => isSmall && limits.NextBelow(3) == 0 ? least + limits.NextBelow(spread) : usual;
+        long Limit(long usual, long min, long spread) => isSmall && limits.NextBelow(3) == 0 ? min + limits.NextBelow(spread) : usual;
         return new SeedPlan
         {
             MaxPendingRequests = (int)Limit(16_384, 2, 6),
             MaxPendingBytes = Limit(64L * 1024 * 1024, 2_000, 500_000),
             MaxLeaseWaiters = (int)Limit(65_536, 1, 3),
             MaxOpenReads = (int)Limit(131_072, 1, 2),
-            MaxQueuedBytes = Limit(32L * 1024 * 1024, LeastQueuedBytes, 8_000_000),
+            MaxQueuedBytes = Limit(32L * 1024 * 1024, MinQueuedBytes, 8_000_000),
             RepliesFromMemory = streams.Open("durability").NextBelow(12) == 0,
             Nodes = nodes,
             Shards = OneIn(3) ? 3 : 1,
             DurationMs = 40_000 + random.NextBelow(25_000),
-            Weather = DrawWeather(streams.Open("weather")) with { TransferBytesPerMs = DrawTransferSpeed(streams.Open("transfers")) },
+            Weather = DrawNetworkConditions(streams.Open("weather")) with { TransferBytesPerMs = DrawTransferSpeed(streams.Open("transfers")) },
             FaultGapMs = DrawGap(random),
-            ResidentPages = UsualResidentPages + (int)random.NextBelow(MostResidentPages + 1 - UsualResidentPages),
+            ResidentPages = UsualResidentPages + (int)random.NextBelow(MaxResidentPages + 1 - UsualResidentPages),
             HealsMajorityFirst = OneIn(2) | streams.Open("majority too").NextBelow(5) < 2,
             Weights = [.. Enum.GetValues<FaultPattern>().Select(pattern => (pattern, Weight(pattern, streams)))],
             WrongClocks = DrawWrongClocks(nodes, random),
@@ -103,7 +103,7 @@ internal sealed record SeedPlan
     }
 
     /// <summary>Returns the minimum if the state is capped so low that it would otherwise fit in memory entirely.</summary>
-    public int ResidentPagesFor(Workload workload) => workload.Settings.StateHighWaterPages > 0 ? LeastResidentPages : ResidentPages;
+    public int ResidentPagesFor(Workload workload) => workload.Settings.StateHighWaterPages > 0 ? MinResidentPages : ResidentPages;
 
     /// <summary>Generates the workload for this plan.</summary>
     public Workload DrawWorkload(RandomStreams streams) => Workload.Draw(Shards, streams);
@@ -130,10 +130,10 @@ internal sealed record SeedPlan
     /// <summary>In some runs a checkpoint transfer is so slow that the sender writes newer checkpoints in the meantime.</summary>
     private static long DrawTransferSpeed(SplitMix64 random) => random.NextBelow(4) == 0 ? 300 + random.NextBelow(3_000) : 0;
 
-    private static NetworkWeather DrawWeather(SplitMix64 random)
+    private static NetworkConditions DrawNetworkConditions(SplitMix64 random)
     {
-        int Sometimes(int most) => random.NextBelow(2) == 0 ? 0 : 1 + (int)random.NextBelow(most);
-        return new NetworkWeather
+        int Sometimes(int max) => random.NextBelow(2) == 0 ? 0 : 1 + (int)random.NextBelow(max);
+        return new NetworkConditions
         {
             LossPercent = Sometimes(random.NextBelow(4) == 0 ? 30 : 10),
             ReplayPercent = Sometimes(random.NextBelow(4) == 0 ? 50 : 10),

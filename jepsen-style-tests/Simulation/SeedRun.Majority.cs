@@ -11,9 +11,9 @@ internal sealed partial class SeedRun
     private const long CalmMs = 3_000;
     private const long HourMs = 3_600_000;
     private const long FullMicroseconds = 7_000_000; // less than every bound in this class
-    private const int MostAsked = 200; // attempts per call while the node is overloaded
-    private const long PatienceMs = 14_000; // a request's deadline plus a lease request's wait
-    private const long MostLostMicroseconds = 900_000_000;
+    private const int MaxCallAttempts = 200; // attempts per call while the node is overloaded
+    private const long CallTimeoutMs = 14_000; // a request's deadline plus a lease request's wait
+    private const long MaxLostMicroseconds = 900_000_000;
 
     /// <summary>How long clients keep making calls during this phase. Most requirements are met much sooner.</summary>
     private const long MajorityMs = 10_000;
@@ -38,26 +38,26 @@ internal sealed partial class SeedRun
     /// in bounded time. This need not work through each of its nodes: if the others follow a leader outside the majority, a node
     /// that cannot reach this leader knows of none.
     /// </summary>
-    private void DemandProgressOfMajority(SplitMix64 random)
+    private void RequireMajorityProgress(SplitMix64 random)
     {
         Tally.WantsMajority();
-        RunTally.Count(Tally.Majority, TryDemandProgressOfMajority(random));
-        _clientsGoOn = false;
+        RunTally.Count(Tally.Majority, TryRequireMajorityProgress(random));
+        _clientsContinue = false;
     }
 
     /// <summary>Lets the clients continue through any node that accepts their calls. The calls are checked as usual.</summary>
-    private void ActBesideMajority()
+    private void RunClientsDuringMajority()
     {
         int before = History.Operations.Count;
         foreach (SimulatedClient client in _clients) client.Act();
-        Tally.CallsBesideMajority += History.Operations.Count - before;
+        Tally.CallsDuringMajority += History.Operations.Count - before;
     }
 
     /// <summary>Returns the tally key: either that progress was made, or why the check was skipped.</summary>
-    private string TryDemandProgressOfMajority(SplitMix64 random)
+    private string TryRequireMajorityProgress(SplitMix64 random)
     {
         // Resolving a divergence needs the state hash of one more node, which may be a node that stays down.
-        if (_cluster.Spoiled.Any) return "skipped: a bit flipped in a state";
+        if (_cluster.CorruptedStates.Any) return "skipped: a bit flipped in a state";
         _faults.Budget.Observe();
         List<SimulatedNode> nodes = [.. _cluster.Nodes.OrderByDescending(_faults.Budget.IsIntact).ThenBy(_ => random.NextUInt64())];
         int majority = (nodes.Count / 2) + 1;
@@ -68,29 +68,29 @@ internal sealed partial class SeedRun
             return "skipped: no majority ever stored the first entry";
         }
 
-        while (majority < nodes.Count && _faults.Budget.IsIntact(nodes[majority]) && !_faults.Budget.MayDecide(nodes.Take(majority))) majority++;
-        if (!_faults.Budget.MayDecide(nodes.Take(majority))) return "skipped: the intact nodes are not a majority of every membership";
+        while (majority < nodes.Count && _faults.Budget.IsIntact(nodes[majority]) && !_faults.Budget.FormsQuorum(nodes.Take(majority))) majority++;
+        if (!_faults.Budget.FormsQuorum(nodes.Take(majority))) return "skipped: the intact nodes are not a majority of every membership";
         History.Fault($"only {string.Join(' ', nodes.Take(majority).Select(node => node.Id))} heal");
         foreach (SimulatedNode other in nodes.Skip(majority)) Afflict(other, random);
         _faults.Heal(nodes.Take(majority).Select(node => node.Id).ToHashSet());
         long since = Now;
-        _clientsGoOn = true;
-        Demand(_faults.StartHealed, "the healed majority is running");
+        _clientsContinue = true;
+        RequireEventually(_faults.StartHealed, "the healed majority is running");
         for (int queue = 0; queue < Workload.Queues; queue++)
         {
             int turn = queue;
-            (bool isShown, string what) = DemandProgress($"q{queue}", () => nodes[turn++ % majority], since);
+            (bool isShown, string what) = RequireProgress($"q{queue}", () => nodes[turn++ % majority], since);
             RunTally.Count(Tally.Queues, what);
             if (isShown) Times.MajorityMs.Add((Now - since) / 1000);
             since = Now;
         }
 
-        DemandCalm([.. nodes.Take(majority)]);
+        RequireStableLeaders([.. nodes.Take(majority)]);
         return RunTally.MajorityMade;
     }
 
     /// <summary>P11: a node that is partitioned in either direction does not depose one leader after another.</summary>
-    private void DemandCalm(IReadOnlyList<SimulatedNode> healed)
+    private void RequireStableLeaders(IReadOnlyList<SimulatedNode> healed)
     {
         long[] before = Terms(healed);
         _cluster.RunFor(CalmMs);
@@ -114,9 +114,9 @@ internal sealed partial class SeedRun
         FaultKind[] kinds = [FaultKind.Die, FaultKind.Isolate, FaultKind.Deafen, FaultKind.Mute, FaultKind.Pause, FaultKind.HangLog, FaultKind.HangApply, FaultKind.BreakDisk];
         int drawn = (int)random.NextBelow(kinds.Length + 1);
         ulong salt = random.NextUInt64();
-        if (Plan.Affliction is { } fixedKind) _faults.Afflict(fixedKind, node, salt);
+        if (Plan.Affliction is { } fixedKind) _faults.InjectPermanent(fixedKind, node, salt);
         // The extra choice leaves the node as it is.
-        else if (drawn < kinds.Length) _faults.Afflict(kinds[drawn], node, salt);
+        else if (drawn < kinds.Length) _faults.InjectPermanent(kinds[drawn], node, salt);
     }
 
     /// <summary>
@@ -124,9 +124,9 @@ internal sealed partial class SeedRun
     /// leased and finished until there is space. A queue that would exceed the queue limit is skipped.
     /// </summary>
     /// <returns>Whether progress was shown, and the tally key of the outcome.</returns>
-    private (bool IsShown, string What) DemandProgress(string queue, Func<SimulatedNode> next, long since)
+    private (bool IsShown, string What) RequireProgress(string queue, Func<SimulatedNode> next, long since)
     {
-        bool isLossy = _cluster.Network.Weather.LossPercent > 0;
+        bool isLossy = _cluster.Network.Conditions.LossPercent > 0;
         long boundMs = isLossy ? LossyRecoveryMs : RecoveryMs;
         _lostMicroseconds = _longestMicroseconds = 0;
         bool isEmpty = false;
@@ -135,7 +135,7 @@ internal sealed partial class SeedRun
             // The state is full of finished jobs that are retained beyond this phase. Both the rejection and the empty lease were
             // committed.
             if (isEmpty && Now - since >= FullMicroseconds) return (false, "skipped: the state is full and no job is left to finish");
-            long took = Now - since - _longestMicroseconds - Math.Min(_lostMicroseconds, MostLostMicroseconds);
+            long took = Now - since - _longestMicroseconds - Math.Min(_lostMicroseconds, MaxLostMicroseconds);
             Require.That(took < boundMs * 1000, $"P11: queue {queue} makes progress through the healed nodes within {boundMs} ms");
             // An overloaded node rejects calls immediately, so time must be advanced explicitly.
             _cluster.RunFor(20);
@@ -147,11 +147,11 @@ internal sealed partial class SeedRun
             if (enqueue is { End: OperationEnd.Applied, Code: ResultCode.TooManyQueues }) return (false, "skipped: too many queues");
             bool isFull = SeedEnd.IsFull(enqueue);
             if (!enqueue.IsOk && !isFull) continue;
-            if (!TryCall(asked, () => _end.Lease(node, isFull ? QueuesBeside(queue) : [queue], maxJobs: 1, pullAheadMs: isFull ? HourMs : 0), out Operation lease)) continue;
+            if (!TryCall(asked, () => _end.Lease(node, isFull ? QueuesOfSameShard(queue) : [queue], maxJobs: 1, pullAheadMs: isFull ? HourMs : 0), out Operation lease)) continue;
             isEmpty = isFull && lease is { End: OperationEnd.Applied, Code: ResultCode.Empty };
             if (lease.Grants.Count == 0) continue;
-            if (!TryCall(asked, () => _end.Ack(node, lease.Grants[0].Queue, lease.Grants[0]), out Operation ack) || !ack.TookToken) continue;
-            Times.Met($"a job{(_clientsGoOn ? " through a majority" : "")}{(isLossy ? " with loss" : "")}", (Now - since - _longestMicroseconds - _lostMicroseconds) / 1000);
+            if (!TryCall(asked, () => _end.Ack(node, lease.Grants[0].Queue, lease.Grants[0]), out Operation ack) || !ack.TokenAccepted) continue;
+            Times.Met($"a job{(_clientsContinue ? " through a majority" : "")}{(isLossy ? " with loss" : "")}", (Now - since - _longestMicroseconds - _lostMicroseconds) / 1000);
             return (true, isFull ? "leased and finished with a full state" : "enqueued, leased and finished");
         }
     }
@@ -168,7 +168,7 @@ internal sealed partial class SeedRun
     }
 
     /// <summary>Returns the queue followed by the other queues of its shard.</summary>
-    private List<string> QueuesBeside(string queue) =>
+    private List<string> QueuesOfSameShard(string queue) =>
         [queue, .. Enumerable.Range(0, Workload.Queues).Select(number => $"q{number}").Where(other => other != queue && _end.ShardOf(other) == _end.ShardOf(queue))];
 
     /// <summary>
@@ -181,7 +181,7 @@ internal sealed partial class SeedRun
         {
             (operation, byte[] body) = next();
             if (!Call(operation, node, body)) return false;
-            if (operation.Refusal != nameof(NotAppliedReason.Overloaded) || asked == MostAsked) return true;
+            if (operation.Refusal != nameof(NotAppliedReason.Overloaded) || asked == MaxCallAttempts) return true;
             _cluster.RunFor(3);
         }
     }
@@ -192,13 +192,13 @@ internal sealed partial class SeedRun
         long begin = Now;
         Task<CommandOutcome> asked = SeedEnd.Send(History, operation, node, body);
         _cluster.RunUntil(
-            () => asked.IsCompleted || _cluster.Nodes.TrueForAll(each => each.Node != node), $"{operation.Kind} gets a response", PatienceMs);
+            () => asked.IsCompleted || _cluster.Nodes.TrueForAll(each => each.Node != node), $"{operation.Kind} gets a response", CallTimeoutMs);
         Times.Met($"{operation.Kind} gets a response", (Now - begin) / 1000);
-        if (asked.IsCompleted) ClientAnswers.Note(operation, asked.GetAwaiter().GetResult());
+        if (asked.IsCompleted) ClientResponses.Record(operation, asked.GetAwaiter().GetResult());
         else operation.End = OperationEnd.Info;
         History.Returned(operation);
         // On a lossy network, several calls in a row can be lost by chance.
-        if (operation.End == OperationEnd.Info && _cluster.Network.Weather.LossPercent > 0) _lostMicroseconds += Now - begin;
+        if (operation.End == OperationEnd.Info && _cluster.Network.Conditions.LossPercent > 0) _lostMicroseconds += Now - begin;
         else _longestMicroseconds = Math.Max(_longestMicroseconds, Now - begin);
         return asked.IsCompleted;
     }

@@ -10,7 +10,7 @@ internal sealed partial class SeedRun
     /// </summary>
     private const long SettleMs = 120_000;
 
-    private const long NameMicroseconds = 2_000_000;
+    private const long CheckpointIntervalMicroseconds = 2_000_000;
 
     /// <summary>
     /// P10, P11: once all nodes are back, they converge on the state that the log produces, with no intervention other than
@@ -19,25 +19,25 @@ internal sealed partial class SeedRun
     private void SettleStates()
     {
         _faults.HealAll();
-        long nameAt = Now;
+        long checkpointAt = Now;
         _cluster.RunUntil(
             () =>
             {
                 bool run = _faults.StartHealed();
                 _faults.RestoreMembers();
-                if (run && _cluster.Nodes.TrueForAll(node => node.Node!.IsReady && !_cluster.Spoiled.Has(node.Id))) return true;
-                if (Now < nameAt) return false;
-                nameAt = Now + NameMicroseconds;
+                if (run && _cluster.Nodes.TrueForAll(node => node.Node!.IsReady && !_cluster.CorruptedStates.Has(node.Id))) return true;
+                if (Now < checkpointAt) return false;
+                checkpointAt = Now + CheckpointIntervalMicroseconds;
                 for (int shard = 0; shard < Plan.Shards; shard++)
-                    _cluster.Leader(shard)?.Node!.Parts.Replica.Post(new NameCheckpoint(new ShardId((ushort)shard)));
+                    _cluster.Leader(shard)?.Node!.Parts.Replica.Post(new ForceCheckpointPosition(new ShardId((ushort)shard)));
                 return false;
             },
             "every node has the state that the log produces",
             SettleMs,
             20);
         _faults.Budget.Observe();
-        Tally.StatesSpoiled++;
-        Tally.NodesOutvoted += _cluster.Spoiled.Outvoted;
-        Tally.NodesGoneBack += _cluster.Spoiled.WentBack;
+        Tally.StatesCorrupted++;
+        Tally.NodesOutvoted += _cluster.CorruptedStates.Outvoted;
+        Tally.NodesReplayed += _cluster.CorruptedStates.Replayed;
     }
 }

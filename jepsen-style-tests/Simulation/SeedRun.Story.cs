@@ -4,9 +4,9 @@ namespace RaftQueue.Simulation;
 internal sealed partial class SeedRun
 {
     /// <summary>Describes the current state, and the timeline around the calls that the first finding mentions.</summary>
-    private string Story(Finding first)
+    private string BuildReport(Finding first)
     {
-        var calls = new CallStory(History.Operations, [first]);
+        var calls = new CallReport(History.Operations, [first]);
         return $"""
             plan: {Plan}
             load: {Workload}

@@ -8,16 +8,16 @@ namespace RaftQueue.Simulation;
 /// <summary>The run of one seed: a phase of faults and client calls, followed by healing, draining and checking.</summary>
 internal sealed partial class SeedRun : IDisposable
 {
-    private const long LeastMs = 60_000;
+    private const long MinMs = 60_000;
 
     /// <summary>The time limit for each step of recovery after the faults end. The longest in 5,600 runs was 5.6 s.</summary>
     private const long RecoveryMs = 10_000;
     private const long LossyRecoveryMs = 20_000; // if messages to an unhealed leader are lost; the longest was 7.9 s
 
     /// <summary>The time limit for the first response after healing. The first call may have to wait for its deadline.</summary>
-    private const long FirstAnswerMs = 15_000;
+    private const long FirstResponseMs = 15_000;
 
-    private const long MostBehindMs = TimeChecker.StepMs + 100;
+    private const long MaxBehindMs = TimeChecker.StepMs + 100;
 
     private readonly SimulatedCluster _cluster;
     private readonly ClusterWatch _watch;
@@ -27,7 +27,7 @@ internal sealed partial class SeedRun : IDisposable
     private readonly BackupClient? _backups;
     private readonly long _startedAt;
     private readonly RandomStreams _streams;
-    private bool _clientsGoOn;
+    private bool _clientsContinue;
 
     /// <summary>Creates the run that the seed generates.</summary>
     public SeedRun(ulong seed)
@@ -68,16 +68,16 @@ internal sealed partial class SeedRun : IDisposable
             });
         _cluster.Network.MaxQueuedBytes = plan.MaxQueuedBytes;
         _startedAt = Now;
-        History = new History(() => Now, _cluster.Tell);
-        Findings = new Findings(Story);
-        _cluster.IsToldElsewhere = true;
+        History = new History(() => Now, _cluster.AddToTimeline);
+        Findings = new Findings(BuildReport);
+        _cluster.OmitsTimelineFromErrors = true;
         _watch = new ClusterWatch(_cluster, plan.Shards, Findings)
         {
-            MostDriftPpm = schedule.Events.Where(fault => fault.Kind == FaultKind.DriftClock).Select(fault => Math.Abs(fault.Amount)).Append(0).Max(),
-            MostLateMs = plan.Weather.MostLate(),
+            MaxDriftPpm = schedule.Events.Where(fault => fault.Kind == FaultKind.DriftClock).Select(fault => Math.Abs(fault.Amount)).Append(0).Max(),
+            MaxMessageDelayMs = plan.Weather.MaxDelayMs(),
         };
         _faults = new FaultInjector(_cluster, schedule, History, _watch.Disks, plan.Shards);
-        _faults.Stops = _watch.Stops;
+        _faults.OnStopping = _watch.OnStopping;
         _faults.Budget.RepliesFromMemory = plan.RepliesFromMemory;
         _streams = streams;
         var shared = new ClientShared();
@@ -103,7 +103,7 @@ internal sealed partial class SeedRun : IDisposable
     /// <summary>The violations found in the run.</summary>
     public Findings Findings { get; }
 
-    public int Faults => _faults.Made.Values.Sum();
+    public int Faults => _faults.Injected.Values.Sum();
 
     public RecoveryTimes Times { get; } = new();
 
@@ -111,12 +111,12 @@ internal sealed partial class SeedRun : IDisposable
     public (IReadOnlyList<long> All, IReadOnlyList<long> Healed) LateMs => _end.LateMs;
 
     /// <summary>How often more work was due than one entry may process.</summary>
-    public ModelBehind Behind => _end.Behind;
+    public ModelBacklog Behind => _end.Behind;
 
-    public IReadOnlyDictionary<FaultKind, int> FaultsMade => _faults.Made;
+    public IReadOnlyDictionary<FaultKind, int> FaultsInjected => _faults.Injected;
 
     /// <summary>Faults that were skipped because they were impossible when due.</summary>
-    public IReadOnlyDictionary<FaultKind, int> FaultsLeftOut => _faults.LeftOut;
+    public IReadOnlyDictionary<FaultKind, int> FaultsSkipped => _faults.Skipped;
 
     /// <summary>The number of failed disk operations.</summary>
     public long DiskErrors => _cluster.Nodes.Sum(node => node.DiskErrors);
@@ -132,7 +132,7 @@ internal sealed partial class SeedRun : IDisposable
         set
         {
             _cluster.Timeline.Watch = value;
-            History.Watch = value is null ? null : (call, hasEnded) => _cluster.Timeline.Show(hasEnded ? CallText.Ends(call) : CallText.Begins(call));
+            History.Observer = value is null ? null : (call, hasEnded) => _cluster.Timeline.Show(hasEnded ? CallText.Completion(call) : CallText.Invocation(call));
         }
     }
 
@@ -159,21 +159,21 @@ internal sealed partial class SeedRun : IDisposable
     /// </summary>
     public void Run()
     {
-        bool ended = Findings.Try(Go);
+        bool ended = Findings.Try(Execute);
         Tally.LivesEnded = _watch.LivesEnded;
         Tally.LivesUnseen = _watch.LivesUnseen;
-        Tally.Note(_faults.Starts, _faults.Damaged, _faults.Disks);
-        Tally.Weather.Add(_cluster.Network.Weathered);
+        Tally.Record(_faults.Startup, _faults.CorruptDisks, _faults.Disks);
+        Tally.Weather.Add(_cluster.Network.Effects);
         Tally.RunsFromMemory = Plan.RepliesFromMemory ? 1 : 0;
         Tally.TailsLost = _faults.Budget.TailsLost;
         Tally.Evictions = _cluster.Nodes.Sum(node => node.Evictions);
-        Truth? truth = _end.Judge(Findings, ended);
+        GroundTruth? truth = _end.RunCheckers(Findings, ended);
         if (ended && truth is not null) Findings.Try(() => _backups?.CheckRestores(Workload, truth));
     }
 
     public void Dispose() => _cluster.Dispose();
 
-    private void Go()
+    private void Execute()
     {
         _cluster.AfterStep = () =>
         {
@@ -183,27 +183,27 @@ internal sealed partial class SeedRun : IDisposable
             _watch.AfterStep();
             if (_faults.RunDue()) _watch.AfterStep();
             foreach (SimulatedClient client in _clients) client.Poll();
-            if (_clientsGoOn) ActBesideMajority();
+            if (_clientsContinue) RunClientsDuringMajority();
         };
-        _cluster.Network.Weather = Plan.Weather;
+        _cluster.Network.Conditions = Plan.Weather;
         _cluster.StartAll();
-        Disturb();
-        if (Plan.HealsMajorityFirst) DemandProgressOfMajority(_streams.Open("majority"));
-        if (_cluster.Spoiled.Any) SettleStates();
+        RunFaultPhase();
+        if (Plan.HealsMajorityFirst) RequireMajorityProgress(_streams.Open("majority"));
+        if (_cluster.CorruptedStates.Any) SettleStates();
         FaultSeconds = SimulatedSeconds;
         Heal();
         _end.DeleteSchedules();
         _end.Drain();
-        new IdleWorkers(_cluster, _end, History, Tally, _streams.Open("idle workers")).Demand(Workload);
-        new FullQueue(_cluster, _end, History, Tally, _streams.Open("full queue")).Demand("q0");
-        new PromptAnswers(_cluster, _end, History, Times, Tally).Demand(Workload.Queues);
+        new IdleWorkers(_cluster, _end, History, Tally, _streams.Open("idle workers")).Verify(Workload);
+        new FullQueue(_cluster, _end, History, Tally, _streams.Open("full queue")).Verify("q0");
+        new PromptResponses(_cluster, _end, History, Times, Tally).Verify(Workload.Queues);
         // The last check broke connections, so a request whose frame had been lost was resent and may have made a job ready.
         _end.Drain();
-        _end.NoteEnd();
-        _cluster.RunFor(Math.Max(0, LeastMs - ((Now - _startedAt) / 1000)));
+        _end.RecordFinalState();
+        _cluster.RunFor(Math.Max(0, MinMs - ((Now - _startedAt) / 1000)));
     }
 
-    private void Disturb()
+    private void RunFaultPhase()
     {
         long end = Now + (Plan.DurationMs * 1000);
         while (Now < end)
@@ -222,35 +222,35 @@ internal sealed partial class SeedRun : IDisposable
     private void Heal()
     {
         long since = Now;
-        _end.Recovery = (History.NextNs(), FirstAnswerMs * 1_000_000);
+        _end.Recovery = (History.NextNs(), FirstResponseMs * 1_000_000);
         _faults.HealAll();
-        Demand(_faults.StartHealed, "all nodes are running");
+        RequireEventually(_faults.StartHealed, "all nodes are running");
         int turn = 0;
-        (bool isShown, string what) = DemandProgress("q0", () => _cluster.Nodes[turn++ % _cluster.Nodes.Count], since);
+        (bool isShown, string what) = RequireProgress("q0", () => _cluster.Nodes[turn++ % _cluster.Nodes.Count], since);
         RunTally.Count(Tally.Healed, $"first job {what}");
-        if (isShown) Times.FirstAnswerMs.Add((Now - since) / 1000);
-        Demand(() => Enumerable.Range(0, Plan.Shards).All(shard => _cluster.Leader(shard) is not null), "every shard has a leader");
-        Demand(
+        if (isShown) Times.FirstResponseMs.Add((Now - since) / 1000);
+        RequireEventually(() => Enumerable.Range(0, Plan.Shards).All(shard => _cluster.Leader(shard) is not null), "every shard has a leader");
+        RequireEventually(
             () =>
             {
                 _faults.RestoreMembers();
-                return _faults.Damaged.AreRead() && _cluster.Nodes.TrueForAll(node => node.Node is { IsReady: true })
-                    && Enumerable.Range(0, Plan.Shards).All(IsWhole);
+                return _faults.CorruptDisks.IsComplete() && _cluster.Nodes.TrueForAll(node => node.Node is { IsReady: true })
+                    && Enumerable.Range(0, Plan.Shards).All(HasAllVoters);
             },
             "every node is a voter of every shard, may vote, is ready, and has read all corrupted data");
-        Times.WholeMs.Add((Now - since) / 1000);
-        _faults.NothingIsDamaged();
+        Times.FullRecoveryMs.Add((Now - since) / 1000);
+        _faults.ClearCorruption();
         _cluster.RunUntil(() => _clients.TrueForAll(client => client.IsIdle), "every call completes", 25_000, 20);
-        Demand(
-            () => Enumerable.Range(0, Plan.Shards).All(shard => _cluster.Leader(shard) is { } leader && BehindMs(leader, shard) <= MostBehindMs),
+        RequireEventually(
+            () => Enumerable.Range(0, Plan.Shards).All(shard => _cluster.Leader(shard) is { } leader && BehindMs(leader, shard) <= MaxBehindMs),
             "cluster time is accurate");
         _end.HealedMs = _cluster.Clock.WallUnixMs;
-        _end.TryEveryNode();
+        _end.ProbeEveryNode();
         _end.LiftLimits();
     }
 
     /// <summary>P11: requires the condition to hold within the time limit for one step of recovery.</summary>
-    private void Demand(Func<bool> isDone, string what)
+    private void RequireEventually(Func<bool> isDone, string what)
     {
         long since = Now;
         _cluster.RunUntil(isDone, what, RecoveryMs, 20);
@@ -260,8 +260,8 @@ internal sealed partial class SeedRun : IDisposable
     private static long BehindMs(SimulatedNode leader, int shard) =>
         leader.Clock.TrueUnixMs - leader.Node!.Parts.Replica.Shards[shard].Clock.NowMs;
 
-    private bool IsWhole(int shard) => _cluster.Nodes.TrueForAll(node =>
+    private bool HasAllVoters(int shard) => _cluster.Nodes.TrueForAll(node =>
         node.Node!.Parts.Replica.Shards[shard].Raft is { CanVote: true, Membership: { IsJoint: false } membership }
         && _cluster.Nodes.TrueForAll(each =>
-            membership.IsVoter(each.Id) && membership.Names(each.Id, each.Node!.Parts.Shared.Incarnation)));
+            membership.IsVoter(each.Id) && membership.Contains(each.Id, each.Node!.Parts.Shared.Incarnation)));
 }

@@ -14,21 +14,21 @@ internal static class Shrinker
         FewerEvents(run).Concat(SmallerShape(run)).Concat(LessLoad(run)).Concat(ShorterEvents(run));
 
     /// <summary>
-    /// Returns the smallest failing run found within <paramref name="mostRuns"/> attempts. <paramref name="failsAlike"/> returns
+    /// Returns the smallest failing run found within <paramref name="maxRuns"/> attempts. <paramref name="failsTheSameWay"/> returns
     /// whether a run violates the same property.
     /// </summary>
-    public static (RunCase Smallest, int Runs) Reduce(RunCase failing, Func<RunCase, bool> failsAlike, int mostRuns)
+    public static (RunCase Smallest, int Runs) Reduce(RunCase failing, Func<RunCase, bool> failsTheSameWay, int maxRuns)
     {
         int runs = 0;
         RunCase smallest = failing;
-        while (runs < mostRuns)
+        while (runs < maxRuns)
         {
             RunCase? next = null;
             foreach (RunCase candidate in Smaller(smallest))
             {
-                if (runs == mostRuns) break;
+                if (runs == maxRuns) break;
                 runs++;
-                if (!failsAlike(candidate)) continue;
+                if (!failsTheSameWay(candidate)) continue;
                 next = candidate;
                 break;
             }
@@ -48,8 +48,8 @@ internal static class Shrinker
             // Start from the end, because events after the failure have no effect.
             for (int end = count; end > 0; end -= size)
             {
-                HashSet<int> places = [.. Enumerable.Range(Math.Max(0, end - size), Math.Min(size, end))];
-                yield return run with { Schedule = run.Schedule.Without(places) };
+                HashSet<int> indexes = [.. Enumerable.Range(Math.Max(0, end - size), Math.Min(size, end))];
+                yield return run with { Schedule = run.Schedule.Without(indexes) };
             }
         }
     }
@@ -63,28 +63,28 @@ internal static class Shrinker
             if (durationMs < plan.DurationMs && durationMs >= 500) yield return run with { Plan = plan with { DurationMs = durationMs } };
         }
 
-        if (plan.Shards > 1) yield return OfOneShard(run);
+        if (plan.Shards > 1) yield return WithOneShard(run);
         if (plan.Nodes > 3)
         {
-            yield return OfThreeNodes(run);
-            yield return OfThreeNodes(run with { Schedule = new FaultSchedule([.. run.Schedule.Events.Select(ToFirstThree)]) });
+            yield return WithThreeNodes(run);
+            yield return WithThreeNodes(run with { Schedule = new FaultSchedule([.. run.Schedule.Events.Select(ToFirstThree)]) });
         }
 
         if (plan.HealsMajorityFirst) yield return run with { Plan = plan with { HealsMajorityFirst = false } };
-        foreach (NetworkWeather weather in Calmer(plan.Weather)) yield return run with { Plan = plan with { Weather = weather } };
+        foreach (NetworkConditions network in Calmer(plan.Weather)) yield return run with { Plan = plan with { Weather = network } };
     }
 
-    private static IEnumerable<NetworkWeather> Calmer(NetworkWeather weather)
+    private static IEnumerable<NetworkConditions> Calmer(NetworkConditions network)
     {
-        var calm = new NetworkWeather();
-        if (weather == calm) yield break;
+        var calm = new NetworkConditions();
+        if (network == calm) yield break;
         yield return calm;
-        if (weather.LossPercent > 0) yield return weather with { LossPercent = 0 };
-        if (weather.ReplayPercent > 0) yield return weather with { ReplayPercent = 0 };
-        if (weather.OvertakenPercent > 0) yield return weather with { OvertakenPercent = 0 };
-        if (weather.LatePerMille > 0) yield return weather with { LatePerMille = 0 };
-        if (weather.SplitPercent > 0) yield return weather with { SplitPercent = 0 };
-        if (weather.BytesPerMs > 0) yield return weather with { BytesPerMs = 0 };
+        if (network.LossPercent > 0) yield return network with { LossPercent = 0 };
+        if (network.ReplayPercent > 0) yield return network with { ReplayPercent = 0 };
+        if (network.OvertakenPercent > 0) yield return network with { OvertakenPercent = 0 };
+        if (network.LatePerMille > 0) yield return network with { LatePerMille = 0 };
+        if (network.SplitPercent > 0) yield return network with { SplitPercent = 0 };
+        if (network.BytesPerMs > 0) yield return network with { BytesPerMs = 0 };
     }
 
     private static IEnumerable<RunCase> LessLoad(RunCase run)
@@ -127,7 +127,7 @@ internal static class Shrinker
         }
     }
 
-    private static RunCase OfOneShard(RunCase run) => run with
+    private static RunCase WithOneShard(RunCase run) => run with
     {
         Plan = run.Plan with { Shards = 1 },
         Workload = run.Workload with { Shards = 1 },
@@ -137,10 +137,10 @@ internal static class Shrinker
     private static FaultTarget First(FaultTarget target) => target.IsLeader ? FaultTarget.LeaderOf(0) : target;
 
     /// <summary>Drops the events that target removed nodes.</summary>
-    private static RunCase OfThreeNodes(RunCase run) => run with
+    private static RunCase WithThreeNodes(RunCase run) => run with
     {
         Plan = run.Plan with { Nodes = 3, WrongClocks = [.. run.Plan.WrongClocks.Where(number => number <= 3).Take(1)] },
-        Schedule = new FaultSchedule([.. run.Schedule.Events.Where(fault => Exists(fault.Node) && Exists(fault.Other) && IsFair(run, fault))]),
+        Schedule = new FaultSchedule([.. run.Schedule.Events.Where(fault => Exists(fault.Node) && Exists(fault.Other) && IsAllowed(run, fault))]),
     };
 
     /// <summary>Redirects a fault on a removed node to one of the first three nodes.</summary>
@@ -151,13 +151,13 @@ internal static class Shrinker
     private static bool Exists(FaultTarget target) => target.IsLeader || target.Number <= 3;
 
     /// <summary>Only one of three wall clocks may be ahead.</summary>
-    private static bool IsFair(RunCase run, FaultEvent fault) =>
+    private static bool IsAllowed(RunCase run, FaultEvent fault) =>
         fault.Kind != FaultKind.JumpWall || fault.Amount <= 0 || fault.Node.Number == run.Plan.WrongClocks.FirstOrDefault(number => number <= 3);
 
-    private static RunCase Replaced(RunCase run, int place, FaultEvent fault)
+    private static RunCase Replaced(RunCase run, int index, FaultEvent fault)
     {
         FaultEvent[] events = [.. run.Schedule.Events];
-        events[place] = fault;
+        events[index] = fault;
         return run with { Schedule = new FaultSchedule(events) };
     }
 }

@@ -11,7 +11,7 @@ namespace RaftQueue.Simulation;
 internal sealed class SimulatedClient(
     SimulatedCluster cluster, Workload workload, IEnumerable<ClientStep> steps, History history, ClientShared shared, int number)
 {
-    private const long PatienceMicroseconds = 20_000_000;
+    private const long TimeoutMicroseconds = 20_000_000;
     private const long NoNodeMicroseconds = 50_000;
 
     private readonly Queue<ClientStep> _steps = new(steps.Where(step => step.Client == number));
@@ -32,20 +32,20 @@ internal sealed class SimulatedClient(
     public void Poll()
     {
         if (_call is null) return;
-        SimulatedNode? asked = Asked(_call.Node);
-        bool nodeGone = asked is null || asked.ClientBreaks != _breaksSeen;
+        SimulatedNode? target = FindNode(_call.Node);
+        bool nodeGone = target is null || target.ClientBreaks != _breaksSeen;
         // A response that cannot be delivered waits in the node's socket.
-        if (_call.IsAnswered && !nodeGone && asked!.IsCutFromClients && Now < _givesUpAt) return;
-        bool reached = _call.IsAnswered && (asked is null || (asked.ClientBreaks == _breaksSeen && !asked.IsCutFromClients));
-        if (reached) _call.NoteAnswer();
-        else if (nodeGone || Now >= _givesUpAt) _call.GiveUp();
+        if (_call.IsCompleted && !nodeGone && target!.IsCutFromClients && Now < _givesUpAt) return;
+        bool reached = _call.IsCompleted && (target is null || (target.ClientBreaks == _breaksSeen && !target.IsCutFromClients));
+        if (reached) _call.RecordResponse();
+        else if (nodeGone || Now >= _givesUpAt) _call.Disconnect();
         else return;
         ClientCall call = _call;
         _call = null;
         history.Returned(call.Operation);
         foreach (Operation row in call.Operation.Rows) history.Returned(row);
         if (call.Operation.End == OperationEnd.Applied) shared.Learn(call.Operation, _random);
-        else if (call.Operation.End == OperationEnd.Info) shared.Lost(call.Operation);
+        else if (call.Operation.End == OperationEnd.Info) shared.MarkLost(call.Operation);
         Think();
     }
 
@@ -70,18 +70,18 @@ internal sealed class SimulatedClient(
 
         ClientStep step = _steps.Dequeue();
         _random = new SplitMix64(step.Seed);
-        SimulatedNode asked = running[(int)_random.NextBelow(running.Count)];
+        SimulatedNode target = running[(int)_random.NextBelow(running.Count)];
         // Some clients give up early, while their requests continue to be processed.
-        _givesUpAt = Now + (_random.NextBelow(14) == 0 ? _random.NextBelow(1_500_000) : PatienceMicroseconds);
-        _breaksSeen = asked.ClientBreaks;
-        _call = _requests.Make(step, asked, _random);
+        _givesUpAt = Now + (_random.NextBelow(14) == 0 ? _random.NextBelow(1_500_000) : TimeoutMicroseconds);
+        _breaksSeen = target.ClientBreaks;
+        _call = _requests.CreateCall(step, target, _random);
         Poll();
     }
 
     /// <summary>
     /// Returns the node that runs the process, or null if the process has exited. Called for every client after every step.
     /// </summary>
-    private SimulatedNode? Asked(Node process)
+    private SimulatedNode? FindNode(Node process)
     {
         foreach (SimulatedNode node in cluster.Nodes)
         {

@@ -36,7 +36,7 @@ internal sealed class SimulatedCluster : IDisposable
     public SimulatedNetwork Network { get; }
 
     /// <summary>Tracks the nodes whose state differs from the one that the log produces.</summary>
-    public SpoiledStates Spoiled { get; } = new();
+    public StateCorruptions CorruptedStates { get; } = new();
 
     public List<SimulatedNode> Nodes { get; } = [];
 
@@ -54,7 +54,7 @@ internal sealed class SimulatedCluster : IDisposable
     public string History => $"seed {_seed}\n{Timeline}";
 
     /// <summary>Whether the caller reports the timeline itself, so that failure messages can omit it.</summary>
-    public bool IsToldElsewhere { get; set; }
+    public bool OmitsTimelineFromErrors { get; set; }
 
     /// <summary>The number of slices, disk operations and network chunks so far.</summary>
     public long Events => Network.Chunks + Nodes.Sum(node => node.Events);
@@ -89,12 +89,12 @@ internal sealed class SimulatedCluster : IDisposable
         node.Loops = loops;
         long syncErrors = node.Disk.SyncErrors;
         node.Node = Node.Start(options, environment);
-        StopsAtSyncErrors(node, syncErrors);
+        RequireNoSyncErrors(node, syncErrors);
         // Publishes what other threads would observe while the apply loop hangs in a slice.
         NodeShared shared = node.Node.Parts.Shared;
-        loops.Stands = (name, stands) =>
+        loops.StallChanged = (name, isStalled) =>
         {
-            if (name == Loop.Apply) shared.ApplyBusySinceMicroseconds = stands ? node.Clock.MonotonicMicroseconds : 0;
+            if (name == Loop.Apply) shared.ApplyBusySinceMicroseconds = isStalled ? node.Clock.MonotonicMicroseconds : 0;
         };
     }
 
@@ -112,7 +112,7 @@ internal sealed class SimulatedCluster : IDisposable
         Timeline.Add(node.Id.Value, $"crashes ({mode})");
         if (silently) Network.Vanish(node.Id);
         else Network.Leave(node.Id);
-        Forget(node);
+        ReleaseProcess(node);
         node.Disk.Crash(mode, random);
     }
 
@@ -126,19 +126,19 @@ internal sealed class SimulatedCluster : IDisposable
     public void RunUntil(Func<bool> done, string what, long ms = 30_000, long everyMs = 0)
     {
         long end = Clock.MonotonicMicroseconds + (ms * 1000);
-        long askAt = 0;
+        long pollAt = 0;
         while (true)
         {
-            if (Clock.MonotonicMicroseconds >= Math.Min(askAt, end))
+            if (Clock.MonotonicMicroseconds >= Math.Min(pollAt, end))
             {
                 if (done()) return;
-                askAt = Clock.MonotonicMicroseconds + (everyMs * 1000);
+                pollAt = Clock.MonotonicMicroseconds + (everyMs * 1000);
             }
 
-            Require.That(Clock.MonotonicMicroseconds < end, $"P11: not within {ms} ms of virtual time: {what}{(IsToldElsewhere ? "" : $"\n{History}")}");
+            Require.That(Clock.MonotonicMicroseconds < end, $"P11: not within {ms} ms of virtual time: {what}{(OmitsTimelineFromErrors ? "" : $"\n{History}")}");
 
             // Stop at the next poll: if all nodes are down, nothing happens until the condition restarts them.
-            Step(everyMs > 0 ? Math.Min(askAt, end) : end);
+            Step(everyMs > 0 ? Math.Min(pollAt, end) : end);
         }
     }
 
@@ -219,7 +219,7 @@ internal sealed class SimulatedCluster : IDisposable
     }
 
     /// <summary>Releases the memory of a process that has ended.</summary>
-    public void Forget(SimulatedNode node)
+    public void ReleaseProcess(SimulatedNode node)
     {
         Node? gone = node.Node;
         node.Node = null;
@@ -229,13 +229,13 @@ internal sealed class SimulatedCluster : IDisposable
         foreach (ShardApply shard in gone.Parts.Applies) shard.State.Pages.Dispose();
     }
 
-    public void Tell(string line) => Timeline.Add(0, line);
+    public void AddToTimeline(string line) => Timeline.Add(0, line);
 
     public void Dispose()
     {
         foreach (SimulatedNode node in Nodes)
         {
-            Forget(node);
+            ReleaseProcess(node);
             node.Disk.Release();
         }
     }
@@ -268,7 +268,7 @@ internal sealed class SimulatedCluster : IDisposable
     /// P10: a node must stop after a failed sync, because it is unknown what is durable and a second sync cannot establish that
     /// ("fsyncgate").
     /// </summary>
-    private static void StopsAtSyncErrors(SimulatedNode node, long before) =>
+    private static void RequireNoSyncErrors(SimulatedNode node, long before) =>
         Require.That(node.Disk.SyncErrors == before, $"P10: node {node.Id} kept running after a failed sync");
 
     private bool RunDue(SimulatedNode node)
@@ -281,8 +281,8 @@ internal sealed class SimulatedCluster : IDisposable
             while (node.Loops?.RunSlice() == true)
             {
                 worked = true;
-                if (node.Disk == disk) StopsAtSyncErrors(node, syncErrors);
-                _guard.Did(node.LastLoop);
+                if (node.Disk == disk) RequireNoSyncErrors(node, syncErrors);
+                _guard.RecordEvent(node.LastLoop);
             }
         }
         catch (Exception exception) when (NodeFailed is not null)

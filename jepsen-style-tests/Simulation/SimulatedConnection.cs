@@ -6,14 +6,14 @@ namespace RaftQueue.Simulation;
 /// <summary>A connection between two nodes, from its handshake until it breaks.</summary>
 internal sealed class SimulatedConnection : IDisposable
 {
-    private readonly SimulatedStream _ofFirst;
-    private readonly SimulatedStream _ofSecond;
+    private readonly SimulatedStream _fromFirst;
+    private readonly SimulatedStream _fromSecond;
 
     public SimulatedConnection(
-        NetworkPath forth, NetworkPath back, Handshake first, Handshake second, TransportOptions options)
+        NetworkPath forward, NetworkPath back, Handshake first, Handshake second, TransportOptions options)
     {
-        _ofFirst = new SimulatedStream(this, forth, first, second, options);
-        _ofSecond = new SimulatedStream(this, back, second, first, options);
+        _fromFirst = new SimulatedStream(this, forward, first, second, options);
+        _fromSecond = new SimulatedStream(this, back, second, first, options);
     }
 
     public bool IsOpen { get; private set; } = true;
@@ -21,12 +21,12 @@ internal sealed class SimulatedConnection : IDisposable
     /// <summary>The end whose node has vanished without the other end noticing, if any.</summary>
     public NodeId? DeadEnd { get; set; }
 
-    public SimulatedStream From(NodeId sender) => sender == _ofFirst.Path.From ? _ofFirst : _ofSecond;
+    public SimulatedStream From(NodeId sender) => sender == _fromFirst.Path.From ? _fromFirst : _fromSecond;
 
     public void Dispose()
     {
         IsOpen = false;
-        _ofFirst.Dispose();
-        _ofSecond.Dispose();
+        _fromFirst.Dispose();
+        _fromSecond.Dispose();
     }
 }

@@ -14,19 +14,19 @@ namespace RaftQueue.Simulation;
 internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, LivelockGuard guard)
 {
     /// <summary>The exclusive upper bound of node ids.</summary>
-    public const int MostNodes = 8;
+    public const int MaxNodes = 8;
 
     private const long MinLatency = 100;
     private const long LatencySpread = 900;
     private const long DialSpread = 3_000;
     private const long HoldMicroseconds = 10_000;
-    private const int MaxTravelling = 500;
+    private const int MaxChunksInFlight = 500;
 
     private TransportOptions _options = new() { Self = default, ListenAddress = "" };
 
     private readonly SortedDictionary<NodeId, SimulatedPeer> _peers = [];
-    private readonly SimulatedConnection?[,] _connections = new SimulatedConnection?[MostNodes, MostNodes];
-    private readonly NetworkPath?[,] _paths = new NetworkPath?[MostNodes, MostNodes];
+    private readonly SimulatedConnection?[,] _connections = new SimulatedConnection?[MaxNodes, MaxNodes];
+    private readonly NetworkPath?[,] _paths = new NetworkPath?[MaxNodes, MaxNodes];
     private readonly HashSet<(NodeId, NodeId)> _dialling = [];
     private readonly PriorityQueue<Action, (long At, long Order)> _queue = new();
     private readonly int _thread = Environment.CurrentManagedThreadId;
@@ -40,10 +40,10 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         set => _options = _options with { MaxBulkBytes = value };
     }
 
-    public NetworkWeather Weather { get; set; } = new();
+    public NetworkConditions Conditions { get; set; } = new();
 
     /// <summary>Counts the effects of the network conditions so far.</summary>
-    public WeatherTally Weathered { get; } = new();
+    public NetworkEffectTally Effects { get; } = new();
 
     /// <summary>Returns the time until which a node is paused. Data that arrives earlier waits in its sockets.</summary>
     public Func<NodeId, long> PausedUntil { get; set; } = static _ => 0;
@@ -61,13 +61,13 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     public long TransferBytes { get; set; }
 
     /// <summary>Called before a node responds to a transfer request.</summary>
-    public Action<NodeId>? BeforeTransferAnswer { get; set; }
+    public Action<NodeId>? BeforeTransferResponse { get; set; }
 
     /// <summary>Rewrites the checkpoint metadata that the sender of a transfer announces.</summary>
-    public Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>? TransferSays { get; set; }
+    public Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>? RewriteTransferInfo { get; set; }
 
     /// <summary>Called when a node lacks a page of the checkpoint that it is sending.</summary>
-    public Action<NodeId>? PageLacking { get; set; }
+    public Action<NodeId>? PageMissing { get; set; }
 
     public long NextDueMicroseconds => _queue.TryPeek(out _, out (long At, long Order) next) ? next.At : long.MaxValue;
 
@@ -88,9 +88,9 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     /// <summary>Removes a node whose process has ended, and breaks its connections.</summary>
     public void Leave(NodeId id)
     {
-        StaysInThread();
+        RequireOwnThread();
         if (_peers.Remove(id, out SimulatedPeer? gone)) gone.IsGone = true;
-        for (int other = 1; other < MostNodes; other++) Disconnect(id, new NodeId(other));
+        for (int other = 1; other < MaxNodes; other++) Disconnect(id, new NodeId(other));
     }
 
     /// <summary>
@@ -99,9 +99,9 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     /// </summary>
     public void Vanish(NodeId id)
     {
-        StaysInThread();
+        RequireOwnThread();
         if (_peers.Remove(id, out SimulatedPeer? gone)) gone.IsGone = gone.IsSilent = true;
-        for (int number = 1; number < MostNodes; number++)
+        for (int number = 1; number < MaxNodes; number++)
         {
             var other = new NodeId(number);
             if (Between(id, other) is not { } connection) continue;
@@ -123,7 +123,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     }
 
     /// <summary>Undoes one <see cref="Cut"/>.</summary>
-    public void Mend(NodeId from, NodeId to)
+    public void Uncut(NodeId from, NodeId to)
     {
         NetworkPath path = Path(from, to);
         path.Cuts = Math.Max(0, path.Cuts - 1);
@@ -153,7 +153,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
             path.CloggedUntil = Math.Min(path.CloggedUntil, Now);
             path.LosesKind = null;
             path.BreaksTransfers = false;
-            path.SpoilsTransfers = false;
+            path.CorruptsTransfers = false;
             path.IsCalm = where is not null;
         }
 
@@ -171,7 +171,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         _paths[from.Value, to.Value] ??= new NetworkPath(from, to, streams.Open("path", from.Value, to.Value));
 
     /// <summary>Signals that the set of peers that a node wants to connect to may have changed.</summary>
-    public void WantsChanged() => _mayConnect = true;
+    public void WantedPeersChanged() => _mayConnect = true;
 
     public bool Send(NodeId from, NodeId to, FrameKind kind, ShardId shard, bool urgent, ReadOnlySpan<byte> start, ReadOnlyMemory<byte> rest = default)
     {
@@ -182,27 +182,27 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         Sent?.Invoke(from, stream.Sender.Incarnation, kind, urgent, payload);
         NetworkPath path = stream.Path;
         if (path.IsCut) return true;
-        if (Happens(path, path.IsCalm ? 0 : Weather.LossPercent))
+        if (Happens(path, path.IsCalm ? 0 : Conditions.LossPercent))
         {
-            Weathered.Count(WeatherKind.Lost);
+            Effects.Count(NetworkEffect.Lost);
             return true;
         }
 
         if (path.LosesKind is { } lost && kind == FrameKind.Raft && (payload = Without(lost, payload)).IsEmpty) return true;
         if (kind == FrameKind.Raft && !path.IsCalm)
         {
-            if (Happens(path, Weather.ReplayPercent))
-                SendLater(stream, kind, shard, urgent, payload, path.Random.NextBelow(NetworkWeather.MaxReplayMs * (path.Random.NextBelow(4) == 0 ? 1000L : 10L)), WeatherKind.Doubled);
-            if (Happens(path, Weather.OvertakenPercent))
+            if (Happens(path, Conditions.ReplayPercent))
+                SendLater(stream, kind, shard, urgent, payload, path.Random.NextBelow(NetworkConditions.MaxReplayMs * (path.Random.NextBelow(4) == 0 ? 1000L : 10L)), NetworkEffect.Doubled);
+            if (Happens(path, Conditions.OvertakenPercent))
             {
-                SendLater(stream, kind, shard, urgent, payload, path.Random.NextBelow(20_000), WeatherKind.Overtaken);
+                SendLater(stream, kind, shard, urgent, payload, path.Random.NextBelow(20_000), NetworkEffect.Overtaken);
                 return true;
             }
         }
 
         bool isWhole = payload == whole;
         if (!stream.TryAdd(kind, shard, urgent, isWhole ? start : payload, isWhole ? rest : default)) return false;
-        path.Taken++;
+        path.SentCount++;
         if (Now >= stream.SendingUntil) Transmit(stream);
         return true;
     }
@@ -216,7 +216,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         {
             _queue.Dequeue()();
             worked = true;
-            guard.Did(static () => "the network");
+            guard.RecordEvent(static () => "the network");
         }
 
         return worked;
@@ -224,7 +224,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
 
     public void At(long microseconds, Action action)
     {
-        StaysInThread();
+        RequireOwnThread();
         _queue.Enqueue(action, (microseconds, _order++));
     }
 
@@ -245,7 +245,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         _peers.Keys.SelectMany(from => _peers.Keys.Where(to => to != from).Select(to => (from, to)));
 
     /// <summary>Work on a pool thread would run concurrently with the simulation and make it nondeterministic.</summary>
-    private void StaysInThread() =>
+    private void RequireOwnThread() =>
         Require.That(Environment.CurrentManagedThreadId == _thread, "P10: a simulated cluster runs on a single thread");
 
     private static bool Happens(NetworkPath path, int percent) => percent > 0 && path.Random.NextBelow(100) < percent;
@@ -262,50 +262,50 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         return buffer.WrittenSpan.ToArray();
     }
 
-    private void SendLater(SimulatedStream stream, FrameKind kind, ShardId shard, bool urgent, ReadOnlySpan<byte> payload, long microseconds, WeatherKind why)
+    private void SendLater(SimulatedStream stream, FrameKind kind, ShardId shard, bool urgent, ReadOnlySpan<byte> payload, long microseconds, NetworkEffect why)
     {
         byte[] copy = payload.ToArray();
-        long before = stream.Path.Taken;
+        long before = stream.Path.SentCount;
         At(Now + microseconds, () =>
         {
             // Deliver on a later connection too, as long as both incarnations are unchanged.
             NodeId from = stream.Path.From;
             if (Between(from, stream.Path.To) is not { } connection) return;
-            SimulatedStream present = connection.From(from);
-            bool same = present.Sender.Incarnation == stream.Sender.Incarnation && present.Receiver.Incarnation == stream.Receiver.Incarnation;
-            if (!same || present.Path.IsCut || !present.TryAdd(kind, shard, urgent, copy)) return;
-            if (why != WeatherKind.Overtaken || present.Path.Taken > before) Weathered.Count(why);
-            if (Now >= present.SendingUntil) Transmit(present);
+            SimulatedStream current = connection.From(from);
+            bool same = current.Sender.Incarnation == stream.Sender.Incarnation && current.Receiver.Incarnation == stream.Receiver.Incarnation;
+            if (!same || current.Path.IsCut || !current.TryAdd(kind, shard, urgent, copy)) return;
+            if (why != NetworkEffect.Overtaken || current.Path.SentCount > before) Effects.Count(why);
+            if (Now >= current.SendingUntil) Transmit(current);
         });
     }
 
     /// <summary>Sends one chunk, and schedules the next for when this one has left.</summary>
     private void Transmit(SimulatedStream stream)
     {
-        if (!stream.IsOpen || stream.Travelling.Count >= MaxTravelling) return;
+        if (!stream.IsOpen || stream.InFlight.Count >= MaxChunksInFlight) return;
         (byte[] bytes, int length) = stream.TakeChunk();
         if (length == 0) return;
         NetworkPath path = stream.Path;
         Chunks++;
         Digest = SplitMix64.Mix(Digest ^ (ulong)Now) + ((ulong)(path.From.Value * 31 + path.To.Value) << 32) + Crc32C.Compute(bytes.AsSpan(0, length));
-        if (Weather.BytesPerMs > 0) stream.SendingUntil = Now + (length * 1000L / Weather.BytesPerMs);
+        if (Conditions.BytesPerMs > 0) stream.SendingUntil = Now + (length * 1000L / Conditions.BytesPerMs);
         long arrival = Math.Max(Now, stream.SendingUntil) + MinLatency + path.Random.NextBelow(LatencySpread);
-        if (Weather.LatePerMille > 0 && !path.IsCalm && path.Random.NextBelow(1000) < Weather.LatePerMille)
+        if (Conditions.LatePerMille > 0 && !path.IsCalm && path.Random.NextBelow(1000) < Conditions.LatePerMille)
         {
-            arrival += path.Random.NextBelow(Weather.LateMs * 1000L);
-            Weathered.Count(WeatherKind.Late);
+            arrival += path.Random.NextBelow(Conditions.LateMs * 1000L);
+            Effects.Count(NetworkEffect.Late);
         }
 
-        int first = Happens(path, Weather.SplitPercent) ? 1 + (int)path.Random.NextBelow(length) : length;
-        Travel(stream, new TravellingBytes(bytes, 0, first, length), arrival);
-        if (first < length) Travel(stream, new TravellingBytes(bytes, first, length - first, length), arrival + path.Random.NextBelow(2_000));
+        int first = Happens(path, Conditions.SplitPercent) ? 1 + (int)path.Random.NextBelow(length) : length;
+        Travel(stream, new InFlightBytes(bytes, 0, first, length), arrival);
+        if (first < length) Travel(stream, new InFlightBytes(bytes, first, length - first, length), arrival + path.Random.NextBelow(2_000));
         if (stream.HasWaiting) At(stream.SendingUntil, () => Transmit(stream));
     }
 
-    private void Travel(SimulatedStream stream, in TravellingBytes bytes, long arrival)
+    private void Travel(SimulatedStream stream, in InFlightBytes bytes, long arrival)
     {
         stream.LastArrival = Math.Max(arrival, stream.LastArrival);
-        stream.Travelling.Enqueue(bytes);
+        stream.InFlight.Enqueue(bytes);
         At(stream.LastArrival, () => Arrive(stream));
     }
 
@@ -327,7 +327,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         }
         else
         {
-            stream.Arrive(stream.Travelling.Dequeue(), receiver);
+            stream.Arrive(stream.InFlight.Dequeue(), receiver);
         }
     }
 
@@ -343,7 +343,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
 
         int held = stream.Held;
         stream.Held = 0;
-        for (int i = 0; i < held && stream.IsOpen; i++) stream.Arrive(stream.Travelling.Dequeue(), receiver);
+        for (int i = 0; i < held && stream.IsOpen; i++) stream.Arrive(stream.InFlight.Dequeue(), receiver);
         if (stream.IsOpen && stream.HasWaiting) Transmit(stream);
     }
 
@@ -374,7 +374,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     private void Introduce(SimulatedPeer caller, SimulatedPeer called)
     {
         if (called.Handler is null || !caller.Wants(called.Id) || called.Wants(caller.Id) || caller == called) return;
-        if (!IsCut(caller.Id, called.Id) && !IsCut(called.Id, caller.Id)) called.Handler.Called(ThroughCodec(caller.Handler!.OurHandshake(called.Id)));
+        if (!IsCut(caller.Id, called.Id) && !IsCut(called.Id, caller.Id)) called.Handler.UnknownPeerDialed(ThroughCodec(caller.Handler!.OurHandshake(called.Id)));
     }
 
     private bool CanConnect(SimulatedPeer one, SimulatedPeer other) =>
@@ -393,12 +393,12 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     }
 
     /// <summary>Encodes and decodes a message, as the receiver would see it.</summary>
-    public static T ThroughCodec<T>(T said)
+    public static T ThroughCodec<T>(T message)
         where T : class, IControlMessage
     {
         using var buffer = new PooledBuffer();
-        ControlMessageCodec.Encode(said, buffer);
-        Require.Readable(ControlMessageCodec.TryDecode(buffer.WrittenMemory, out T? heard));
-        return heard;
+        ControlMessageCodec.Encode(message, buffer);
+        Require.Readable(ControlMessageCodec.TryDecode(buffer.WrittenMemory, out T? decoded));
+        return decoded;
     }
 }

@@ -65,7 +65,7 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
     /// The corruption that the current process may encounter: what was on disk at startup and not read then, plus what was
     /// injected since.
     /// </summary>
-    public DamagedParts Damaged { get; set; }
+    public CorruptedParts Damaged { get; set; }
 
     /// <summary>
     /// Whether a disk operation failed since the latest start began. This excuses a stop or a failed start of this process only.
@@ -145,7 +145,7 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
     {
         _errorsBefore = DiskErrors;
         _readErrorsBefore = _pastReadErrors + _disk.ReadErrors;
-        Damaged = StoredCopies.DamageOn(_disk);
+        Damaged = StoredCopies.CorruptionOn(_disk);
         return ++Lives;
     }
 

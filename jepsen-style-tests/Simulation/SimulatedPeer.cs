@@ -27,7 +27,7 @@ internal sealed class SimulatedPeer(SimulatedNetwork network, NodeId id, ITransf
     public void Start(IPeerHandler handler)
     {
         Handler = handler;
-        network.WantsChanged();
+        network.WantedPeersChanged();
     }
 
     public bool Send(NodeId to, FrameKind kind, ShardId shard, bool urgent, ReadOnlySpan<byte> payload, ReadOnlyMemory<byte> rest = default)
@@ -38,7 +38,7 @@ internal sealed class SimulatedPeer(SimulatedNetwork network, NodeId id, ITransf
     public void UpdatePeers(IReadOnlyList<PeerAddress> peers)
     {
         _wanted = [.. peers.Select(peer => peer.Id)];
-        network.WantsChanged();
+        network.WantedPeersChanged();
     }
 
     public void Connected(NodeId peer, Handshake theirs)
@@ -54,11 +54,11 @@ internal sealed class SimulatedPeer(SimulatedNetwork network, NodeId id, ITransf
 
     public void Receive(NodeId from, in FrameHeader header, ReadOnlyMemory<byte> payload)
     {
-        if (header.Kind == FrameKind.BootstrapAsk)
+        if (header.Kind == FrameKind.BootstrapRequest)
         {
             using var buffer = new PooledBuffer();
-            ControlMessageCodec.Encode(Handler!.AnswerBootstrap(), buffer);
-            Send(from, FrameKind.BootstrapAnswer, default, urgent: true, buffer.WrittenSpan);
+            ControlMessageCodec.Encode(Handler!.RespondToBootstrap(), buffer);
+            Send(from, FrameKind.BootstrapResponse, default, urgent: true, buffer.WrittenSpan);
             return;
         }
 
@@ -69,7 +69,7 @@ internal sealed class SimulatedPeer(SimulatedNetwork network, NodeId id, ITransf
     public async Task<TransferOpening> OpenAsync(NodeId from, ShardId shard, LogIndex atLeast, CancellationToken cancellation)
     {
         var transfer = new SimulatedTransfer(network, this, from, shard);
-        TransferOutcome outcome = await transfer.OpenAgainAsync(atLeast, cancellation).ConfigureAwait(false);
+        TransferOutcome outcome = await transfer.ReopenAsync(atLeast, cancellation).ConfigureAwait(false);
         return new TransferOpening(outcome, outcome == TransferOutcome.Opened ? transfer : null, "simulated");
     }
 

@@ -24,7 +24,7 @@ internal sealed class SimulatedStream : IDisposable
         Sender = sender;
         Receiver = receiver;
         _queue = new SendQueue(options.MaxBulkBytes, options.MaxUrgentBytes);
-        _parser.HandshakeIsComplete();
+        _parser.CompleteHandshake();
     }
 
     public NetworkPath Path { get; }
@@ -45,7 +45,7 @@ internal sealed class SimulatedStream : IDisposable
     public long LastArrival { get; set; }
 
     /// <summary>The chunks in flight, in order.</summary>
-    public Queue<TravellingBytes> Travelling { get; } = new();
+    public Queue<InFlightBytes> InFlight { get; } = new();
 
     /// <summary>The number of in-flight chunks that have reached a receiver that is not reading yet.</summary>
     public int Held { get; set; }
@@ -67,10 +67,10 @@ internal sealed class SimulatedStream : IDisposable
     }
 
     /// <summary>Delivers bytes, and passes each message that they complete to the receiver.</summary>
-    public void Arrive(in TravellingBytes arrived, SimulatedPeer receiver)
+    public void Arrive(in InFlightBytes arrived, SimulatedPeer receiver)
     {
         Parse(arrived.Array.AsSpan(arrived.Start, arrived.Length), receiver);
-        if (arrived.Start + arrived.Length == arrived.Whole) ArrayPool<byte>.Shared.Return(arrived.Array);
+        if (arrived.Start + arrived.Length == arrived.TotalLength) ArrayPool<byte>.Shared.Return(arrived.Array);
     }
 
     public void Dispose()
@@ -83,14 +83,14 @@ internal sealed class SimulatedStream : IDisposable
     {
         while (!bytes.IsEmpty)
         {
-            Memory<byte> room = _parser.NextBuffer();
-            int part = Math.Min(room.Length, bytes.Length);
-            bytes[..part].CopyTo(room.Span);
+            Memory<byte> buffer = _parser.NextBuffer();
+            int part = Math.Min(buffer.Length, bytes.Length);
+            bytes[..part].CopyTo(buffer.Span);
             _parser.Advance(part);
             bytes = bytes[part..];
-            while (IsOpen && _parser.Take(out FrameHeader header, out byte[] payload) is var found && found != FrameParser.Found.NeedsMore)
+            while (IsOpen && _parser.Take(out FrameHeader header, out byte[] payload) is var found && found != FrameParser.ParseResult.NeedsMore)
             {
-                Require.That(found == FrameParser.Found.Frame, $"P10: the bytes that node {Path.From} sent can be parsed: {_parser.Damage}");
+                Require.That(found == FrameParser.ParseResult.Frame, $"P10: the bytes that node {Path.From} sent can be parsed: {_parser.Corruption}");
                 Join(header, payload, receiver);
             }
 
@@ -103,6 +103,6 @@ internal sealed class SimulatedStream : IDisposable
     {
         MessageJoiner lane = (header.Flags & FrameFlags.Urgent) != FrameFlags.None ? _urgent : _bulk;
         Require.That(lane.TryAdd(header, payload, out ReadOnlyMemory<byte>? message), $"P10: the fragments that node {Path.From} sent can be reassembled");
-        if (message is { } whole) receiver.Receive(Path.From, header, whole);
+        if (message is { } complete) receiver.Receive(Path.From, header, complete);
     }
 }

@@ -12,50 +12,50 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
 {
     private const long IdleMicroseconds = 10_000_000;
     private const long WaitMicroseconds = 100_000;
-    private const long MostBytesPerMs = 50_000;
+    private const long MaxBytesPerMs = 50_000;
 
-    private readonly Queue<Task<TransferAnswer>> _answers = new();
+    private readonly Queue<Task<TransferReadResult>> _responses = new();
     private TransferHead? _head;
     private ITransferReader? _reader;
-    private bool _mends;
+    private bool _isRepair;
     private SimulatedPeer? _sender;
     private string? _broken;
-    private long _askedBytes;
+    private long _requestedBytes;
     private long _carriedBytes; // the requested bytes delivered as of _carriedAt
     private long _carriedAt;
 
     public ReadOnlyMemory<byte> Info => _head!.Info;
 
-    public int Unanswered => _answers.Count;
+    public int Outstanding => _responses.Count;
 
-    private long BytesPerMs => network.Weather.TransferBytesPerMs is > 0 and var slow && !Path.IsCalm ? slow : MostBytesPerMs;
+    private long BytesPerMs => network.Conditions.TransferBytesPerMs is > 0 and var slow && !Path.IsCalm ? slow : MaxBytesPerMs;
 
     private NetworkPath Path => network.Path(from, receiver.Id);
 
-    public async ValueTask<TransferOutcome> OpenAgainAsync(LogIndex atLeast, CancellationToken cancellation)
+    public async ValueTask<TransferOutcome> ReopenAsync(LogIndex atLeast, CancellationToken cancellation)
     {
         long pause = network.TransferMicroseconds + Path.Random.NextBelow(5_000);
         return await Later(pause, () => Open(atLeast), TransferOutcome.Unreachable, cancellation).ConfigureAwait(false);
     }
 
-    public ValueTask<string?> AskAsync(ReadOnlyMemory<PageName> names, CancellationToken cancellation)
+    public ValueTask<string?> RequestAsync(ReadOnlyMemory<PageName> names, CancellationToken cancellation)
     {
         if (_broken is not null) return ValueTask.FromResult<string?>(_broken);
-        PageName[] asked = SimulatedNetwork.ThroughCodec(new PageQuestion(names.ToArray())).Names;
+        PageName[] requested = SimulatedNetwork.ThroughCodec(new PageRequest(names.ToArray())).Names;
         long bytes = 0;
-        foreach (PageName name in asked) bytes += name.ContentBytes;
+        foreach (PageName name in requested) bytes += name.ContentBytes;
         Carry();
-        long end = _askedBytes += bytes;
-        TransferAnswer nothing = TransferAnswer.Break("nothing came");
-        _answers.Enqueue(Later(network.TransferMicroseconds, () => Read(asked), nothing, cancellation, end));
+        long end = _requestedBytes += bytes;
+        TransferReadResult onTimeout = TransferReadResult.Break("nothing came");
+        _responses.Enqueue(Later(network.TransferMicroseconds, () => Read(requested), onTimeout, cancellation, end));
         return ValueTask.FromResult<string?>(null);
     }
 
-    public async ValueTask<TransferAnswer> ReadAsync(CancellationToken cancellation)
+    public async ValueTask<TransferReadResult> ReadAsync(CancellationToken cancellation)
     {
-        TransferAnswer answer = await _answers.Dequeue().ConfigureAwait(false);
-        _broken ??= answer.Broken;
-        return _broken is null ? answer : TransferAnswer.Break(_broken);
+        TransferReadResult response = await _responses.Dequeue().ConfigureAwait(false);
+        _broken ??= response.Broken;
+        return _broken is null ? response : TransferReadResult.Break(_broken);
     }
 
     public ValueTask DisposeAsync()
@@ -67,10 +67,10 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
     }
 
     /// <summary>
-    /// Runs the work once the bytes have been delivered and the delay has passed. Returns <paramref name="nothing"/> if the path
+    /// Runs the work once the bytes have been delivered and the delay has passed. Returns <paramref name="onTimeout"/> if the path
     /// is stalled for too long.
     /// </summary>
-    private Task<T> Later<T>(long microseconds, Func<T> work, T nothing, CancellationToken cancellation, long carriedBytes = 0)
+    private Task<T> Later<T>(long microseconds, Func<T> work, T onTimeout, CancellationToken cancellation, long carriedBytes = 0)
     {
         var done = new TaskCompletionSource<T>();
         cancellation.Register(() => done.TrySetCanceled(cancellation));
@@ -79,7 +79,7 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
 
         void Run(bool reached)
         {
-            if (!done.Task.IsCompleted) done.TrySetResult(reached ? work() : nothing);
+            if (!done.Task.IsCompleted) done.TrySetResult(reached ? work() : onTimeout);
         }
     }
 
@@ -99,11 +99,11 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
     {
         long carried = (network.NowMicroseconds - _carriedAt) * BytesPerMs / 1000;
         if (carried == 0) return;
-        _carriedBytes = Math.Min(_askedBytes, _carriedBytes + carried);
+        _carriedBytes = Math.Min(_requestedBytes, _carriedBytes + carried);
         _carriedAt = network.NowMicroseconds;
     }
 
-    private void After(long microseconds, Action<bool> then, long patience)
+    private void After(long microseconds, Action<bool> then, long timeout)
     {
         network.At(network.NowMicroseconds + microseconds, () =>
         {
@@ -116,10 +116,10 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
             }
 
             long held = Math.Max(network.PausedUntil(receiver.Id), Math.Max(Path.CloggedUntil, network.PausedUntil(from)));
-            bool stands = Path.IsCut || network.Path(receiver.Id, from).IsCut || _sender is { IsSilent: true };
-            if (held <= network.NowMicroseconds && !stands) then(true);
-            else if (patience <= 0 && network.PausedUntil(receiver.Id) <= network.NowMicroseconds) then(false);
-            else After(WaitMicroseconds, then, patience - WaitMicroseconds);
+            bool isStalled = Path.IsCut || network.Path(receiver.Id, from).IsCut || _sender is { IsSilent: true };
+            if (held <= network.NowMicroseconds && !isStalled) then(true);
+            else if (timeout <= 0 && network.PausedUntil(receiver.Id) <= network.NowMicroseconds) then(false);
+            else After(WaitMicroseconds, then, timeout - WaitMicroseconds);
         });
     }
 
@@ -129,30 +129,30 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
         if (_sender?.Handler is null || _sender.IsGone || _broken is not null) return TransferOutcome.Unreachable;
         TransferRequest request = SimulatedNetwork.ThroughCodec(new TransferRequest(shard, atLeast));
         _reader?.Dispose();
-        _mends = atLeast == LogIndex.Zero;
+        _isRepair = atLeast == LogIndex.Zero;
         _reader = _sender.Source.Open(request.Shard, request.AtLeast);
         _head = SimulatedNetwork.ThroughCodec(TransferHead.Of(_reader));
-        if (_reader is not null && network.TransferSays is { } says) _head = _head with { Info = says(_head.Info) };
+        if (_reader is not null && network.RewriteTransferInfo is { } rewrite) _head = _head with { Info = rewrite(_head.Info) };
         return _head.Outcome;
     }
 
-    private TransferAnswer Read(PageName[] names)
+    private TransferReadResult Read(PageName[] names)
     {
-        network.BeforeTransferAnswer?.Invoke(from);
-        if (_broken is not null) return TransferAnswer.Break(_broken);
-        if (_sender!.IsGone) return TransferAnswer.Break("the other side is gone");
-        if (Path.BreaksTransfers) return TransferAnswer.Break("the connection broke");
-        byte[] room = new byte[TransferLimits.MaxContentBytes];
-        PageAnswer said = PageAnswer.Read(_reader!, names, room);
-        int contents = said.Contents.Length;
+        network.BeforeTransferResponse?.Invoke(from);
+        if (_broken is not null) return TransferReadResult.Break(_broken);
+        if (_sender!.IsGone) return TransferReadResult.Break("the other side is gone");
+        if (Path.BreaksTransfers) return TransferReadResult.Break("the connection broke");
+        byte[] buffer = new byte[TransferLimits.MaxContentBytes];
+        PageResponse sent = PageResponse.Read(_reader!, names, buffer);
+        int contents = sent.Contents.Length;
         network.TransferBytes += contents;
-        if (Path.SpoilsTransfers && contents > 0) room[Path.Random.NextBelow(contents)] ^= (byte)(1 << (int)Path.Random.NextBelow(8));
-        TransferAnswer? answer = SimulatedNetwork.ThroughCodec(said).To(names);
-        Require.That(answer is not null, $"P10: a transfer response from node {from} can be decoded");
+        if (Path.CorruptsTransfers && contents > 0) buffer[Path.Random.NextBelow(contents)] ^= (byte)(1 << (int)Path.Random.NextBelow(8));
+        TransferReadResult? response = SimulatedNetwork.ThroughCodec(sent).ToResult(names);
+        Require.That(response is not null, $"P10: a transfer response from node {from} can be decoded");
         // An open checkpoint has every page in its table, unless the disk was corrupted. A node that repairs its own pages may
         // request any page.
-        bool lacks = !_mends && !answer.IsGone && answer.Found.Contains(false);
-        if (lacks) network.PageLacking?.Invoke(from);
-        return answer;
+        bool lacks = !_isRepair && !response.IsGone && response.Found.Contains(false);
+        if (lacks) network.PageMissing?.Invoke(from);
+        return response;
     }
 }

@@ -12,7 +12,7 @@ internal static class StoredCopies
     public const int HardStateHeader = 24;
     public const int HardStateRow = 12;
 
-    public const int Places = 2;
+    public const int Slots = 2;
 
     private const int GenerationAt = 8;
     private const int FlagsAt = 16;
@@ -23,11 +23,11 @@ internal static class StoredCopies
     private static readonly string[] Identities = ["/data/identity", "/data/identity-copy"];
 
     /// <summary>Returns the parts of the disk that contain corruption that has not been overwritten.</summary>
-    public static DamagedParts DamageOn(FakeDisk disk)
+    public static CorruptedParts CorruptionOn(FakeDisk disk)
     {
-        DamagedParts damaged = DamagedParts.None;
-        foreach (string path in disk.DamagedFiles()) damaged |= PartOf(path);
-        return damaged;
+        CorruptedParts corrupted = CorruptedParts.None;
+        foreach (string path in disk.CorruptedFiles()) corrupted |= PartOf(path);
+        return corrupted;
     }
 
     /// <summary>Returns whether a power loss would lose part of the log.</summary>
@@ -37,18 +37,18 @@ internal static class StoredCopies
     /// <summary>
     /// Returns whether each slot has an intact copy of the term and vote, and the newest copy is not flagged as lost.
     /// </summary>
-    public static bool HasPromises(FakeDisk disk)
+    public static bool HasIntactHardState(FakeDisk disk)
     {
         List<byte[]> files = [.. HardStates.Where(disk.FileExists).Select(disk.ReadAll)];
-        bool hasAll = Enumerable.Range(0, Places).All(place => files.Exists(file => IsHardState(Place(file, place))));
+        bool hasAll = Enumerable.Range(0, Slots).All(slot => files.Exists(file => IsHardState(Slot(file, slot))));
         return hasAll && (BinaryPrimitives.ReadUInt32LittleEndian(files.Select(NewestHardState).MaxBy(GenerationOf).AsSpan(FlagsAt)) & LostFlag) == 0;
     }
 
     /// <summary>Returns the newest intact copy in one file, or an empty array if there is none.</summary>
     public static byte[] NewestHardState(byte[] file) =>
-        Enumerable.Range(0, Places).Select(place => Place(file, place).ToArray()).Where(copy => IsHardState(copy)).MaxBy(GenerationOf) ?? [];
+        Enumerable.Range(0, Slots).Select(slot => Slot(file, slot).ToArray()).Where(copy => IsHardState(copy)).MaxBy(GenerationOf) ?? [];
 
-    public static bool HasIdentity(FakeDisk disk) => Whole(disk, Identities, IsIdentity).Any();
+    public static bool HasIdentity(FakeDisk disk) => IntactFiles(disk, Identities, IsIdentity).Any();
 
     public static bool IsHardState(ReadOnlySpan<byte> content)
     {
@@ -61,34 +61,34 @@ internal static class StoredCopies
     }
 
     /// <summary>Returns the bytes of one copy, intact or not, or null if it has not been written yet.</summary>
-    public static byte[]? HardStateAt(FakeDisk disk, int file, int place)
+    public static byte[]? HardStateAt(FakeDisk disk, int file, int slot)
     {
         if (!disk.FileExists(HardStates[file])) return null;
-        byte[] copy = Place(disk.ReadAll(HardStates[file]), place).ToArray();
+        byte[] copy = Slot(disk.ReadAll(HardStates[file]), slot).ToArray();
         return copy.AsSpan().ContainsAnyExcept((byte)0) ? copy : null;
     }
 
     /// <summary>Returns the generation of one copy, or 0 if it is not intact.</summary>
-    public static long GenerationAtPlace(FakeDisk disk, int file, int place) =>
-        HardStateAt(disk, file, place) is { } copy && IsHardState(copy) ? GenerationOf(copy) : 0;
+    public static long GenerationAtSlot(FakeDisk disk, int file, int slot) =>
+        HardStateAt(disk, file, slot) is { } copy && IsHardState(copy) ? GenerationOf(copy) : 0;
 
-    public static int PlaceBytes(FakeDisk disk, int file) => (int)(disk.LengthOf(HardStates[file]) ?? 0) / Places;
+    public static int SlotBytes(FakeDisk disk, int file) => (int)(disk.LengthOf(HardStates[file]) ?? 0) / Slots;
 
-    private static ReadOnlySpan<byte> Place(byte[] file, int place) => file.AsSpan(place * (file.Length / Places), file.Length / Places);
+    private static ReadOnlySpan<byte> Slot(byte[] file, int slot) => file.AsSpan(slot * (file.Length / Slots), file.Length / Slots);
 
     private static long GenerationOf(byte[] copy) => copy.Length == 0 ? 0 : BinaryPrimitives.ReadInt64LittleEndian(copy.AsSpan(GenerationAt));
 
-    private static DamagedParts PartOf(string path) => Path.GetFileName(path) switch
+    private static CorruptedParts PartOf(string path) => Path.GetFileName(path) switch
     {
-        "checkpoint" => DamagedParts.Checkpoints,
-        string name when name.EndsWith(".seg", StringComparison.Ordinal) => DamagedParts.Log,
-        string name when name.StartsWith("hardstate", StringComparison.Ordinal) => DamagedParts.HardState,
-        string name when name.StartsWith("identity", StringComparison.Ordinal) => DamagedParts.Identity,
-        _ => DamagedParts.None, // a segment awaiting reuse
+        "checkpoint" => CorruptedParts.Checkpoints,
+        string name when name.EndsWith(".seg", StringComparison.Ordinal) => CorruptedParts.Log,
+        string name when name.StartsWith("hardstate", StringComparison.Ordinal) => CorruptedParts.HardState,
+        string name when name.StartsWith("identity", StringComparison.Ordinal) => CorruptedParts.Identity,
+        _ => CorruptedParts.None, // a segment awaiting reuse
     };
 
-    private static IEnumerable<byte[]> Whole(FakeDisk disk, IEnumerable<string> paths, Func<byte[], bool> isWhole) =>
-        paths.Where(disk.FileExists).Select(disk.ReadAll).Where(isWhole);
+    private static IEnumerable<byte[]> IntactFiles(FakeDisk disk, IEnumerable<string> paths, Func<byte[], bool> isIntact) =>
+        paths.Where(disk.FileExists).Select(disk.ReadAll).Where(isIntact);
 
     /// <summary>
     /// An identity file consists of text lines, the last of which is a checksum of the others, padded with empty lines.

@@ -15,20 +15,20 @@ internal sealed class StuckLogs
     public long? Since(SimulatedNode leader, ShardReplica replica, long nowMicroseconds)
     {
         (NodeId, ShardId) key = (leader.Id, replica.Shard);
-        if (leader.Loops!.StandsSince(Loop.Log) is not { } stands || IsStored(leader, replica.Shard, replica.Raft.LastIndex))
+        if (leader.Loops!.StalledSince(Loop.Log) is not { } stalledSince || IsStored(leader, replica.Shard, replica.Raft.LastIndex))
         {
             _heldSince.Remove(key);
             return null;
         }
 
         _heldSince.TryAdd(key, nowMicroseconds);
-        return Math.Max(leader.Clock.ToTrue(stands), _heldSince[key]);
+        return Math.Max(leader.Clock.ToTrue(stalledSince), _heldSince[key]);
     }
 
     private static bool IsStored(SimulatedNode node, ShardId shard, LogIndex index)
     {
         // An entry that is no longer in the log is covered by a checkpoint.
-        if (node.Node!.Parts.Shared.Wal.PlaceOf(shard, index) is not { } place) return true;
-        return place.Path is not null && node.Disk.IsDurable(place.Path, place.Offset, place.Bytes);
+        if (node.Node!.Parts.Shared.Wal.LocationOf(shard, index) is not { } position) return true;
+        return position.Path is not null && node.Disk.IsDurable(position.Path, position.Offset, position.Bytes);
     }
 }

@@ -35,11 +35,11 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     private const long RoundingMs = 2;
 
     /// <summary>The interval at which a leader's time is checked.</summary>
-    private const long LookMicroseconds = 500_000;
+    private const long CheckIntervalMicroseconds = 500_000;
 
     private readonly TimeChecker _checker = new();
-    private readonly Dictionary<ShardId, long> _lookedAt = [];
-    private readonly Dictionary<NodeId, Past> _past = cluster.Nodes.ToDictionary(node => node.Id, _ => new Past());
+    private readonly Dictionary<ShardId, long> _checkedAt = [];
+    private readonly Dictionary<NodeId, ClockHistory> _history = cluster.Nodes.ToDictionary(node => node.Id, _ => new ClockHistory());
 
     /// <summary>The maximum delay of a message or its duplicate.</summary>
     public long LateMs { get; set; }
@@ -52,35 +52,35 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     /// <summary>
     /// Records what faults did to clocks and nodes since the last step. Call it before any other check of a step.
     /// </summary>
-    public void Note()
+    public void RecordClocks()
     {
         foreach (SimulatedNode node in cluster.Nodes)
         {
-            Past past = _past[node.Id];
-            if (past.Walls.Count == 0 || past.Walls[^1].OffsetMs != node.Clock.WallOffsetMs) past.Walls.Add((NowMs, node.Clock.WallOffsetMs));
-            if (node.IsPaused && past.PausedSinceMs is null) (past.PausedSinceMs, past.PausedBeforeMs) = (NowMs, NowMs - past.PausedAtMs <= SampleMs ? past.PausedForMs : 0);
+            ClockHistory history = _history[node.Id];
+            if (history.WallOffsets.Count == 0 || history.WallOffsets[^1].OffsetMs != node.Clock.WallOffsetMs) history.WallOffsets.Add((NowMs, node.Clock.WallOffsetMs));
+            if (node.IsPaused && history.PausedSinceMs is null) (history.PausedSinceMs, history.PausedBeforeMs) = (NowMs, NowMs - history.PausedAtMs <= SampleMs ? history.PausedForMs : 0);
             // The first step after a pause also counts, because there may have been no step for a long time while all nodes were
             // paused.
-            if (past.PausedSinceMs is { } since) (past.PausedForMs, past.PausedAtMs) = (past.PausedBeforeMs + NowMs - since, NowMs);
-            if (!node.IsPaused) past.PausedSinceMs = null;
+            if (history.PausedSinceMs is { } since) (history.PausedForMs, history.PausedAtMs) = (history.PausedBeforeMs + NowMs - since, NowMs);
+            if (!node.IsPaused) history.PausedSinceMs = null;
         }
     }
 
     /// <summary>Checks an entry that a leader appended in its own term during this step.</summary>
-    public void Stamped(SimulatedNode node, ShardReplica replica, LogEntry entry, LogEntry? before)
+    public void CheckStamp(SimulatedNode node, ShardReplica replica, LogEntry entry, LogEntry? before)
     {
         long own = node.Clock.MonotonicMicroseconds;
         long stamp = entry.Header.TimestampMs;
         bool isFirst = entry.Index.Value == 1 || (before is not null && before.Term != entry.Term);
         if (isFirst)
         {
-            (long least, long most) = Median(node, replica.Raft.Membership!.Voters);
-            _checker.Begins(replica.Shard, entry.Term.Value, node.Id, stamp, own, before?.Header.TimestampMs ?? 0, NowMs + least - RoundingMs, NowMs + most + RoundingMs);
+            (long min, long max) = Median(node, replica.Raft.Membership!.Voters);
+            _checker.OnTermStart(replica.Shard, entry.Term.Value, node.Id, stamp, own, before?.Header.TimestampMs ?? 0, NowMs + min - RoundingMs, NowMs + max + RoundingMs);
         }
         else
         {
             bool isCorrected = entry.Membership is null;
-            _checker.Stamps(replica.Shard, entry.Term.Value, node.Id, stamp, own, isCorrected, () => MostAgreedMs(node, replica));
+            _checker.OnTimestamp(replica.Shard, entry.Term.Value, node.Id, stamp, own, isCorrected, () => MaxAgreedMs(node, replica));
             if (isCorrected) RequireAwake(node, replica.Raft.Membership!.Voters, stamp);
         }
     }
@@ -94,9 +94,9 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
         long awakeMs = (cluster.Clock.MonotonicMicroseconds - node.AwakeSinceMicroseconds) / 1_000;
         if (node.AwakeSinceMicroseconds == 0 || awakeMs > SampleMs || voters.Any(voter => IsHeld(voter.Id, node.Id))) return;
         // The node cannot detect the sleep if its clock was set back in the meantime.
-        if (Walls(node.Id, (cluster.Clock.MonotonicMicroseconds - node.AsleepSinceMicroseconds) / 1_000).Distinct().Skip(1).Any()) return;
-        long least = voters.Min(voter => Walls(voter.Id, awakeMs).Min()) - RoundMs - LateMs - DriftMs - TimeChecker.StepMs;
-        Require.That(stampMs >= NowMs + least, $"P5: node {node.Id} woke up {awakeMs} ms ago and issued timestamp {stampMs}, which is {NowMs - stampMs} ms behind");
+        if (WallOffsets(node.Id, (cluster.Clock.MonotonicMicroseconds - node.AsleepSinceMicroseconds) / 1_000).Distinct().Skip(1).Any()) return;
+        long min = voters.Min(voter => WallOffsets(voter.Id, awakeMs).Min()) - RoundMs - LateMs - DriftMs - TimeChecker.StepMs;
+        Require.That(stampMs >= NowMs + min, $"P5: node {node.Id} woke up {awakeMs} ms ago and issued timestamp {stampMs}, which is {NowMs - stampMs} ms behind");
     }
 
     private bool IsHeld(NodeId from, NodeId to) =>
@@ -106,23 +106,23 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     /// Returns the latest time that a majority of clocks may have reached, by their current values and the samples that the
     /// leader may hold.
     /// </summary>
-    private long MostAgreedMs(SimulatedNode leader, ShardReplica replica)
+    private long MaxAgreedMs(SimulatedNode leader, ShardReplica replica)
     {
         MembershipRecord members = replica.Raft.Membership!;
-        long most = MostAgreed(leader, members.Voters);
+        long max = MaxAgreed(leader, members.Voters);
         // The time may have been corrected just before the membership changed.
-        if (members.Outgoing.Count > 0) most = Math.Max(most, MostAgreed(leader, members.Outgoing));
-        return NowMs + most + RoundingMs;
+        if (members.Outgoing.Count > 0) max = Math.Max(max, MaxAgreed(leader, members.Outgoing));
+        return NowMs + max + RoundingMs;
     }
 
     /// <summary>
     /// Returns how far the majority's time may be ahead of true time, over all samples that the leader may hold.
     /// </summary>
-    private long MostAgreed(SimulatedNode leader, IReadOnlyList<MemberInfo> voters)
+    private long MaxAgreed(SimulatedNode leader, IReadOnlyList<MemberInfo> voters)
     {
         long behind = RoundMs + LateMs;
         return Agreed(
-            [leader.Clock.WallOffsetMs, .. voters.Where(voter => voter.Id != leader.Id).Select(voter => Walls(voter.Id, SampleMs + behind).Max() + DriftMs)],
+            [leader.Clock.WallOffsetMs, .. voters.Where(voter => voter.Id != leader.Id).Select(voter => WallOffsets(voter.Id, SampleMs + behind).Max() + DriftMs)],
             voters.Count);
     }
 
@@ -133,34 +133,34 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     /// Checks a leader that did work, because its time may have stepped forward. Periodically also compares that time with the
     /// clocks that it sampled recently.
     /// </summary>
-    public void Leads(SimulatedNode node, ShardReplica replica)
+    public void CheckLeader(SimulatedNode node, ShardReplica replica)
     {
-        _checker.Shows(
-            replica.Shard, replica.Raft.Term.Value, node.Id, replica.Clock.NowMs, node.Clock.MonotonicMicroseconds, () => MostAgreedMs(node, replica));
+        _checker.OnClusterTime(
+            replica.Shard, replica.Raft.Term.Value, node.Id, replica.Clock.NowMs, node.Clock.MonotonicMicroseconds, () => MaxAgreedMs(node, replica));
         long now = cluster.Clock.MonotonicMicroseconds;
-        if (now - _lookedAt.GetValueOrDefault(replica.Shard) < LookMicroseconds) return;
-        _lookedAt[replica.Shard] = now;
+        if (now - _checkedAt.GetValueOrDefault(replica.Shard) < CheckIntervalMicroseconds) return;
+        _checkedAt[replica.Shard] = now;
         IReadOnlyList<MemberInfo> voters = replica.Raft.Membership!.Voters;
-        List<MemberInfo> heard = [.. voters.Where(voter => voter.Id != node.Id && replica.Clock.HasHeard(voter.Id))];
+        List<MemberInfo> heard = [.. voters.Where(voter => voter.Id != node.Id && replica.Clock.HasRecentSample(voter.Id))];
         if (!replica.Raft.LeaderReady || (heard.Count + 1) * 2 <= voters.Count)
         {
-            _checker.LooksAway(replica.Shard);
+            _checker.ResetConvergence(replica.Shard);
             return;
         }
 
-        List<(long Least, long Most)> offsets = [.. heard.Select(voter => Heard(node, voter.Id))];
+        List<(long Least, long Most)> offsets = [.. heard.Select(voter => SampleRange(node, voter.Id))];
         // The leader may follow a clock that jumps back and forth between two checks.
-        List<long> own = Walls(node.Id, LookMicroseconds * 2 / 1_000);
-        long least = LowerMedian(own.Min(), offsets.Select(offset => offset.Least));
-        long most = LowerMedian(own.Max(), offsets.Select(offset => offset.Most));
-        _checker.Looks(
+        List<long> own = WallOffsets(node.Id, CheckIntervalMicroseconds * 2 / 1_000);
+        long min = LowerMedian(own.Min(), offsets.Select(offset => offset.Least));
+        long max = LowerMedian(own.Max(), offsets.Select(offset => offset.Most));
+        _checker.CheckConvergence(
             replica.Shard,
             replica.Raft.Term.Value,
             node.Id,
             replica.Clock.NowMs,
             node.Clock.MonotonicMicroseconds,
-            NowMs + least,
-            NowMs + most,
+            NowMs + min,
+            NowMs + max,
             NowMs + Agreed([own.Min(), .. offsets.Select(offset => offset.Least)], voters.Count));
     }
 
@@ -168,20 +168,20 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     /// Returns the range of offsets that a leader's sample of another clock may have. A sample that was held up in transit may be
     /// arbitrarily late.
     /// </summary>
-    private (long Least, long Most) Heard(SimulatedNode leader, NodeId other)
+    private (long Least, long Most) SampleRange(SimulatedNode leader, NodeId other)
     {
-        Past past = _past[leader.Id];
-        bool wasPaused = NowMs - past.PausedAtMs <= SampleMs;
+        ClockHistory history = _history[leader.Id];
+        bool wasPaused = NowMs - history.PausedAtMs <= SampleMs;
         bool wasHeld = IsHeld(other, leader.Id);
-        long behind = SendingMs + LateMs + DriftMs + (wasPaused ? past.PausedForMs : 0);
-        List<long> walls = Walls(other, wasHeld ? long.MaxValue / 2 : SampleMs + behind);
+        long behind = SendingMs + LateMs + DriftMs + (wasPaused ? history.PausedForMs : 0);
+        List<long> walls = WallOffsets(other, wasHeld ? long.MaxValue / 2 : SampleMs + behind);
         return (wasHeld ? long.MinValue / 2 : walls.Min() - behind, walls.Max() + DriftMs);
     }
 
     /// <summary>Returns all offsets that a node's wall clock had during the given number of most recent milliseconds.</summary>
-    private List<long> Walls(NodeId node, long lastMs)
+    private List<long> WallOffsets(NodeId node, long lastMs)
     {
-        List<(long FromMs, long OffsetMs)> walls = _past[node].Walls;
+        List<(long FromMs, long OffsetMs)> walls = _history[node].WallOffsets;
         return [.. walls.Skip(Math.Max(0, walls.FindLastIndex(each => each.FromMs <= NowMs - lastMs))).Select(each => each.OffsetMs)];
     }
 
@@ -191,25 +191,25 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     private (long Least, long Most) Median(SimulatedNode leader, IReadOnlyList<MemberInfo> voters)
     {
         long own = leader.Clock.WallOffsetMs;
-        Past past = _past[leader.Id];
+        ClockHistory history = _history[leader.Id];
         // Messages that arrived while the leader was paused waited in its sockets.
-        long waited = NowMs - past.PausedAtMs <= RoundMs ? past.PausedForMs : 0;
+        long waited = NowMs - history.PausedAtMs <= RoundMs ? history.PausedForMs : 0;
         long behind = RoundMs + LateMs + waited + DriftMs;
-        long least = own;
+        long min = own;
         List<long> fast = [];
         foreach (MemberInfo voter in voters)
         {
             if (voter.Id == leader.Id) continue;
-            List<long> walls = Walls(voter.Id, SampleMs + behind);
-            least = Math.Min(least, walls.Min() - behind);
+            List<long> walls = WallOffsets(voter.Id, SampleMs + behind);
+            min = Math.Min(min, walls.Min() - behind);
             fast.Add(walls.Max() + DriftMs);
         }
 
         fast.Sort();
         int needed = (voters.Count / 2) + (voters.Any(voter => voter.Id == leader.Id) ? 0 : 1);
-        long most = long.MinValue;
-        for (int heard = needed; heard <= fast.Count; heard++) most = Math.Max(most, LowerMedian(own, fast.TakeLast(heard)));
-        return (least, most);
+        long max = long.MinValue;
+        for (int heard = needed; heard <= fast.Count; heard++) max = Math.Max(max, LowerMedian(own, fast.TakeLast(heard)));
+        return (min, max);
     }
 
     private static long LowerMedian(long own, IEnumerable<long> others)
@@ -220,10 +220,10 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     }
 
     /// <summary>The clock and pause history of one node.</summary>
-    private sealed class Past
+    private sealed class ClockHistory
     {
         /// <summary>Each offset of the wall clock, with the time at which it took effect.</summary>
-        public List<(long FromMs, long OffsetMs)> Walls { get; } = [];
+        public List<(long FromMs, long OffsetMs)> WallOffsets { get; } = [];
 
         /// <summary>When the current pause began; null if the node is not paused.</summary>
         public long? PausedSinceMs { get; set; }

@@ -11,11 +11,11 @@ internal sealed class Timeline(FakeClock clock)
     /// <summary>
     /// The lines kept per node, enough to still show the context of a call that a checker reports at the end of the run.
     /// </summary>
-    private const int KeptANode = 1_000;
+    private const int KeptPerNode = 1_000;
 
-    private const int ToldANode = 60;
-    private const int AroundANode = 40;
-    private const int LastANode = 15;
+    private const int ShownPerNode = 60;
+    private const int ContextPerNode = 40;
+    private const int FinalPerNode = 15;
 
     private readonly SortedDictionary<int, Queue<TimelineEntry>> _entries = [];
     private long _order;
@@ -27,7 +27,7 @@ internal sealed class Timeline(FakeClock clock)
     public void Add(int node, string text)
     {
         if (!_entries.TryGetValue(node, out Queue<TimelineEntry>? entries)) _entries.Add(node, entries = new Queue<TimelineEntry>());
-        if (entries.Count == KeptANode) entries.Dequeue();
+        if (entries.Count == KeptPerNode) entries.Dequeue();
         var entry = new TimelineEntry(clock.MonotonicMicroseconds, _order++, node, text);
         entries.Enqueue(entry);
         Watch?.Invoke(entry.ToString());
@@ -37,7 +37,7 @@ internal sealed class Timeline(FakeClock clock)
     public void Show(string text) => Watch?.Invoke(new TimelineEntry(clock.MonotonicMicroseconds, 0, 0, text).ToString());
 
     /// <summary>Returns the last lines of the cluster and of each node, merged in time order.</summary>
-    public override string ToString() => Joined(_entries.Values.SelectMany(entries => entries.TakeLast(ToldANode)));
+    public override string ToString() => Joined(_entries.Values.SelectMany(entries => entries.TakeLast(ShownPerNode)));
 
     /// <summary>
     /// Returns each node's last lines before an event and the final lines of the run, merged with the given calls.
@@ -48,9 +48,9 @@ internal sealed class Timeline(FakeClock clock)
     {
         long until = untilMicroseconds ?? long.MaxValue;
         string before = Joined(_entries.Values
-            .SelectMany(entries => entries.Where(entry => entry.Microseconds <= until).TakeLast(AroundANode))
+            .SelectMany(entries => entries.Where(entry => entry.Microseconds <= until).TakeLast(ContextPerNode))
             .Concat(calls.Where(call => call.Microseconds <= until)));
-        List<TimelineEntry> after = [.. _entries.Values.SelectMany(entries => entries.TakeLast(LastANode)).Concat(calls).Where(entry => entry.Microseconds > until)];
+        List<TimelineEntry> after = [.. _entries.Values.SelectMany(entries => entries.TakeLast(FinalPerNode)).Concat(calls).Where(entry => entry.Microseconds > until)];
         string time = string.Create(CultureInfo.InvariantCulture, $"{until / 1000.0:F3}");
         return after.Count == 0 ? before : $"{before}\n(the last lines of the run, after {time} ms:)\n{Joined(after)}";
     }

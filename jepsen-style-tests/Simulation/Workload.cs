@@ -16,22 +16,22 @@ namespace RaftQueue.Simulation;
 /// </param>
 internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkMs, int BigPercent)
 {
-    public const int MostClients = 1_000;
+    public const int MaxClients = 1_000;
 
     /// <summary>One run in this many has a burst.</summary>
-    private const long OneOfBursts = 12;
+    private const long BurstOneIn = 12;
 
     /// <summary>
     /// One run in this many has purges, redrives, manual retries and bulk changes. The other runs keep the jobs that these would
     /// remove.
     /// </summary>
-    private const long OneOfOperating = 3;
+    private const long OperationsOneIn = 3;
 
     /// <summary>One run in this many has queues with limits.</summary>
-    private const long OneOfLimits = 3;
+    private const long LimitsOneIn = 3;
 
     /// <summary>One run in this many has recurring schedules.</summary>
-    private const long OneOfScheduling = 3;
+    private const long SchedulesOneIn = 3;
 
     /// <summary>The average interval between a client's schedule changes, long enough for schedules to fire in between.</summary>
     private const long SchedulingMs = 8_000;
@@ -82,7 +82,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     public int AllClients => Clients + (Burst is null ? 0 : Burst.Clients);
 
     /// <summary>Queues with short-lived jobs. Such a queue is repeatedly created and removed with its last job.</summary>
-    public static IReadOnlyList<string> Passing { get; } = ["passing0", "passing1", "passing2"];
+    public static IReadOnlyList<string> TransientQueues { get; } = ["passing0", "passing1", "passing2"];
 
     /// <summary>Queues that may be paused or limited. All other queues can always make progress.</summary>
     public static IReadOnlyList<string> Limited { get; } = ["limited0", "limited1"];
@@ -98,31 +98,31 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
 
     /// <summary>All queues that clients use. The burst's queue is included only if there is a burst.</summary>
     public IEnumerable<string> QueueNames =>
-        Enumerable.Range(0, Queues).Select(queue => $"q{queue}").Concat(Passing).Concat(Limits ? Limited : []).Concat(Burst is null ? [] : [Burst.Queue]);
+        Enumerable.Range(0, Queues).Select(queue => $"q{queue}").Concat(TransientQueues).Concat(Limits ? Limited : []).Concat(Burst is null ? [] : [Burst.Queue]);
 
     /// <summary>Generates a seed's workload for a cluster.</summary>
     public static Workload Draw(int shards, RandomStreams streams)
     {
-        Workload drawn = WithOperations(DrawSteady(shards, streams), streams.Open("operations"));
-        drawn = drawn with { Limits = streams.Open("limits").NextBelow(OneOfLimits) == 0 };
+        Workload generated = WithOperations(DrawSteady(shards, streams), streams.Open("operations"));
+        generated = generated with { Limits = streams.Open("limits").NextBelow(LimitsOneIn) == 0 };
         // The schedules' queue is permanent, so with a low queue limit it could block all other queues.
-        bool hasRoom = drawn.Settings.MaxQueues == new ReplicatedSettings().MaxQueues;
-        drawn = drawn with { HasSchedules = hasRoom && streams.Open("schedules").NextBelow(OneOfScheduling) == 0 };
-        drawn = drawn with { TakesBackups = CanBackUp(shards, drawn.Settings) && streams.Open("backing up").NextBelow(2) == 0 };
+        bool hasQueueCapacity = generated.Settings.MaxQueues == new ReplicatedSettings().MaxQueues;
+        generated = generated with { HasSchedules = hasQueueCapacity && streams.Open("schedules").NextBelow(SchedulesOneIn) == 0 };
+        generated = generated with { TakesBackups = CanBackUp(shards, generated.Settings) && streams.Open("backing up").NextBelow(2) == 0 };
         SplitMix64 random = streams.Open("burst");
-        return random.NextBelow(OneOfBursts) == 0 && Burst.HasRoom(drawn.Settings) ? drawn with { Burst = Burst.Draw(random) } : drawn;
+        return random.NextBelow(BurstOneIn) == 0 && Burst.HasCapacity(generated.Settings) ? generated with { Burst = Burst.Draw(random) } : generated;
     }
 
     /// <summary>A server rejects the short idempotency windows of some runs: they do not outlast the pause of a backup.</summary>
     public static bool CanBackUp(int shards, ReplicatedSettings settings) =>
-        shards > 1 && settings.IdempotencyWindowMs >= JobLimits.LeastIdempotencyMs;
+        shards > 1 && settings.IdempotencyWindowMs >= JobLimits.MinIdempotencyMs;
 
-    private static Workload WithOperations(Workload drawn, SplitMix64 random)
+    private static Workload WithOperations(Workload generated, SplitMix64 random)
     {
-        if (random.NextBelow(OneOfOperating) > 0) return drawn;
-        int jobsPerEntry = random.NextBelow(3) == 0 ? drawn.Settings.OperationJobsPerEntry : 1 + (int)random.NextBelow(6);
-        long most = random.NextBelow(4) == 0 ? 1 + random.NextBelow(3) : drawn.Settings.MaxOperations;
-        return drawn with { Operates = true, Settings = drawn.Settings with { OperationJobsPerEntry = jobsPerEntry, MaxOperations = most } };
+        if (random.NextBelow(OperationsOneIn) > 0) return generated;
+        int jobsPerEntry = random.NextBelow(3) == 0 ? generated.Settings.OperationJobsPerEntry : 1 + (int)random.NextBelow(6);
+        long max = random.NextBelow(4) == 0 ? 1 + random.NextBelow(3) : generated.Settings.MaxOperations;
+        return generated with { Operates = true, Settings = generated.Settings with { OperationJobsPerEntry = jobsPerEntry, MaxOperations = max } };
     }
 
     private static Workload DrawSteady(int shards, RandomStreams streams)
@@ -140,7 +140,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     /// <summary>Returns every client's steps in order, as many as fit into the duration.</summary>
     public IReadOnlyList<ClientStep> Steps(long durationMs, RandomStreams streams)
     {
-        HashSet<int> leftOut = [.. LeftOut];
+        HashSet<int> skipped = [.. LeftOut];
         var steps = new List<ClientStep>();
         for (int client = 0; client < Clients; client++)
         {
@@ -148,9 +148,9 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
             SplitMix64 operating = streams.Open("operating steps", client);
             SplitMix64 limiting = streams.Open("limiting steps", client);
             SplitMix64 scheduling = streams.Open("scheduling steps", client);
-            int place = 0;
+            int index = 0;
             int hurried = 0;
-            for (long ms = 0; ms < durationMs; place++)
+            for (long ms = 0; ms < durationMs; index++)
             {
                 long think = own.NextBelow(2 * ThinkMs);
                 if (hurried-- > 0) think %= HurriedThinkMs;
@@ -159,27 +159,27 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
                 if (Limits && limiting.NextBelow(25) == 0) kind = StepKind.Limit;
                 if (HasSchedules && scheduling.NextBelow(SchedulingMs) < ThinkMs) kind = StepKind.Schedule;
                 if (kind is StepKind.Purge or StepKind.Redrive or StepKind.Bulk) hurried = HurriedSteps;
-                var step = new ClientStep((place * MostClients) + client + 1, client, think, kind, own.NextUInt64());
-                if (!leftOut.Contains(step.Number)) steps.Add(step);
+                var step = new ClientStep((index * MaxClients) + client + 1, client, think, kind, own.NextUInt64());
+                if (!skipped.Contains(step.Number)) steps.Add(step);
             }
         }
 
-        if (Burst is not null) AddBurst(Burst, steps, leftOut, streams);
+        if (Burst is not null) AddBurst(Burst, steps, skipped, streams);
         return steps;
     }
 
-    private void AddBurst(Burst burst, List<ClientStep> steps, HashSet<int> leftOut, RandomStreams streams)
+    private void AddBurst(Burst burst, List<ClientStep> steps, HashSet<int> skipped, RandomStreams streams)
     {
         for (int client = 0; client < Burst.Clients; client++)
         {
             SplitMix64 own = streams.Open("burst steps", client);
-            int place = 0;
+            int index = 0;
             foreach (StepKind kind in burst.Steps(client))
             {
-                long think = place == 0 ? burst.AtMs + (client == 0 ? 0 : burst.DueMs / 2) : own.NextBelow(2);
-                var step = new ClientStep((place * MostClients) + Clients + client + 1, Clients + client, think, kind, own.NextUInt64());
-                if (!leftOut.Contains(step.Number)) steps.Add(step);
-                place++;
+                long think = index == 0 ? burst.AtMs + (client == 0 ? 0 : burst.DueMs / 2) : own.NextBelow(2);
+                var step = new ClientStep((index * MaxClients) + Clients + client + 1, Clients + client, think, kind, own.NextUInt64());
+                if (!skipped.Contains(step.Number)) steps.Add(step);
+                index++;
             }
         }
     }
@@ -192,12 +192,12 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     /// </summary>
     private static long DrawThink(SplitMix64 random)
     {
-        long drawn = random.NextBelow(1_000);
-        return drawn < 250 ? 5 + (drawn / 4) : 100 + ((drawn - 250) / 2);
+        long generated = random.NextBelow(1_000);
+        return generated < 250 ? 5 + (generated / 4) : 100 + ((generated - 250) / 2);
     }
 
     /// <summary>Replaces a small share of the steps with operator actions.</summary>
-    private StepKind Operating(StepKind drawn, SplitMix64 random) => !Operates ? drawn : random.NextBelow(120) switch
+    private StepKind Operating(StepKind generated, SplitMix64 random) => !Operates ? generated : random.NextBelow(120) switch
     {
         0 => StepKind.Purge,
         <= 3 => StepKind.Redrive,
@@ -205,7 +205,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
         <= 12 => StepKind.Retry,
         <= 16 => StepKind.Bulk,
         <= 22 => StepKind.Change,
-        _ => drawn,
+        _ => generated,
     };
 
     private static StepKind DrawKind(SplitMix64 random)

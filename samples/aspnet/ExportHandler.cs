@@ -12,11 +12,11 @@ public sealed class ExportHandler(ILogger<ExportHandler> logger) : IJobHandler<E
 {
     private const int Steps = 20;
 
-    public async Task HandleAsync(Export job, JobContext context, CancellationToken cancel)
+    public async Task HandleAsync(Export job, JobContext context, CancellationToken cancellationToken)
     {
         for (int step = 1; step <= Steps; step++)
         {
-            await Task.Delay(TimeSpan.FromMilliseconds(100), cancel);
+            await Task.Delay(TimeSpan.FromMilliseconds(100), cancellationToken);
             context.Progress = JsonText.From(100 * step / Steps);
         }
 

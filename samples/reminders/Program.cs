@@ -11,7 +11,7 @@ var day = TimeSpan.FromDays(1);
 using var queue = new RaftQueueClient([.. servers.Split(',').Select(server => new Uri(server))]);
 
 // The unique key makes it safe to run this again, because a user who has a reminder does not get a second one.
-await Parallel.ForEachAsync(Enumerable.Range(1, users).Chunk(1000), async (chunk, cancel) => await queue.EnqueueBatchAsync(
+await Parallel.ForEachAsync(Enumerable.Range(1, users).Chunk(1000), async (chunk, cancellationToken) => await queue.EnqueueBatchAsync(
     "reminders",
     [.. chunk.Select(user => new NewJob
     {
@@ -19,7 +19,7 @@ await Parallel.ForEachAsync(Enumerable.Range(1, users).Chunk(1000), async (chunk
         Delay = day * (user - 1) / users,
         Unique = new UniqueOptions($"user-{user}"),
     })],
-    cancel: cancel));
+    cancellationToken: cancellationToken));
 Console.WriteLine($"{users} users have a reminder.");
 
 using var stop = new CancellationTokenSource();
@@ -31,6 +31,6 @@ Console.CancelKeyPress += (_, key) =>
 var worker = new Worker(queue, new WorkerOptions { Queues = ["reminders"], Concurrency = 100 }, (run, _) =>
 {
     Console.WriteLine($"Dear user {run.Job.Payload}, this is reminder {run.Job.Runs + 1}.");
-    return Task.FromResult(JobOutcome.Again(day));
+    return Task.FromResult(JobOutcome.Reschedule(day));
 });
 await worker.RunAsync(stop.Token);

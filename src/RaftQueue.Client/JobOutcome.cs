@@ -20,21 +20,21 @@ public abstract record JobOutcome
     public static JobOutcome Dead(string error) => new Failure(error, Delay: null, Final: true);
 
     /// <summary>Returns an outcome that releases the job back to its queue without counting the attempt.</summary>
-    public static JobOutcome HandBack(TimeSpan? delay = null) => new Return(delay);
+    public static JobOutcome Release(TimeSpan? delay = null) => new Return(delay);
 
     /// <summary>
     /// Returns an outcome that completes this run successfully and runs the same job again after <paramref name="delay"/>.
     /// </summary>
-    public static JobOutcome Again(TimeSpan delay, JsonText? payload = null) => new Repeat(delay, payload);
+    public static JobOutcome Reschedule(TimeSpan delay, JsonText? payload = null) => new Repeat(delay, payload);
 
     /// <summary>Gets whether the outcome acks or reschedules the job.</summary>
     public bool IsSuccess => this is Success or Repeat;
 
     /// <summary>Gets whether the outcome releases the job without counting the attempt.</summary>
-    public bool IsHandBack => this is Return;
+    public bool IsRelease => this is Return;
 
     /// <summary>Gets the error message of a failed attempt, or null if the attempt did not fail.</summary>
-    public string? FailureText => (this as Failure)?.Error;
+    public string? ErrorMessage => (this as Failure)?.Error;
 
     /// <summary>The jobs to enqueue atomically with this outcome, if any.</summary>
     internal IReadOnlyList<NewJob>? FollowUps { get; init; }

@@ -52,7 +52,7 @@ public sealed class JobRun
     }
 
     /// <summary>
-    /// Enqueues a job if this run succeeds (<see cref="JobOutcome.Done"/> or <see cref="JobOutcome.Again"/>), atomically with
+    /// Enqueues a job if this run succeeds (<see cref="JobOutcome.Done"/> or <see cref="JobOutcome.Reschedule"/>), atomically with
     /// that outcome. Any other outcome, including <see cref="JobOutcome.Dead"/>, enqueues nothing. At most 1,000 jobs, for any
     /// queues.
     /// </summary>
@@ -66,12 +66,12 @@ public sealed class JobRun
     /// </summary>
     public void ThenIfDead(string queue, NewJob job) => Add(queue, job, ifDead: true);
 
-    internal bool DiesOf(JobOutcome outcome) =>
+    internal bool IsPermanentFailure(JobOutcome outcome) =>
         outcome is JobOutcome.Failure failure && (failure.Final || Job.Attempt >= Job.MaxAttempts) && !IsCancelRequested;
 
     internal IReadOnlyList<FollowUp> FollowUpsFor(JobOutcome outcome)
     {
-        bool isDead = DiesOf(outcome);
+        bool isDead = IsPermanentFailure(outcome);
         if (!isDead && !outcome.IsSuccess) return [];
         lock (_followUps) return _followUps.Count == 0 ? [] : _followUps.FindAll(followUp => followUp.IfDead == isDead);
     }

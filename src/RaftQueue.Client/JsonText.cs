@@ -43,17 +43,17 @@ public readonly record struct JsonText
     /// with default values.
     /// </summary>
     [field: AllowNull]
-    private static JsonSerializerOptions Web
+    private static JsonSerializerOptions DefaultOptions
     {
         [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
         get => field ??= new JsonSerializerOptions(JsonSerializerDefaults.Web)
         {
             RespectRequiredConstructorParameters = true,
-            TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { LetNullablesBeAbsent } },
+            TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { MakeNullableParametersOptional } },
         };
     }
 
-    private static void LetNullablesBeAbsent(JsonTypeInfo type)
+    private static void MakeNullableParametersOptional(JsonTypeInfo type)
     {
         foreach (JsonPropertyInfo property in type.Properties)
         {
@@ -63,7 +63,7 @@ public readonly record struct JsonText
 
     /// <summary>Serializes a value to JSON using reflection.</summary>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
-    public static JsonText From<T>(T value, JsonSerializerOptions? options = null) => new(JsonSerializer.Serialize(value, options ?? Web));
+    public static JsonText From<T>(T value, JsonSerializerOptions? options = null) => new(JsonSerializer.Serialize(value, options ?? DefaultOptions));
 
     /// <summary>Serializes a value to JSON using source-generated metadata.</summary>
     public static JsonText From<T>(T value, JsonTypeInfo<T> type) => new(JsonSerializer.Serialize(value, type));
@@ -72,7 +72,7 @@ public readonly record struct JsonText
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
     internal static JsonText FromPayload<T>(T payload, JsonSerializerOptions? options)
     {
-        options ??= Web;
+        options ??= DefaultOptions;
         options.MakeReadOnly(populateMissingResolver: true);
         return FromPayload(payload, (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T)));
     }
@@ -127,13 +127,13 @@ public readonly record struct JsonText
     /// <summary>Deserializes the value using reflection.</summary>
     /// <exception cref="JsonException">The JSON is not compatible with the type.</exception>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
-    public T? To<T>(JsonSerializerOptions? options = null) => JsonSerializer.Deserialize<T>(Text, options ?? Web);
+    public T? To<T>(JsonSerializerOptions? options = null) => JsonSerializer.Deserialize<T>(Text, options ?? DefaultOptions);
 
     /// <summary>Deserializes the value using source-generated metadata.</summary>
     public T? To<T>(JsonTypeInfo<T> type) => JsonSerializer.Deserialize(Text, type);
 
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
-    internal object? To(Type type, JsonSerializerOptions? options) => JsonSerializer.Deserialize(Text, type, options ?? Web);
+    internal object? To(Type type, JsonSerializerOptions? options) => JsonSerializer.Deserialize(Text, type, options ?? DefaultOptions);
 
     public bool Equals(JsonText other) => string.Equals(Text, other.Text, StringComparison.Ordinal);
 

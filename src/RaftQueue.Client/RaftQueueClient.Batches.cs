@@ -7,7 +7,7 @@ namespace RaftQueue.Client;
 public sealed partial class RaftQueueClient
 {
     /// <summary>The maximum number of jobs that one job can depend on.</summary>
-    private const int MostDependencies = 10_000;
+    private const int MaxDependencies = 10_000;
 
     /// <summary>
     /// Enqueues up to 10,000 jobs and a continuation job that starts when all of them have succeeded. The continuation can read
@@ -22,7 +22,7 @@ public sealed partial class RaftQueueClient
     /// </remarks>
     /// <param name="queue">The queue name. The queue is created if it does not exist.</param>
     /// <param name="jobs">The jobs, which can run concurrently.</param>
-    /// <param name="whenAllAreDone">
+    /// <param name="continuation">
     /// The continuation. It uses the same queue unless its <see cref="NewJob.Queue"/> is set. If one of the jobs dies, the
     /// continuation also dies, unless its <see cref="NewJob.OnDependencyFailure"/> specifies otherwise.
     /// </param>
@@ -30,7 +30,7 @@ public sealed partial class RaftQueueClient
     /// An optional key of at most 120 characters. Repeating the call with the same key and jobs, even from another process,
     /// resumes where the first call stopped and creates no duplicates. By default, the cluster retains the key for an hour.
     /// </param>
-    /// <param name="cancel">Cancels the wait. Some or all of the jobs may still be enqueued.</param>
+    /// <param name="cancellationToken">Cancels the wait. Some or all of the jobs may still be enqueued.</param>
     /// <returns>The enqueue result of the continuation.</returns>
     /// <exception cref="ArgumentException">
     /// The continuation would have more than 10,000 dependencies. Nothing was enqueued.
@@ -40,33 +40,33 @@ public sealed partial class RaftQueueClient
     /// <see cref="RaftQueueException.IsOutcomeUnknown"/> is true.
     /// </exception>
     public async Task<EnqueuedJob> BatchAsync(
-        string queue, IReadOnlyList<NewJob> jobs, NewJob whenAllAreDone, string? idempotencyKey = null, CancellationToken cancel = default)
+        string queue, IReadOnlyList<NewJob> jobs, NewJob continuation, string? idempotencyKey = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(jobs);
-        ArgumentNullException.ThrowIfNull(whenAllAreDone);
-        List<string> dependsOn = [.. whenAllAreDone.DependsOn ?? []];
-        if (dependsOn.Count + jobs.Count > MostDependencies) throw new ArgumentException($"A job can depend on at most {MostDependencies} other jobs.", nameof(jobs));
-        string lastQueue = whenAllAreDone.Queue ?? queue;
-        NewJob last = whenAllAreDone with { Queue = null };
-        if (jobs.Count == 0) return await EnqueueAsync(lastQueue, last, idempotencyKey, cancel: cancel).ConfigureAwait(false);
-        if (lastQueue == queue && PartsOf([.. jobs, last]).Count == 1)
+        ArgumentNullException.ThrowIfNull(continuation);
+        List<string> dependsOn = [.. continuation.DependsOn ?? []];
+        if (dependsOn.Count + jobs.Count > MaxDependencies) throw new ArgumentException($"A job can depend on at most {MaxDependencies} other jobs.", nameof(jobs));
+        string lastQueue = continuation.Queue ?? queue;
+        NewJob last = continuation with { Queue = null };
+        if (jobs.Count == 0) return await EnqueueAsync(lastQueue, last, idempotencyKey, cancellationToken: cancellationToken).ConfigureAwait(false);
+        if (lastQueue == queue && SplitIntoRequests([.. jobs, last]).Count == 1)
         {
             string[] names = [.. jobs.Select((_, i) => i.ToString(CultureInfo.InvariantCulture))];
             last = last with { DependsOn = [.. dependsOn, .. names.Select(name => "#" + name)] };
             NewJob[] all = [.. jobs.Select((job, i) => job with { Ref = names[i] }), last];
-            return (await EnqueueBatchAsync(queue, all, idempotencyKey, cancel: cancel).ConfigureAwait(false))[^1];
+            return (await EnqueueBatchAsync(queue, all, idempotencyKey, cancellationToken: cancellationToken).ConfigureAwait(false))[^1];
         }
 
         int before = dependsOn.Count;
         try
         {
-            foreach ((int i, IReadOnlyList<NewJob> part) in PartsOf(jobs).Index())
+            foreach ((int i, IReadOnlyList<NewJob> part) in SplitIntoRequests(jobs).Index())
             {
                 string? key = idempotencyKey is null ? null : $"{idempotencyKey}:{i}";
-                dependsOn.AddRange((await EnqueueBatchAsync(queue, part, key, cancel: cancel).ConfigureAwait(false)).Select(job => job.Id));
+                dependsOn.AddRange((await EnqueueBatchAsync(queue, part, key, cancellationToken: cancellationToken).ConfigureAwait(false)).Select(job => job.Id));
             }
 
-            return await EnqueueAsync(lastQueue, last with { DependsOn = dependsOn }, idempotencyKey, cancel: cancel).ConfigureAwait(false);
+            return await EnqueueAsync(lastQueue, last with { DependsOn = dependsOn }, idempotencyKey, cancellationToken: cancellationToken).ConfigureAwait(false);
         }
         catch (RaftQueueException exception) when (dependsOn.Count > before && !exception.IsOutcomeUnknown)
         {
@@ -83,16 +83,16 @@ public sealed partial class RaftQueueClient
     /// <param name="queue">The queue of the new job. The queue is created if it does not exist.</param>
     /// <param name="payload">The payload, which is serialized with <see cref="RaftQueueClientOptions.Json"/>.</param>
     /// <param name="options">Additional settings for the new job.</param>
-    /// <param name="cancel">Cancels the wait. The job may still be enqueued.</param>
+    /// <param name="cancellationToken">Cancels the wait. The job may still be enqueued.</param>
     /// <exception cref="RaftQueueException">
     /// The server rejected the job, for example because <paramref name="jobId"/> does not exist, or could not be reached in time.
     /// </exception>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    public Task<EnqueuedJob> ContinueWithAsync<T>(string jobId, string queue, T payload, NewJob? options = null, CancellationToken cancel = default) =>
-        EnqueueAsync(queue, payload, (options ?? new NewJob()) with { DependsOn = [.. options?.DependsOn ?? [], jobId] }, cancel);
+    public Task<EnqueuedJob> ContinueWithAsync<T>(string jobId, string queue, T payload, NewJob? options = null, CancellationToken cancellationToken = default) =>
+        EnqueueAsync(queue, payload, (options ?? new NewJob()) with { DependsOn = [.. options?.DependsOn ?? [], jobId] }, cancellationToken);
 
     /// <summary>Splits the jobs into chunks that each fit into one request.</summary>
-    private static List<List<NewJob>> PartsOf(IReadOnlyList<NewJob> jobs)
+    private static List<List<NewJob>> SplitIntoRequests(IReadOnlyList<NewJob> jobs)
     {
         var parts = new List<List<NewJob>>();
         long bytes = 0;
@@ -100,7 +100,7 @@ public sealed partial class RaftQueueClient
         {
             int length = JsonSerializer.SerializeToUtf8Bytes(job, ClientJson.Relaxed.NewJob).Length;
             bytes += length;
-            if (parts.Count == 0 || parts[^1].Count == MostJobs || bytes > MostBytes)
+            if (parts.Count == 0 || parts[^1].Count == MaxJobs || bytes > MaxBytes)
             {
                 parts.Add([]);
                 bytes = length;

@@ -7,12 +7,12 @@ public sealed partial class RaftQueueClient
     /// <summary>Transfers leadership to a node, and completes when that node is the leader.</summary>
     /// <param name="node">The node id.</param>
     /// <param name="shard">The shard to transfer, or null for all shards.</param>
-    /// <param name="cancel">Cancels the wait. The request may still complete.</param>
+    /// <param name="cancellationToken">Cancels the wait. The request may still complete.</param>
     /// <exception cref="RaftQueueException">
     /// The node cannot become the leader now (<c>wrong_state</c>) or does not exist (<c>invalid_request</c>).
     /// </exception>
-    public Task MoveLeaderAsync(int node, int? shard = null, CancellationToken cancel = default) =>
-        _api.SendAsync(Post("v1/cluster/leader", new LeaderRequest(node, shard), ClientJson.Default.LeaderRequest, key: null), cancel);
+    public Task MoveLeaderAsync(int node, int? shard = null, CancellationToken cancellationToken = default) =>
+        _api.SendAsync(Post("v1/cluster/leader", new LeaderRequest(node, shard), ClientJson.Default.LeaderRequest, key: null), cancellationToken);
 
     /// <summary>
     /// Adds a node to the cluster. The node joins as a learner and is promoted to a voter once it has caught up (see
@@ -21,17 +21,17 @@ public sealed partial class RaftQueueClient
     /// <param name="node">The id of the new node, which must be unique in the cluster.</param>
     /// <param name="peer">The address that other nodes connect to, as <c>host:port</c>.</param>
     /// <param name="http">The address that clients connect to.</param>
-    /// <param name="cancel">Cancels the wait. The request may still complete.</param>
-    public Task AddMemberAsync(int node, string peer, Uri http, CancellationToken cancel = default)
+    /// <param name="cancellationToken">Cancels the wait. The request may still complete.</param>
+    public Task AddMemberAsync(int node, string peer, Uri http, CancellationToken cancellationToken = default)
     {
         var member = new MemberRequest(node, peer, http.ToString().TrimEnd('/'));
-        return _api.SendAsync(Post("v1/cluster/members", member, ClientJson.Default.MemberRequest, key: null), cancel);
+        return _api.SendAsync(Post("v1/cluster/members", member, ClientJson.Default.MemberRequest, key: null), cancellationToken);
     }
 
     /// <summary>
     /// Removes a node from the cluster, which causes its process to exit. Returns false if the node does not exist.
     /// </summary>
     /// <exception cref="RaftQueueException">Removing the node would leave no reachable majority (<c>wrong_state</c>).</exception>
-    public Task<bool> RemoveMemberAsync(int node, CancellationToken cancel = default) =>
-        DeleteAsync(string.Create(CultureInfo.InvariantCulture, $"v1/cluster/members/{node}"), "not_found", cancel);
+    public Task<bool> RemoveMemberAsync(int node, CancellationToken cancellationToken = default) =>
+        DeleteAsync(string.Create(CultureInfo.InvariantCulture, $"v1/cluster/members/{node}"), "not_found", cancellationToken);
 }

@@ -10,10 +10,10 @@ namespace RaftQueue.Client;
 public sealed partial class RaftQueueClient
 {
     /// <summary>The maximum number of jobs in one request.</summary>
-    private const int MostJobs = 1000;
-    private const int MostBytes = 7 << 20;
+    private const int MaxJobs = 1000;
+    private const int MaxBytes = 7 << 20;
 
-    private readonly ConcurrentDictionary<string, Gatherer<NewJob, EnqueuedJob>> _enqueues = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, RequestBatcher<NewJob, EnqueuedJob>> _enqueues = new(StringComparer.Ordinal);
 
     /// <summary>Enqueues a job. When the call completes, a majority of the nodes have written the job to disk.</summary>
     /// <remarks>
@@ -30,20 +30,20 @@ public sealed partial class RaftQueueClient
     /// How long to wait for capacity if the queue is full and has <c>onFull: wait</c>. The default is 10 seconds, and the maximum
     /// is one minute.
     /// </param>
-    /// <param name="cancel">Cancels the wait. The job may still be enqueued.</param>
+    /// <param name="cancellationToken">Cancels the wait. The job may still be enqueued.</param>
     /// <exception cref="RaftQueueException">
     /// The server rejected the job, or could not be reached within <see cref="RaftQueueClientOptions.RetryFor"/>. The job was not
     /// enqueued unless <see cref="RaftQueueException.IsOutcomeUnknown"/> is true.
     /// </exception>
     [OverloadResolutionPriority(1)] // A NewJob is never treated as a payload.
     public Task<EnqueuedJob> EnqueueAsync(
-        string queue, NewJob job, string? idempotencyKey = null, TimeSpan? wait = null, CancellationToken cancel = default) =>
-        _options.AroundEnqueues is null ? SendAsync(queue, job, idempotencyKey, wait, cancel) : FilterAndSendAsync(queue, job, idempotencyKey, wait, cancel);
+        string queue, NewJob job, string? idempotencyKey = null, TimeSpan? wait = null, CancellationToken cancellationToken = default) =>
+        _options.EnqueueFilter is null ? SendAsync(queue, job, idempotencyKey, wait, cancellationToken) : FilterAndSendAsync(queue, job, idempotencyKey, wait, cancellationToken);
 
-    private async Task<EnqueuedJob> FilterAndSendAsync(string queue, NewJob job, string? idempotencyKey, TimeSpan? wait, CancellationToken cancel)
+    private async Task<EnqueuedJob> FilterAndSendAsync(string queue, NewJob job, string? idempotencyKey, TimeSpan? wait, CancellationToken cancellationToken)
     {
         IReadOnlyList<EnqueuedJob> enqueued = await FilterAsync(
-            queue, [job], async context => context.Enqueued = [await SendAsync(queue, context.Jobs[0], idempotencyKey, wait, cancel).ConfigureAwait(false)])
+            queue, [job], async context => context.Enqueued = [await SendAsync(queue, context.Jobs[0], idempotencyKey, wait, cancellationToken).ConfigureAwait(false)])
             .ConfigureAwait(false);
         return enqueued[0];
     }
@@ -67,7 +67,7 @@ public sealed partial class RaftQueueClient
         }
         catch (Exception exception) when (outcome is JobOutcome.Failure)
         {
-            return await WithRefusedFollowUpsAsync(run, outcome, $"{exception.GetType()}: {exception.Message}")
+            return await WithRejectedFollowUpsAsync(run, outcome, $"{exception.GetType()}: {exception.Message}")
                 .ConfigureAwait(false);
         }
 
@@ -78,7 +78,7 @@ public sealed partial class RaftQueueClient
     /// Returns the outcome to report after the follow-ups of <paramref name="outcome"/> were rejected: a success becomes a
     /// failure, and a dead job stays dead.
     /// </summary>
-    internal ValueTask<JobOutcome> WithRefusedFollowUpsAsync(JobRun run, JobOutcome outcome, string reason)
+    internal ValueTask<JobOutcome> WithRejectedFollowUpsAsync(JobRun run, JobOutcome outcome, string reason)
     {
         string error = $"A follow-up job was refused: {reason}";
         return outcome is JobOutcome.Failure failure
@@ -96,14 +96,14 @@ public sealed partial class RaftQueueClient
             context.Enqueued = [];
             return Task.FromResult(context.Jobs);
         }).ConfigureAwait(false);
-        return Complete(filtered[0]) with { Queue = job.Queue };
+        return AddMetadata(filtered[0]) with { Queue = job.Queue };
     }
 
     /// <summary>Runs <paramref name="send"/> inside the enqueue filters and returns its result.</summary>
     private async Task<IReadOnlyList<T>> FilterAsync<T>(string queue, IReadOnlyList<NewJob> jobs, Func<EnqueueContext, Task<IReadOnlyList<T>>> send)
     {
         var context = new EnqueueContext(queue, jobs);
-        if (_options.AroundEnqueues is not { } around) return await send(context).ConfigureAwait(false);
+        if (_options.EnqueueFilter is not { } around) return await send(context).ConfigureAwait(false);
         IReadOnlyList<T>? sent = null;
         await around(context, async () =>
         {
@@ -114,15 +114,15 @@ public sealed partial class RaftQueueClient
         return sent ?? throw new InvalidOperationException("An enqueue filter returned without enqueuing the jobs or throwing an exception.");
     }
 
-    private async Task<EnqueuedJob> SendAsync(string queue, NewJob job, string? idempotencyKey, TimeSpan? wait, CancellationToken cancel)
+    private async Task<EnqueuedJob> SendAsync(string queue, NewJob job, string? idempotencyKey, TimeSpan? wait, CancellationToken cancellationToken)
     {
         using Activity? span = Telemetry.StartSend(queue);
-        job = Complete(job, idempotencyKey);
+        job = AddMetadata(job, idempotencyKey);
 
         // A ref is scoped to one request: in a shared request it would connect the jobs of unrelated callers.
         EnqueuedJob enqueued = idempotencyKey is null && wait is null && !job.UsesRefs
-            ? await GathererOf(queue).SendAsync(job, cancel).ConfigureAwait(false)
-            : await EnqueueOneAsync(queue, job, idempotencyKey, wait, cancel).ConfigureAwait(false);
+            ? await GetBatcher(queue).SendAsync(job, cancellationToken).ConfigureAwait(false)
+            : await EnqueueOneAsync(queue, job, idempotencyKey, wait, cancellationToken).ConfigureAwait(false);
         span?.SetTag("messaging.message.id", enqueued.Id);
         Telemetry.CountSent(queue, 1);
         return enqueued;
@@ -132,23 +132,23 @@ public sealed partial class RaftQueueClient
     /// Adds the source and trace context to a job. With a caller-supplied key, a retry from another span must have an identical
     /// body, so the trace context is omitted and the server reads it from the request header.
     /// </summary>
-    private NewJob Complete(NewJob job, string? idempotencyKey = null)
+    private NewJob AddMetadata(NewJob job, string? idempotencyKey = null)
     {
         if (_options.Source is { } source && job.Source is null) job = job with { Source = source };
         return idempotencyKey is null ? Telemetry.WithTrace(job) : job;
     }
 
-    private Gatherer<NewJob, EnqueuedJob> GathererOf(string queue) =>
+    private RequestBatcher<NewJob, EnqueuedJob> GetBatcher(string queue) =>
         _enqueues.GetOrAdd(
             queue,
             static (name, client) => new(
-                MostJobs, MostBytes, client._options.MaxBatchWait, Length,
-                (jobs, isPart) => client.EnqueueTogetherAsync(name, jobs, isPart)),
+                MaxJobs, MaxBytes, client._options.MaxBatchWait, Length,
+                (jobs, isSplit) => client.SendSharedRequestAsync(name, jobs, isSplit)),
             this);
 
-    private async Task<IReadOnlyList<EnqueuedJob>> EnqueueTogetherAsync(string queue, IReadOnlyList<NewJob> jobs, bool isPart)
+    private async Task<IReadOnlyList<EnqueuedJob>> SendSharedRequestAsync(string queue, IReadOnlyList<NewJob> jobs, bool isSplit)
     {
-        TimeSpan? wait = isPart ? TimeSpan.Zero : null; // Jobs from a rejected batch have already waited for capacity.
+        TimeSpan? wait = isSplit ? TimeSpan.Zero : null; // Jobs from a rejected batch have already waited for capacity.
         return jobs.Count == 1
             ? [await EnqueueOneAsync(queue, jobs[0], idempotencyKey: null, wait, CancellationToken.None).ConfigureAwait(false)]
             : await EnqueueAllAsync(queue, jobs, idempotencyKey: null, wait, CancellationToken.None).ConfigureAwait(false);
@@ -158,28 +158,28 @@ public sealed partial class RaftQueueClient
 
     private static int Length(NewJob job) => 100 + (job.Payload?.Text.Length ?? job.PayloadBytes?.Length * 4 / 3 ?? 0);
 
-    private Task<EnqueuedJob> EnqueueOneAsync(string queue, NewJob job, string? idempotencyKey, TimeSpan? wait, CancellationToken cancel) =>
-        _api.SendAsync(EnqueueRequest(queue, job, ClientJson.Relaxed.NewJob, idempotencyKey, wait), ClientJson.Default.EnqueuedJob, cancel);
+    private Task<EnqueuedJob> EnqueueOneAsync(string queue, NewJob job, string? idempotencyKey, TimeSpan? wait, CancellationToken cancellationToken) =>
+        _api.SendAsync(EnqueueRequest(queue, job, ClientJson.Relaxed.NewJob, idempotencyKey, wait), ClientJson.Default.EnqueuedJob, cancellationToken);
 
     private async Task<IReadOnlyList<EnqueuedJob>> EnqueueAllAsync(
-        string queue, IReadOnlyList<NewJob> jobs, string? idempotencyKey, TimeSpan? wait, CancellationToken cancel)
+        string queue, IReadOnlyList<NewJob> jobs, string? idempotencyKey, TimeSpan? wait, CancellationToken cancellationToken)
     {
         ApiRequest request = EnqueueRequest(queue, new EnqueueBatchRequest(jobs), ClientJson.Relaxed.EnqueueBatchRequest, idempotencyKey, wait);
-        return (await _api.SendAsync(request, cancel).ConfigureAwait(false)).Consume(ReplyReader.Enqueued);
+        return (await _api.SendAsync(request, cancellationToken).ConfigureAwait(false)).Consume(ReplyReader.Enqueued);
     }
 
     /// <summary>Enqueues jobs atomically and in order. A batch can contain at most 1,000 jobs and 8 MiB.</summary>
     /// <inheritdoc cref="EnqueueAsync(string, NewJob, string?, TimeSpan?, CancellationToken)"/>
     public Task<IReadOnlyList<EnqueuedJob>> EnqueueBatchAsync(
-        string queue, IReadOnlyList<NewJob> jobs, string? idempotencyKey = null, TimeSpan? wait = null, CancellationToken cancel = default) =>
-        FilterAsync(queue, jobs, async context => context.Enqueued = await SendBatchAsync(queue, context.Jobs, idempotencyKey, wait, cancel).ConfigureAwait(false));
+        string queue, IReadOnlyList<NewJob> jobs, string? idempotencyKey = null, TimeSpan? wait = null, CancellationToken cancellationToken = default) =>
+        FilterAsync(queue, jobs, async context => context.Enqueued = await SendBatchAsync(queue, context.Jobs, idempotencyKey, wait, cancellationToken).ConfigureAwait(false));
 
     private async Task<IReadOnlyList<EnqueuedJob>> SendBatchAsync(
-        string queue, IReadOnlyList<NewJob> jobs, string? idempotencyKey, TimeSpan? wait, CancellationToken cancel)
+        string queue, IReadOnlyList<NewJob> jobs, string? idempotencyKey, TimeSpan? wait, CancellationToken cancellationToken)
     {
         using Activity? span = Telemetry.StartSend(queue);
         span?.SetTag("messaging.batch.message_count", jobs.Count);
-        IReadOnlyList<EnqueuedJob> enqueued = await EnqueueAllAsync(queue, [.. jobs.Select(job => Complete(job, idempotencyKey))], idempotencyKey, wait, cancel).ConfigureAwait(false);
+        IReadOnlyList<EnqueuedJob> enqueued = await EnqueueAllAsync(queue, [.. jobs.Select(job => AddMetadata(job, idempotencyKey))], idempotencyKey, wait, cancellationToken).ConfigureAwait(false);
         Telemetry.CountSent(queue, jobs.Count);
         return enqueued;
     }
@@ -187,10 +187,10 @@ public sealed partial class RaftQueueClient
     /// <summary>
     /// Enqueues a batch that is already serialized, bypassing the filters. Does not wait for capacity in a full queue.
     /// </summary>
-    internal async Task EnqueueBatchAsync(string queue, byte[] batch, int count, string? idempotencyKey, CancellationToken cancel)
+    internal async Task EnqueueBatchAsync(string queue, byte[] batch, int count, string? idempotencyKey, CancellationToken cancellationToken)
     {
         string path = $"v1/queues/{Uri.EscapeDataString(queue)}/jobs?waitMs=0";
-        await _api.SendAsync(new ApiRequest(HttpMethod.Post, path) { Body = batch, IdempotencyKey = idempotencyKey ?? NewKey() }, cancel).ConfigureAwait(false);
+        await _api.SendAsync(new ApiRequest(HttpMethod.Post, path) { Body = batch, IdempotencyKey = idempotencyKey ?? NewKey() }, cancellationToken).ConfigureAwait(false);
         Telemetry.CountSent(queue, count);
     }
 
@@ -201,18 +201,18 @@ public sealed partial class RaftQueueClient
     /// <param name="queue">The queue name. The queue is created if it does not exist.</param>
     /// <param name="payload">The payload, which is serialized with <see cref="RaftQueueClientOptions.Json"/>.</param>
     /// <param name="options">Additional settings for the job.</param>
-    /// <param name="cancel">Cancels the wait. The job may still be enqueued.</param>
+    /// <param name="cancellationToken">Cancels the wait. The job may still be enqueued.</param>
     /// <exception cref="RaftQueueException">The server rejected the job, or could not be reached in time.</exception>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    public Task<EnqueuedJob> EnqueueAsync<T>(string queue, T payload, NewJob? options = null, CancellationToken cancel = default) =>
-        EnqueueAsync(queue, ToJob(payload, options), cancel: cancel);
+    public Task<EnqueuedJob> EnqueueAsync<T>(string queue, T payload, NewJob? options = null, CancellationToken cancellationToken = default) =>
+        EnqueueAsync(queue, ToJob(payload, options), cancellationToken: cancellationToken);
 
     /// <summary>Enqueues an object as a JSON payload, using source-generated serialization.</summary>
     /// <exception cref="NotSupportedException">
     /// The payload has a derived type that the serializer context does not include.
     /// </exception>
-    public Task<EnqueuedJob> EnqueueAsync<T>(string queue, T payload, JsonTypeInfo<T> type, NewJob? options = null, CancellationToken cancel = default) =>
-        EnqueueAsync(queue, ToJob(JsonText.FromPayload(payload, type), JobTypes.TypeOf(payload), options), cancel: cancel);
+    public Task<EnqueuedJob> EnqueueAsync<T>(string queue, T payload, JsonTypeInfo<T> type, NewJob? options = null, CancellationToken cancellationToken = default) =>
+        EnqueueAsync(queue, ToJob(JsonText.FromPayload(payload, type), JobTypes.TypeOf(payload), options), cancellationToken: cancellationToken);
 
     /// <summary>
     /// Deserializes the payload of a job that was enqueued with

@@ -8,9 +8,9 @@ public sealed partial class RaftQueueClient
     /// <summary>
     /// The server writes to an idle stream every 15 seconds, so a longer silence means that the connection is dead.
     /// </summary>
-    private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(40);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(40);
 
-    private static readonly TimeSpan BeforeNextStream = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// Streams job state changes from now until the call is cancelled. If a server becomes unavailable, the stream resumes on the
@@ -18,18 +18,18 @@ public sealed partial class RaftQueueClient
     /// </summary>
     /// <param name="queue">The queue to watch, or null for all queues.</param>
     /// <param name="after">If set, the stream starts after the event with this <see cref="JobEvent.Id"/>.</param>
-    /// <param name="cancel">Ends the stream.</param>
+    /// <param name="cancellationToken">Ends the stream.</param>
     /// <exception cref="RaftQueueException">No server responded within <see cref="RaftQueueClientOptions.RetryFor"/>.</exception>
-    public async IAsyncEnumerable<JobEvent> WatchAsync(string? queue = null, string? after = null, [EnumeratorCancellation] CancellationToken cancel = default)
+    public async IAsyncEnumerable<JobEvent> WatchAsync(string? queue = null, string? after = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         string path = "v1/events" + (queue is null ? "" : "?queue=" + Uri.EscapeDataString(queue));
         while (true)
         {
-            ApiResponse response = await _api.SendAsync(new ApiRequest(HttpMethod.Get, path) { IsStream = true, LastEventId = after }, cancel).ConfigureAwait(false);
+            ApiResponse response = await _api.SendAsync(new ApiRequest(HttpMethod.Get, path) { IsStream = true, LastEventId = after }, cancellationToken).ConfigureAwait(false);
             using var reader = new StreamReader(response.Stream!);
             string? id = after;
             bool isGap = false;
-            while (await ReadLineAsync(reader, cancel).ConfigureAwait(false) is { } line)
+            while (await ReadLineAsync(reader, cancellationToken).ConfigureAwait(false) is { } line)
             {
                 if (line.StartsWith("id: ", StringComparison.Ordinal)) id = line[4..];
                 if (line == "event: gap") isGap = true;
@@ -44,20 +44,20 @@ public sealed partial class RaftQueueClient
                 isGap = false;
             }
 
-            await Task.Delay(BeforeNextStream, cancel).ConfigureAwait(false);
+            await Task.Delay(ReconnectDelay, cancellationToken).ConfigureAwait(false);
         }
     }
 
     /// <summary>Returns null if the connection was closed, failed or timed out.</summary>
-    private static async Task<string?> ReadLineAsync(StreamReader reader, CancellationToken cancel)
+    private static async Task<string?> ReadLineAsync(StreamReader reader, CancellationToken cancellationToken)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        patience.CancelAfter(LongestSilence);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(IdleTimeout);
         try
         {
-            return await reader.ReadLineAsync(patience.Token).ConfigureAwait(false);
+            return await reader.ReadLineAsync(timeout.Token).ConfigureAwait(false);
         }
-        catch (Exception exception) when (exception is IOException or OperationCanceledException && !cancel.IsCancellationRequested)
+        catch (Exception exception) when (exception is IOException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
         {
             return null;
         }

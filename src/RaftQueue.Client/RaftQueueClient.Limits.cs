@@ -16,29 +16,29 @@ public sealed partial class RaftQueueClient
     /// </param>
     /// <param name="rate">The maximum rate at which jobs are leased, or null for no limit.</param>
     /// <param name="scope">Whether the limit applies per shard or across the cluster. Only relevant with several shards.</param>
-    /// <param name="cancel">Cancels the wait. The request may still complete.</param>
+    /// <param name="cancellationToken">Cancels the wait. The request may still complete.</param>
     /// <exception cref="RaftQueueException">
     /// Neither a concurrency nor a rate was given, or the name is invalid (<c>invalid_request</c>).
     /// </exception>
     public Task<LimitInfo> PutLimitAsync(
-        string name, long? concurrency = null, QueueRate? rate = null, LimitScope scope = LimitScope.Shard, CancellationToken cancel = default)
+        string name, long? concurrency = null, QueueRate? rate = null, LimitScope scope = LimitScope.Shard, CancellationToken cancellationToken = default)
     {
         byte[] body = JsonSerializer.SerializeToUtf8Bytes(new LimitRequest(concurrency, rate, scope), ClientJson.Default.LimitRequest);
-        return _api.SendAsync(new ApiRequest(HttpMethod.Put, LimitPath(name)) { Body = body }, ClientJson.Default.LimitInfo, cancel);
+        return _api.SendAsync(new ApiRequest(HttpMethod.Put, LimitPath(name)) { Body = body }, ClientJson.Default.LimitInfo, cancellationToken);
     }
 
     /// <summary>Returns all named limits, ordered by name.</summary>
-    public async Task<IReadOnlyList<LimitInfo>> GetLimitsAsync(CancellationToken cancel = default) =>
-        await PagesAsync("v1/limits?limit=1000", cancel).SelectMany(page => page.Limits!).ToListAsync(cancel).ConfigureAwait(false);
+    public async Task<IReadOnlyList<LimitInfo>> GetLimitsAsync(CancellationToken cancellationToken = default) =>
+        await PagesAsync("v1/limits?limit=1000", cancellationToken).SelectMany(page => page.Limits!).ToListAsync(cancellationToken).ConfigureAwait(false);
 
     /// <summary>Returns a named limit and its number of running jobs, or null if no limit has exactly this name.</summary>
-    public Task<LimitInfo?> GetLimitAsync(string name, CancellationToken cancel = default) =>
-        FindAsync(new ApiRequest(HttpMethod.Get, LimitPath(name)), "not_found", ClientJson.Default.LimitInfo, cancel);
+    public Task<LimitInfo?> GetLimitAsync(string name, CancellationToken cancellationToken = default) =>
+        FindAsync(new ApiRequest(HttpMethod.Get, LimitPath(name)), "not_found", ClientJson.Default.LimitInfo, cancellationToken);
 
     /// <summary>
     /// Deletes a named limit, so that it no longer restricts any jobs. Returns false if the limit does not exist.
     /// </summary>
-    public Task<bool> DeleteLimitAsync(string name, CancellationToken cancel = default) => DeleteAsync(LimitPath(name), "not_found", cancel);
+    public Task<bool> DeleteLimitAsync(string name, CancellationToken cancellationToken = default) => DeleteAsync(LimitPath(name), "not_found", cancellationToken);
 
     private static string LimitPath(string name) => "v1/limits/" + Uri.EscapeDataString(name);
 }

@@ -13,11 +13,11 @@ namespace RaftQueue.Client;
 public sealed partial class RaftQueueClient : IDisposable
 {
     /// <summary>How long a cancelled lease request may spend releasing the jobs that it was granted.</summary>
-    private static readonly TimeSpan HandBackPatience = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan CheckpointPatience = TimeSpan.FromMinutes(10); // Matches the server's timeout.
+    private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan CheckpointTimeout = TimeSpan.FromMinutes(10); // Matches the server's timeout.
 
     /// <summary>The job fields that are requested when jobs are listed without their content.</summary>
-    private const string ShortFields = "queue,type,state,reason,priority,attempt,maxAttempts,runs,version,createdAt,runAt,startedAt,finishedAt,"
+    private const string SummaryFields = "queue,type,state,reason,priority,attempt,maxAttempts,runs,version,createdAt,runAt,startedAt,finishedAt,"
         + "schedule,scheduledFor,origin,movedTo,group,limits,limit,uniqueKey,tags,progress,error,cancelRequested,lease";
 
     private readonly RaftQueueClientOptions _options;
@@ -42,8 +42,8 @@ public sealed partial class RaftQueueClient : IDisposable
     {
     }
 
-    /// <inheritdoc cref="ApiClient.AnsweredAt"/>
-    internal long AnsweredAt => _api.AnsweredAt;
+    /// <inheritdoc cref="ApiClient.LastResponseAt"/>
+    internal long LastResponseAt => _api.LastResponseAt;
 
     public void Dispose() => _api.Dispose();
 
@@ -56,48 +56,48 @@ public sealed partial class RaftQueueClient : IDisposable
     /// different shards.
     /// </remarks>
     /// <param name="request">The queues and lease options.</param>
-    /// <param name="cancel">
+    /// <param name="cancellationToken">
     /// Cancels the wait. The client first spends up to two seconds releasing any jobs that were granted.
     /// </param>
     /// <exception cref="OperationCanceledException">
     /// The call was cancelled. If granted jobs may not have been released, the inner exception gives the reason.
     /// </exception>
-    public async Task<IReadOnlyList<Job>> LeaseAsync(LeaseRequest request, CancellationToken cancel = default) =>
-        (await FinishAndLeaseAsync(request, cancel).ConfigureAwait(false)).Jobs;
+    public async Task<IReadOnlyList<Job>> LeaseAsync(LeaseRequest request, CancellationToken cancellationToken = default) =>
+        (await FinishAndLeaseAsync(request, cancellationToken).ConfigureAwait(false)).Jobs;
 
     /// <summary>
     /// Leases jobs and also returns the results of <see cref="LeaseRequest.Finish"/>. A request that finishes jobs is not retried
     /// once it is certain to have had no effect, because the server may still accept the acks and nacks on their own.
     /// </summary>
-    internal async Task<LeaseReply> FinishAndLeaseAsync(LeaseRequest request, CancellationToken cancel)
+    internal async Task<LeaseReply> FinishAndLeaseAsync(LeaseRequest request, CancellationToken cancellationToken)
     {
         string? key = request.Queues.Count == 1 || !_leasesFromSeveralShards ? NewKey() : null;
-        ApiRequest keyed = ToApiRequest(request, key) with { EndsWhenRefused = request.Finish is not null };
+        ApiRequest keyed = ToApiRequest(request, key) with { FailFast = request.Finish is not null };
         try
         {
-            return await AskForJobsAsync(keyed, cancel).ConfigureAwait(false);
+            return await SendLeaseRequestAsync(keyed, cancellationToken).ConfigureAwait(false);
         }
         catch (RaftQueueException exception) when (key is not null && request.Queues.Count > 1 && exception.Errors.Any(error => error.Pointer == "/queues"))
         {
             // An idempotency key is only allowed if all queues belong to one shard.
-            LeaseReply reply = await AskForJobsAsync(ToApiRequest(request, key: null), cancel).ConfigureAwait(false);
+            LeaseReply reply = await SendLeaseRequestAsync(ToApiRequest(request, key: null), cancellationToken).ConfigureAwait(false);
             _leasesFromSeveralShards = true;
             return reply;
         }
-        catch (OperationCanceledException) when (key is not null && keyed.WasSent && cancel.IsCancellationRequested)
+        catch (OperationCanceledException) when (key is not null && keyed.WasSent && cancellationToken.IsCancellationRequested)
         {
-            throw new OperationCanceledException("The lease request was cancelled.", await HandBackAsync(request, key).ConfigureAwait(false), cancel);
+            throw new OperationCanceledException("The lease request was cancelled.", await ReleaseGrantedJobsAsync(request, key).ConfigureAwait(false), cancellationToken);
         }
     }
 
     /// <summary>Returns a job, or null if it does not exist.</summary>
     /// <param name="id">The job id.</param>
     /// <param name="wait">How long the server waits for the job to finish before it responds.</param>
-    /// <param name="cancel">Cancels the wait.</param>
-    public Task<Job?> GetJobAsync(string id, TimeSpan wait = default, CancellationToken cancel = default)
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public Task<Job?> GetJobAsync(string id, TimeSpan wait = default, CancellationToken cancellationToken = default)
     {
         string path = JobPath(id) + (wait > TimeSpan.Zero ? $"?waitMs={MillisecondsConverter.ToMilliseconds(wait)}" : "");
-        return FindAsync(new ApiRequest(HttpMethod.Get, path) { Wait = wait }, "job_not_found", ClientJson.Default.Job, cancel);
+        return FindAsync(new ApiRequest(HttpMethod.Get, path) { Wait = wait }, "job_not_found", ClientJson.Default.Job, cancellationToken);
     }
 
     /// <summary>
@@ -105,22 +105,22 @@ public sealed partial class RaftQueueClient : IDisposable
     /// immediately, unless it is running: then it stays <see cref="JobState.Leased"/> with <see cref="Job.CancelRequested"/> set.
     /// </summary>
     /// <exception cref="RaftQueueException">The job has already succeeded or is dead (<c>wrong_state</c>).</exception>
-    public Task<Job?> CancelAsync(string id, CancellationToken cancel = default) =>
-        FindAsync(new ApiRequest(HttpMethod.Delete, JobPath(id)), "job_not_found", ClientJson.Default.Job, cancel);
+    public Task<Job?> CancelAsync(string id, CancellationToken cancellationToken = default) =>
+        FindAsync(new ApiRequest(HttpMethod.Delete, JobPath(id)), "job_not_found", ClientJson.Default.Job, cancellationToken);
 
     /// <summary>Updates a job. Returns the updated job, or null if it does not exist.</summary>
     /// <param name="id">The job id.</param>
     /// <param name="change">The values to change.</param>
     /// <param name="ifVersion">If set, the job is only updated if its <see cref="Job.Version"/> has this value.</param>
-    /// <param name="cancel">Cancels the wait. The request may still complete.</param>
+    /// <param name="cancellationToken">Cancels the wait. The request may still complete.</param>
     /// <exception cref="RaftQueueException">
     /// The job is leased, or a due time was given for a finished job (<c>wrong_state</c>); or the job has a different version
     /// (<c>version_mismatch</c>).
     /// </exception>
-    public Task<Job?> ChangeAsync(string id, JobChange change, long? ifVersion = null, CancellationToken cancel = default)
+    public Task<Job?> ChangeAsync(string id, JobChange change, long? ifVersion = null, CancellationToken cancellationToken = default)
     {
         ApiRequest request = Post(JobPath(id), change, ClientJson.Relaxed.JobChange, NewKey()) with { Method = HttpMethod.Patch, IfVersion = ifVersion };
-        return FindAsync(request, "job_not_found", ClientJson.Default.Job, cancel);
+        return FindAsync(request, "job_not_found", ClientJson.Default.Job, cancellationToken);
     }
 
     /// <summary>
@@ -129,52 +129,52 @@ public sealed partial class RaftQueueClient : IDisposable
     /// <exception cref="RaftQueueException">
     /// The job is not finished (<c>wrong_state</c>), or another job now holds its unique key (<c>unique_conflict</c>).
     /// </exception>
-    public Task<Job?> RetryAsync(string id, CancellationToken cancel = default) =>
-        FindAsync(new ApiRequest(HttpMethod.Post, JobPath(id) + "/retry") { IdempotencyKey = NewKey() }, "job_not_found", ClientJson.Default.Job, cancel);
+    public Task<Job?> RetryAsync(string id, CancellationToken cancellationToken = default) =>
+        FindAsync(new ApiRequest(HttpMethod.Post, JobPath(id) + "/retry") { IdempotencyKey = NewKey() }, "job_not_found", ClientJson.Default.Job, cancellationToken);
 
     /// <summary>
     /// Deletes all jobs in a queue that are not leased. Returns an operation id for <see cref="GetOperationAsync"/>, or null if
     /// the queue does not exist.
     /// </summary>
-    public Task<string?> PurgeAsync(string queue, CancellationToken cancel = default) => OperateAsync(queue, "purge", cancel);
+    public Task<string?> PurgeAsync(string queue, CancellationToken cancellationToken = default) => StartOperationAsync(queue, "purge", cancellationToken);
 
     /// <summary>
     /// Makes the dead jobs in a queue ready again and resets their attempt counts. Returns an operation id for
     /// <see cref="GetOperationAsync"/>, or null if the queue does not exist.
     /// </summary>
-    public Task<string?> RedriveAsync(string queue, CancellationToken cancel = default) => OperateAsync(queue, "redrive", cancel);
+    public Task<string?> RedriveAsync(string queue, CancellationToken cancellationToken = default) => StartOperationAsync(queue, "redrive", cancellationToken);
 
     /// <summary>
     /// Pauses a queue, so that none of its jobs are leased until <see cref="ResumeAsync"/> is called. Other operations are
     /// unaffected. Creates the queue if it does not exist.
     /// </summary>
-    public Task<QueueInfo> PauseAsync(string queue, CancellationToken cancel = default) =>
-        _api.SendAsync(QueueRequest(queue, "pause"), ClientJson.Default.QueueInfo, cancel);
+    public Task<QueueInfo> PauseAsync(string queue, CancellationToken cancellationToken = default) =>
+        _api.SendAsync(QueueRequest(queue, "pause"), ClientJson.Default.QueueInfo, cancellationToken);
 
     /// <summary>
     /// Resumes a queue that was paused with <see cref="PauseAsync"/>. Returns null if the queue does not exist.
     /// </summary>
-    public Task<QueueInfo?> ResumeAsync(string queue, CancellationToken cancel = default) =>
-        FindAsync(QueueRequest(queue, "resume"), "queue_not_found", ClientJson.Default.QueueInfo, cancel);
+    public Task<QueueInfo?> ResumeAsync(string queue, CancellationToken cancellationToken = default) =>
+        FindAsync(QueueRequest(queue, "resume"), "queue_not_found", ClientJson.Default.QueueInfo, cancellationToken);
 
     /// <summary>
     /// Updates the settings of a queue, creating the queue if necessary. Settings that are null keep their current values.
     /// </summary>
-    public Task<QueueInfo> ChangeQueueAsync(string queue, QueueSettings settings, CancellationToken cancel = default) =>
-        SetQueueAsync(HttpMethod.Patch, queue, JsonSerializer.SerializeToUtf8Bytes(settings, ClientJson.Relaxed.QueueSettings), cancel);
+    public Task<QueueInfo> ChangeQueueAsync(string queue, QueueSettings settings, CancellationToken cancellationToken = default) =>
+        SetQueueAsync(HttpMethod.Patch, queue, JsonSerializer.SerializeToUtf8Bytes(settings, ClientJson.Relaxed.QueueSettings), cancellationToken);
 
     /// <summary>
     /// Replaces all settings of a queue, creating the queue if necessary. Settings that are null are reset to their defaults.
     /// </summary>
-    public Task<QueueInfo> PutQueueAsync(string queue, QueueSettings settings, CancellationToken cancel = default) =>
-        SetQueueAsync(HttpMethod.Put, queue, JsonSerializer.SerializeToUtf8Bytes(settings, ClientJson.Relaxed.QueueSettings), cancel);
+    public Task<QueueInfo> PutQueueAsync(string queue, QueueSettings settings, CancellationToken cancellationToken = default) =>
+        SetQueueAsync(HttpMethod.Put, queue, JsonSerializer.SerializeToUtf8Bytes(settings, ClientJson.Relaxed.QueueSettings), cancellationToken);
 
     /// <summary>Applies a JSON merge patch (RFC 7396), in which <c>null</c> resets a setting to its default.</summary>
     internal Task<QueueInfo> ChangeQueueAsync(string queue, JsonText settings) =>
         SetQueueAsync(HttpMethod.Patch, queue, Encoding.UTF8.GetBytes(settings.Text), CancellationToken.None);
 
-    private Task<QueueInfo> SetQueueAsync(HttpMethod method, string queue, byte[] settings, CancellationToken cancel) =>
-        _api.SendAsync(new ApiRequest(method, QueuePath(queue)) { Body = settings, IdempotencyKey = NewKey() }, ClientJson.Default.QueueInfo, cancel);
+    private Task<QueueInfo> SetQueueAsync(HttpMethod method, string queue, byte[] settings, CancellationToken cancellationToken) =>
+        _api.SendAsync(new ApiRequest(method, QueuePath(queue)) { Body = settings, IdempotencyKey = NewKey() }, ClientJson.Default.QueueInfo, cancellationToken);
 
     /// <summary>
     /// Deletes a queue with its settings and finished jobs. With <paramref name="force"/>, unfinished jobs are deleted too.
@@ -183,22 +183,22 @@ public sealed partial class RaftQueueClient : IDisposable
     /// <exception cref="RaftQueueException">
     /// The queue has unfinished jobs and <paramref name="force"/> is false (<c>wrong_state</c>).
     /// </exception>
-    public Task<bool> DeleteQueueAsync(string queue, bool force = false, CancellationToken cancel = default) =>
-        DeleteAsync($"{QueuePath(queue)}?force={(force ? "true" : "false")}", "queue_not_found", cancel);
+    public Task<bool> DeleteQueueAsync(string queue, bool force = false, CancellationToken cancellationToken = default) =>
+        DeleteAsync($"{QueuePath(queue)}?force={(force ? "true" : "false")}", "queue_not_found", cancellationToken);
 
     /// <summary>
     /// Lists the jobs that match a filter. A job that matches for the entire enumeration is returned exactly once.
     /// </summary>
     /// <param name="filter">The filter, or null for all jobs.</param>
     /// <param name="newestFirst">Whether to order by enqueue time descending instead of ascending.</param>
-    /// <param name="withContent">
+    /// <param name="includeContent">
     /// If false, the payload, headers, result and attempts are omitted, so the server does not need to read them.
     /// </param>
-    /// <param name="cancel">Cancels the enumeration.</param>
-    public IAsyncEnumerable<Job> ListJobsAsync(JobFilter? filter = null, bool newestFirst = false, bool withContent = true, CancellationToken cancel = default)
+    /// <param name="cancellationToken">Cancels the enumeration.</param>
+    public IAsyncEnumerable<Job> ListJobsAsync(JobFilter? filter = null, bool newestFirst = false, bool includeContent = true, CancellationToken cancellationToken = default)
     {
-        string path = $"v1/jobs?limit=1000{(newestFirst ? "&order=newest" : "")}{(withContent ? "" : "&fields=" + ShortFields)}{filter?.ToQuery()}";
-        return PagesAsync(path, cancel).SelectMany(page => page.Jobs!);
+        string path = $"v1/jobs?limit=1000{(newestFirst ? "&order=newest" : "")}{(includeContent ? "" : "&fields=" + SummaryFields)}{filter?.ToQuery()}";
+        return PagesAsync(path, cancellationToken).SelectMany(page => page.Jobs!);
     }
 
     /// <summary>
@@ -215,53 +215,53 @@ public sealed partial class RaftQueueClient : IDisposable
     /// <param name="filter">Selects the jobs.</param>
     /// <param name="action">The action to apply.</param>
     /// <param name="all">Must be true to confirm that an empty filter should match all jobs.</param>
-    /// <param name="to">The destination queue of a move.</param>
-    /// <param name="cancel">Cancels the wait. The request may still complete.</param>
-    public async Task<string> ChangeJobsAsync(JobFilter filter, BulkAction action, bool all = false, string? to = null, CancellationToken cancel = default)
+    /// <param name="destination">The destination queue of a move.</param>
+    /// <param name="cancellationToken">Cancels the wait. The request may still complete.</param>
+    public async Task<string> ChangeJobsAsync(JobFilter filter, BulkAction action, bool all = false, string? destination = null, CancellationToken cancellationToken = default)
     {
         JobFilter given = filter with { States = filter.States is { Count: > 0 } states ? states : null, Tags = filter.Tags is { Count: > 0 } tags ? tags : null };
-        ApiRequest request = Post("v1/jobs/bulk", new BulkRequest(given, action, all, to), ClientJson.Relaxed.BulkRequest, NewKey());
-        return (await _api.SendAsync(request, ClientJson.Default.OperationReply, cancel).ConfigureAwait(false)).Operation;
+        ApiRequest request = Post("v1/jobs/bulk", new BulkRequest(given, action, all, destination), ClientJson.Relaxed.BulkRequest, NewKey());
+        return (await _api.SendAsync(request, ClientJson.Default.OperationReply, cancellationToken).ConfigureAwait(false)).Operation;
     }
 
     /// <summary>Returns the progress of a purge, redrive or bulk operation, or null if the operation does not exist.</summary>
-    public Task<OperationInfo?> GetOperationAsync(string id, CancellationToken cancel = default) => FindAsync(
-        new ApiRequest(HttpMethod.Get, "v1/operations/" + Uri.EscapeDataString(id)), "operation_not_found", ClientJson.Default.OperationInfo, cancel);
+    public Task<OperationInfo?> GetOperationAsync(string id, CancellationToken cancellationToken = default) => FindAsync(
+        new ApiRequest(HttpMethod.Get, "v1/operations/" + Uri.EscapeDataString(id)), "operation_not_found", ClientJson.Default.OperationInfo, cancellationToken);
 
     /// <summary>Returns all queues, ordered by name.</summary>
-    public async Task<IReadOnlyList<QueueInfo>> GetQueuesAsync(CancellationToken cancel = default) =>
-        await PagesAsync("v1/queues?limit=1000", cancel).SelectMany(page => page.Queues!).ToListAsync(cancel).ConfigureAwait(false);
+    public async Task<IReadOnlyList<QueueInfo>> GetQueuesAsync(CancellationToken cancellationToken = default) =>
+        await PagesAsync("v1/queues?limit=1000", cancellationToken).SelectMany(page => page.Queues!).ToListAsync(cancellationToken).ConfigureAwait(false);
 
     /// <summary>Returns a queue, or null if it does not exist.</summary>
-    public Task<QueueInfo?> GetQueueAsync(string queue, CancellationToken cancel = default) =>
-        FindAsync(new ApiRequest(HttpMethod.Get, QueuePath(queue)), "queue_not_found", ClientJson.Default.QueueInfo, cancel);
+    public Task<QueueInfo?> GetQueueAsync(string queue, CancellationToken cancellationToken = default) =>
+        FindAsync(new ApiRequest(HttpMethod.Get, QueuePath(queue)), "queue_not_found", ClientJson.Default.QueueInfo, cancellationToken);
 
     /// <summary>Returns the cluster status as seen by the node that responds.</summary>
-    public Task<ClusterInfo> GetClusterAsync(CancellationToken cancel = default) =>
-        _api.SendAsync(new ApiRequest(HttpMethod.Get, "v1/cluster"), ClientJson.Default.ClusterInfo, cancel);
+    public Task<ClusterInfo> GetClusterAsync(CancellationToken cancellationToken = default) =>
+        _api.SendAsync(new ApiRequest(HttpMethod.Get, "v1/cluster"), ClientJson.Default.ClusterInfo, cancellationToken);
 
     /// <summary>
     /// Makes every reachable node write a checkpoint. This speeds up the next start, because less of the log must be replayed.
     /// </summary>
-    public Task CheckpointAsync(CancellationToken cancel = default) =>
-        _api.SendAsync(new ApiRequest(HttpMethod.Post, "v1/cluster/checkpoint") { IdempotencyKey = NewKey(), Work = CheckpointPatience }, cancel);
+    public Task CheckpointAsync(CancellationToken cancellationToken = default) =>
+        _api.SendAsync(new ApiRequest(HttpMethod.Post, "v1/cluster/checkpoint") { IdempotencyKey = NewKey(), ProcessingTime = CheckpointTimeout }, cancellationToken);
 
     /// <summary>
     /// Backs up all jobs, queues and schedules, including every change that was acknowledged before the call. Use <c>raftqueue
     /// restore</c> to create a new cluster from the backup.
     /// </summary>
-    /// <param name="to">A seekable stream. It is truncated first, and again if the backup restarts on another server.</param>
-    /// <param name="cancel">Cancels the backup.</param>
-    public Task BackUpAsync(Stream to, CancellationToken cancel = default) =>
-        _api.SendAsync(new ApiRequest(HttpMethod.Get, "v1/cluster/backup") { Into = to, Work = CheckpointPatience }, cancel);
+    /// <param name="destination">A seekable stream. It is truncated first, and again if the backup restarts on another server.</param>
+    /// <param name="cancellationToken">Cancels the backup.</param>
+    public Task BackupAsync(Stream destination, CancellationToken cancellationToken = default) =>
+        _api.SendAsync(new ApiRequest(HttpMethod.Get, "v1/cluster/backup") { Destination = destination, ProcessingTime = CheckpointTimeout }, cancellationToken);
 
     /// <summary>Sends a GET request and returns the JSON response. Use this for endpoints that have no typed method.</summary>
     /// <param name="path">The path and query without a leading slash, such as <c>v1/cluster?hashAt=100</c>.</param>
     /// <param name="wait">How long the request asks the server to wait, which is added to the request timeout.</param>
-    /// <param name="cancel">Cancels the wait.</param>
-    public async Task<JsonDocument> GetJsonAsync(string path, TimeSpan wait = default, CancellationToken cancel = default)
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public async Task<JsonDocument> GetJsonAsync(string path, TimeSpan wait = default, CancellationToken cancellationToken = default)
     {
-        ApiResponse response = await _api.SendAsync(new ApiRequest(HttpMethod.Get, path) { Wait = wait }, cancel).ConfigureAwait(false);
+        ApiResponse response = await _api.SendAsync(new ApiRequest(HttpMethod.Get, path) { Wait = wait }, cancellationToken).ConfigureAwait(false);
         return JsonDocument.Parse(response.Body, new JsonDocumentOptions { MaxDepth = ClientJson.MaxDepth });
     }
 
@@ -270,37 +270,37 @@ public sealed partial class RaftQueueClient : IDisposable
         Encoding.UTF8.GetString((await _api.SendAsync(new ApiRequest(HttpMethod.Get, "metrics"), CancellationToken.None).ConfigureAwait(false)).Body);
 
     /// <summary>Enumerates the pages of a list. <paramref name="path"/> must already contain a query string.</summary>
-    private async IAsyncEnumerable<Page> PagesAsync(string path, [EnumeratorCancellation] CancellationToken cancel)
+    private async IAsyncEnumerable<Page> PagesAsync(string path, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         string? cursor = "";
         while (cursor is not null)
         {
-            Page page = await _api.SendAsync(new ApiRequest(HttpMethod.Get, path + cursor), ClientJson.Default.Page, cancel).ConfigureAwait(false);
+            Page page = await _api.SendAsync(new ApiRequest(HttpMethod.Get, path + cursor), ClientJson.Default.Page, cancellationToken).ConfigureAwait(false);
             yield return page;
             cursor = page.Next is { } next ? "&cursor=" + Uri.EscapeDataString(next) : null;
         }
     }
 
     private static ApiRequest ToApiRequest(LeaseRequest request, string? key) =>
-        Post("v1/leases", request, ClientJson.Relaxed.LeaseRequest, key) with { Wait = request.Wait, IsWorkers = true };
+        Post("v1/leases", request, ClientJson.Relaxed.LeaseRequest, key) with { Wait = request.Wait, IsWorkerRequest = true };
 
-    private async Task<LeaseReply> AskForJobsAsync(ApiRequest request, CancellationToken cancel)
+    private async Task<LeaseReply> SendLeaseRequestAsync(ApiRequest request, CancellationToken cancellationToken)
     {
-        ApiResponse response = await _api.SendAsync(request, cancel).ConfigureAwait(false);
+        ApiResponse response = await _api.SendAsync(request, cancellationToken).ConfigureAwait(false);
         try
         {
             return response.Consume(ReplyReader.Leased);
         }
         catch (RaftQueueException)
         {
-            return await LeaveOutUnreadableAsync(response.Consume(ClientJson.Default.UnreadLeaseReply)).ConfigureAwait(false);
+            return await NackUnreadableJobsAsync(response.Consume(ClientJson.Default.UnreadLeaseReply)).ConfigureAwait(false);
         }
     }
 
     /// <summary>
     /// Nacks the jobs that this client cannot deserialize, so that they do not fail the other jobs in the response.
     /// </summary>
-    private async Task<LeaseReply> LeaveOutUnreadableAsync(UnreadLeaseReply reply)
+    private async Task<LeaseReply> NackUnreadableJobsAsync(UnreadLeaseReply reply)
     {
         var jobs = new List<Job>();
         var unreadable = new List<Nack>();
@@ -310,9 +310,9 @@ public sealed partial class RaftQueueClient : IDisposable
             {
                 jobs.Add(job.Deserialize(ClientJson.Default.Job)!);
             }
-            catch (JsonException wrong)
+            catch (JsonException exception)
             {
-                unreadable.Add(new Nack(job.GetProperty("lease").GetProperty("token").GetString()!, $"The client cannot read this job: {wrong.Message}"));
+                unreadable.Add(new Nack(job.GetProperty("lease").GetProperty("token").GetString()!, $"The client cannot read this job: {exception.Message}"));
             }
         }
 
@@ -332,13 +332,13 @@ public sealed partial class RaftQueueClient : IDisposable
     /// Releases the jobs that a cancelled request was granted, and returns the error if that fails. A grant can race with the
     /// closing connection, so the only way to learn about it is to repeat the request.
     /// </summary>
-    private async Task<RaftQueueException?> HandBackAsync(LeaseRequest request, string key)
+    private async Task<RaftQueueException?> ReleaseGrantedJobsAsync(LeaseRequest request, string key)
     {
-        using var patience = new CancellationTokenSource(HandBackPatience);
+        using var timeout = new CancellationTokenSource(ReleaseTimeout);
         try
         {
-            IReadOnlyList<Job> jobs = (await AskForJobsAsync(ToApiRequest(request with { Wait = TimeSpan.Zero }, key), patience.Token).ConfigureAwait(false)).Jobs;
-            if (jobs.Count > 0) await ReleaseAsync([.. jobs.Select(job => new Release(job.Lease!.Token!))], patience.Token).ConfigureAwait(false);
+            IReadOnlyList<Job> jobs = (await SendLeaseRequestAsync(ToApiRequest(request with { Wait = TimeSpan.Zero }, key), timeout.Token).ConfigureAwait(false)).Jobs;
+            if (jobs.Count > 0) await ReleaseAsync([.. jobs.Select(job => new Release(job.Lease!.Token!))], timeout.Token).ConfigureAwait(false);
             return null;
         }
         catch (RaftQueueException exception)
@@ -352,8 +352,8 @@ public sealed partial class RaftQueueClient : IDisposable
         }
     }
 
-    private async Task<string?> OperateAsync(string queue, string verb, CancellationToken cancel) =>
-        (await FindAsync(QueueRequest(queue, verb), "queue_not_found", ClientJson.Default.OperationReply, cancel).ConfigureAwait(false))?.Operation;
+    private async Task<string?> StartOperationAsync(string queue, string verb, CancellationToken cancellationToken) =>
+        (await FindAsync(QueueRequest(queue, verb), "queue_not_found", ClientJson.Default.OperationReply, cancellationToken).ConfigureAwait(false))?.Operation;
 
     private static ApiRequest QueueRequest(string queue, string verb) =>
         new(HttpMethod.Post, $"{QueuePath(queue)}/{verb}") { IdempotencyKey = NewKey() };
@@ -367,12 +367,12 @@ public sealed partial class RaftQueueClient : IDisposable
     private static ApiRequest Post<T>(string path, T body, JsonTypeInfo<T> type, string? key) =>
         new(HttpMethod.Post, path) { Body = JsonSerializer.SerializeToUtf8Bytes(body, type), IdempotencyKey = key };
 
-    private async Task<T?> FindAsync<T>(ApiRequest request, string notFound, JsonTypeInfo<T> type, CancellationToken cancel)
+    private async Task<T?> FindAsync<T>(ApiRequest request, string notFound, JsonTypeInfo<T> type, CancellationToken cancellationToken)
         where T : class
     {
         try
         {
-            return await _api.SendAsync(request, type, cancel).ConfigureAwait(false);
+            return await _api.SendAsync(request, type, cancellationToken).ConfigureAwait(false);
         }
         catch (RaftQueueException exception) when (exception.Code == notFound)
         {
@@ -381,11 +381,11 @@ public sealed partial class RaftQueueClient : IDisposable
     }
 
     /// <summary>Returns false if the resource does not exist.</summary>
-    private async Task<bool> DeleteAsync(string path, string notFound, CancellationToken cancel)
+    private async Task<bool> DeleteAsync(string path, string notFound, CancellationToken cancellationToken)
     {
         try
         {
-            await _api.SendAsync(new ApiRequest(HttpMethod.Delete, path), cancel).ConfigureAwait(false);
+            await _api.SendAsync(new ApiRequest(HttpMethod.Delete, path), cancellationToken).ConfigureAwait(false);
             return true;
         }
         catch (RaftQueueException exception) when (exception.Code == notFound)

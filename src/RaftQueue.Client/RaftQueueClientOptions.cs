@@ -62,10 +62,10 @@ public sealed record RaftQueueClientOptions
     /// Called when a call is still retrying: one second after all servers have failed, with the last error, or after three
     /// seconds without a response, with null. Must not throw.
     /// </summary>
-    internal Action<RaftQueueException?>? OnNoAnswer { get; init; }
+    internal Action<RaftQueueException?>? OnNoResponse { get; init; }
 
-    /// <summary>Called when a call succeeds after <see cref="OnNoAnswer"/> was called for it. Must not throw.</summary>
-    internal Action? OnAnswerAtLast { get; init; }
+    /// <summary>Called when a call succeeds after <see cref="OnNoResponse"/> was called for it. Must not throw.</summary>
+    internal Action? OnRecovered { get; init; }
 
     /// <summary>
     /// How long batched calls wait for the previous shared request. That request may hang on a dead connection until it times
@@ -74,5 +74,5 @@ public sealed record RaftQueueClientOptions
     internal TimeSpan MaxBatchWait { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Wraps each enqueue. The function argument sends the jobs that the context holds at that point.</summary>
-    internal Func<EnqueueContext, Func<Task>, Task>? AroundEnqueues { get; init; }
+    internal Func<EnqueueContext, Func<Task>, Task>? EnqueueFilter { get; init; }
 }

@@ -7,13 +7,13 @@ namespace RaftQueue.Client;
 /// </summary>
 public sealed class Worker
 {
-    private static readonly TimeSpan ErrorPause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ErrorDelay = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The maximum backoff while the server rejects the worker's requests.</summary>
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
 
     /// <summary>How long a stopping worker keeps trying to report a job's outcome.</summary>
-    private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// With <c>StopWhenEmpty</c>, how long the worker waits for a job that is held back by a limit before it checks again.
@@ -25,7 +25,7 @@ public sealed class Worker
     private readonly JobHandler _handler;
 
     /// <summary>The backoff before the next lease request, or null if the last request succeeded.</summary>
-    private TimeSpan? _pause;
+    private TimeSpan? _backoff;
 
     public Worker(RaftQueueClient client, WorkerOptions options, JobHandler handler)
     {
@@ -39,47 +39,47 @@ public sealed class Worker
     }
 
     /// <summary>
-    /// Processes jobs until <paramref name="stop"/> is signaled, then waits for running jobs and releases those that have not
-    /// started. Signaling <paramref name="abort"/> also cancels and releases the running jobs.
+    /// Processes jobs until <paramref name="stoppingToken"/> is signaled, then waits for running jobs and releases those that have not
+    /// started. Signaling <paramref name="abortToken"/> also cancels and releases the running jobs.
     /// </summary>
     /// <exception cref="RaftQueueException">
     /// The server rejected the lease request with an error that a retry cannot fix.
     /// </exception>
-    public async Task RunAsync(CancellationToken stop, CancellationToken abort = default)
+    public async Task RunAsync(CancellationToken stoppingToken, CancellationToken abortToken = default)
     {
         // Leave the caller's synchronization context. On it, the next job could start before OnFinished is called for the
         // previous one.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop, abort);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, abortToken);
         var running = new HashSet<Task>();
-        var done = new DoneJobs();
-        long left = _options.MostJobs ?? long.MaxValue;
+        var done = new PendingOutcomes();
+        long remaining = _options.MaxJobs ?? long.MaxValue;
         TimeSpan wait = _options.StopWhenEmpty ? TimeSpan.Zero : _options.Wait;
         try
         {
-            while (!ended.IsCancellationRequested && left > 0)
+            while (!ended.IsCancellationRequested && remaining > 0)
             {
                 running.RemoveWhere(task => task.IsCompletedSuccessfully);
                 int free = _options.Concurrency - running.Count;
                 if (free <= 0) await done.WaitAsync(running).ConfigureAwait(false);
-                IReadOnlyList<DoneJob> finished = done.Take();
+                IReadOnlyList<PendingOutcome> finished = done.Take();
                 free += finished.Count;
                 if (free <= 0 || ended.IsCancellationRequested)
                 {
                     // No lease request is needed, so these jobs are reported separately. Unless the worker is stopping, this
                     // happens when an extra job is running because the server had not yet finished an earlier one.
-                    foreach (DoneJob job in finished) job.SetResult(null);
+                    foreach (PendingOutcome job in finished) job.SetResult(null);
                     continue;
                 }
 
                 // A request that reports outcomes does not long-poll, because that would delay their results. Neither does the
                 // first request after a failure, which checks whether the cluster has recovered.
-                TimeSpan patience = finished.Count > 0 || _pause is not null ? TimeSpan.Zero : wait;
-                IReadOnlyList<Job>? jobs = await LeaseAsync((int)Math.Min(free, left), patience, finished, ended.Token).ConfigureAwait(false);
+                TimeSpan timeout = finished.Count > 0 || _backoff is not null ? TimeSpan.Zero : wait;
+                IReadOnlyList<Job>? jobs = await LeaseAsync((int)Math.Min(free, remaining), timeout, finished, ended.Token).ConfigureAwait(false);
                 if (jobs is null) continue;
                 done.Open();
-                foreach (Job job in jobs) running.Add(RunJobAsync(job, done, ended.Token, abort));
-                left -= jobs.Count;
+                foreach (Job job in jobs) running.Add(RunJobAsync(job, done, ended.Token, abortToken));
+                remaining -= jobs.Count;
                 if (jobs.Count > 0 || finished.Count > 0 || !_options.StopWhenEmpty) continue;
                 if (running.Count == 0)
                 {
@@ -93,7 +93,7 @@ public sealed class Worker
         }
         finally
         {
-            foreach (DoneJob job in done.Take()) job.SetResult(null);
+            foreach (PendingOutcome job in done.Take()) job.SetResult(null);
             await Task.WhenAll(running).ConfigureAwait(false);
         }
     }
@@ -115,27 +115,27 @@ public sealed class Worker
         {
             return false;
         }
-        catch (RaftQueueException exception) when (IsWorthAnotherTry(exception))
+        catch (RaftQueueException exception) when (IsTransient(exception))
         {
             _options.OnError?.Invoke(exception);
-            await PauseAsync(ErrorPause, ended).ConfigureAwait(false);
+            await DelayAsync(ErrorDelay, ended).ConfigureAwait(false);
             return true;
         }
 
         return false;
     }
 
-    private static bool IsWorthAnotherTry(RaftQueueException exception) => exception.IsOutcomeUnknown || exception.Status is 0 or 429 or >= 500;
+    private static bool IsTransient(RaftQueueException exception) => exception.IsOutcomeUnknown || exception.Status is 0 or 429 or >= 500;
 
     /// <summary>Returns null if the request failed or was cancelled, in which case the loop re-evaluates its state.</summary>
-    private async Task<IReadOnlyList<Job>?> LeaseAsync(int most, TimeSpan wait, IReadOnlyList<DoneJob> finished, CancellationToken ended)
+    private async Task<IReadOnlyList<Job>?> LeaseAsync(int maxJobs, TimeSpan wait, IReadOnlyList<PendingOutcome> finished, CancellationToken ended)
     {
         IReadOnlyList<LeaseResult>? results = null;
         try
         {
             var request = new LeaseRequest(_options.Queues)
             {
-                MaxJobs = Math.Min(most, 1000),
+                MaxJobs = Math.Min(maxJobs, 1000),
                 Lease = _options.Lease,
                 Wait = wait,
                 Worker = _options.Name,
@@ -145,7 +145,7 @@ public sealed class Worker
             };
             LeaseReply reply = await _client.FinishAndLeaseAsync(request, ended).ConfigureAwait(false);
             results = reply.Results;
-            _pause = null;
+            _backoff = null;
             _options.OnLeaseRequest?.Invoke(null);
             return reply.Jobs;
         }
@@ -158,59 +158,59 @@ public sealed class Worker
         {
             return null; // The outcomes are reported separately, and the next lease request surfaces the error.
         }
-        catch (RaftQueueException exception) when (IsWorthAnotherTry(exception) || _options.OnLeaseRequest is not null)
+        catch (RaftQueueException exception) when (IsTransient(exception) || _options.OnLeaseRequest is not null)
         {
             _options.OnLeaseRequest?.Invoke(exception);
             _options.OnError?.Invoke(exception);
-            _pause = IsWorthAnotherTry(exception) || _pause is null ? ErrorPause : Longer(_pause.Value);
-            await PauseAsync(_pause.Value, ended).ConfigureAwait(false);
+            _backoff = IsTransient(exception) || _backoff is null ? ErrorDelay : NextBackoff(_backoff.Value);
+            await DelayAsync(_backoff.Value, ended).ConfigureAwait(false);
             return null;
         }
         finally
         {
             var byToken = new Dictionary<string, LeaseResult>(finished.Count, StringComparer.Ordinal);
             foreach (LeaseResult result in results ?? []) byToken[result.Token] = result;
-            foreach (DoneJob job in finished) job.SetResult(byToken.GetValueOrDefault(job.Token));
+            foreach (PendingOutcome job in finished) job.SetResult(byToken.GetValueOrDefault(job.Token));
         }
     }
 
-    private static IEnumerable<T> Items<T>(IEnumerable<DoneJob> finished) => finished.Select(job => job.Item).OfType<T>();
+    private static IEnumerable<T> Items<T>(IEnumerable<PendingOutcome> finished) => finished.Select(job => job.Item).OfType<T>();
 
-    private static TimeSpan Longer(TimeSpan pause) => pause * 2 < LongestPause ? pause * 2 : LongestPause;
+    private static TimeSpan NextBackoff(TimeSpan pause) => pause * 2 < MaxBackoff ? pause * 2 : MaxBackoff;
 
-    private static async Task PauseAsync(TimeSpan length, CancellationToken ended) =>
+    private static async Task DelayAsync(TimeSpan length, CancellationToken ended) =>
         await Task.Delay(length, ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    private async Task RunJobAsync(Job job, DoneJobs done, CancellationToken ended, CancellationToken abort)
+    private async Task RunJobAsync(Job job, PendingOutcomes done, CancellationToken ended, CancellationToken abortToken)
     {
         string token = job.Lease?.Token ?? throw new RaftQueueException("bad_reply", "The server returned a leased job without a lease.");
         var run = new JobRun(job, token);
-        using var cancel = CancellationTokenSource.CreateLinkedTokenSource(abort);
+        using var cancel = CancellationTokenSource.CreateLinkedTokenSource(abortToken);
         using var keeper = new LeaseKeeper(_client, run, _options.Lease ?? job.Lease.Remaining ?? TimeSpan.FromSeconds(30), cancel, _options);
         keeper.Start();
 
         // The handler may block before its first await, which must not delay the other jobs.
         await Task.Yield();
         JobOutcome outcome = ended.IsCancellationRequested
-            ? JobOutcome.HandBack()
-            : await Telemetry.ProcessAsync(job, () => HandleAsync(run, cancel.Token, abort)).ConfigureAwait(false);
+            ? JobOutcome.Release()
+            : await Telemetry.ProcessAsync(job, () => HandleAsync(run, cancel.Token, abortToken)).ConfigureAwait(false);
         await keeper.StopAsync().ConfigureAwait(false);
-        if (!run.IsLeaseLost && !outcome.IsHandBack) await keeper.TellLastProgressAsync(abort).ConfigureAwait(false);
+        if (!run.IsLeaseLost && !outcome.IsRelease) await keeper.ReportFinalProgressAsync(abortToken).ConfigureAwait(false);
         (outcome, LeaseResult result) = run.IsLeaseLost
             ? (outcome, new LeaseResult { Token = token, Status = LeaseStatus.LeaseLost })
-            : await FinishAsync(run, outcome, keeper, done, outcome.IsHandBack ? ended : abort).ConfigureAwait(false);
+            : await FinishAsync(run, outcome, keeper, done, outcome.IsRelease ? ended : abortToken).ConfigureAwait(false);
         _options.OnFinished?.Invoke(run, outcome, result);
     }
 
-    private async Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancel, CancellationToken abort)
+    private async Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancellationToken, CancellationToken abortToken)
     {
         try
         {
-            return await _client.WithFollowUpsAsync(run, await _handler(run, cancel).ConfigureAwait(false)).ConfigureAwait(false);
+            return await _client.WithFollowUpsAsync(run, await _handler(run, cancellationToken).ConfigureAwait(false)).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (abort.IsCancellationRequested)
+        catch (OperationCanceledException) when (abortToken.IsCancellationRequested)
         {
-            return JobOutcome.HandBack();
+            return JobOutcome.Release();
         }
         catch (Exception exception)
         {
@@ -227,20 +227,20 @@ public sealed class Worker
     /// The outcome that was reported, which differs from the handler's if its follow-ups were rejected, and the response.
     /// </returns>
     private async Task<(JobOutcome Outcome, LeaseResult Result)> FinishAsync(
-        JobRun run, JobOutcome outcome, LeaseKeeper keeper, DoneJobs done, CancellationToken hurry)
+        JobRun run, JobOutcome outcome, LeaseKeeper keeper, PendingOutcomes done, CancellationToken shutdownToken)
     {
-        using var patience = new CancellationTokenSource();
-        using CancellationTokenRegistration hurried = hurry.Register(() => patience.CancelAfter(EndPatience));
-        TimeSpan pause = ErrorPause;
+        using var timeout = new CancellationTokenSource();
+        using CancellationTokenRegistration registration = shutdownToken.Register(() => timeout.CancelAfter(ShutdownTimeout));
+        TimeSpan pause = ErrorDelay;
         while (true)
         {
             object item = ItemOf(run.Token, outcome);
-            LeaseResult result = (outcome.IsHandBack ? null : await done.TellAsync(run.Token, item).ConfigureAwait(false))
-                ?? await TellAsync(run.Token, item, patience.Token).ConfigureAwait(false);
-            bool isFollowUpRefused = outcome.FollowUps is not null && result.Detail?.StartsWith("result", StringComparison.Ordinal) != true;
-            if (result.Status == LeaseStatus.Invalid && isFollowUpRefused)
+            LeaseResult result = (outcome.IsRelease ? null : await done.ReportAsync(run.Token, item).ConfigureAwait(false))
+                ?? await ReportAsync(run.Token, item, timeout.Token).ConfigureAwait(false);
+            bool isFollowUpRejected = outcome.FollowUps is not null && result.Detail?.StartsWith("result", StringComparison.Ordinal) != true;
+            if (result.Status == LeaseStatus.Invalid && isFollowUpRejected)
             {
-                outcome = await _client.WithRefusedFollowUpsAsync(run, outcome, $"{result.Code}: {result.Detail}")
+                outcome = await _client.WithRejectedFollowUpsAsync(run, outcome, $"{result.Code}: {result.Detail}")
                     .ConfigureAwait(false);
                 continue;
             }
@@ -253,36 +253,36 @@ public sealed class Worker
                 continue;
             }
 
-            bool isOpen = result.Status is LeaseStatus.NotApplied or LeaseStatus.Unknown;
-            if (!isOpen || keeper.IsGivenUp || patience.IsCancellationRequested) return (outcome, result);
-            await PauseAsync(pause, patience.Token).ConfigureAwait(false);
-            if (IsLockedOut(result.Code)) pause = Longer(pause);
+            bool isUnresolved = result.Status is LeaseStatus.NotApplied or LeaseStatus.Unknown;
+            if (!isUnresolved || keeper.IsAbandoned || timeout.IsCancellationRequested) return (outcome, result);
+            await DelayAsync(pause, timeout.Token).ConfigureAwait(false);
+            if (IsAuthError(result.Code)) pause = NextBackoff(pause);
         }
     }
 
-    private async Task<LeaseResult> TellAsync(string token, object item, CancellationToken cancel)
+    private async Task<LeaseResult> ReportAsync(string token, object item, CancellationToken cancellationToken)
     {
         try
         {
-            return await SendAsync(item, cancel).ConfigureAwait(false);
+            return await SendAsync(item, cancellationToken).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (cancel.IsCancellationRequested)
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             return new LeaseResult { Token = token, Status = LeaseStatus.Unknown };
         }
         catch (RaftQueueException exception)
         {
             _options.OnError?.Invoke(exception);
-            bool isRefused = !exception.IsOutcomeUnknown && exception.Status is >= 400 and < 500 and not 429;
-            if (_options.OnLeaseRequest is not null && IsLockedOut(exception.Code)) isRefused = false;
-            return new LeaseResult { Token = token, Status = isRefused ? LeaseStatus.Invalid : LeaseStatus.Unknown, Code = exception.Code, Detail = exception.Message };
+            bool isRejected = !exception.IsOutcomeUnknown && exception.Status is >= 400 and < 500 and not 429;
+            if (_options.OnLeaseRequest is not null && IsAuthError(exception.Code)) isRejected = false;
+            return new LeaseResult { Token = token, Status = isRejected ? LeaseStatus.Invalid : LeaseStatus.Unknown, Code = exception.Code, Detail = exception.Message };
         }
     }
 
     /// <summary>
     /// Access tokens are rotated, so a worker that keeps running after an authentication error must not discard completed work.
     /// </summary>
-    private static bool IsLockedOut(string? code) => code is "unauthorized" or "forbidden";
+    private static bool IsAuthError(string? code) => code is "unauthorized" or "forbidden";
 
     private static object ItemOf(string token, JobOutcome outcome) => outcome switch
     {
@@ -293,11 +293,11 @@ public sealed class Worker
         _ => throw new InvalidOperationException($"Unknown outcome: {outcome}."),
     };
 
-    private Task<LeaseResult> SendAsync(object item, CancellationToken cancel) => item switch
+    private Task<LeaseResult> SendAsync(object item, CancellationToken cancellationToken) => item switch
     {
-        Ack ack => _client.AckAsync(ack, cancel),
-        Nack nack => _client.NackAsync(nack, cancel),
-        Release release => _client.ReleaseAsync(release, cancel),
-        _ => _client.RescheduleAsync((Reschedule)item, cancel),
+        Ack ack => _client.AckAsync(ack, cancellationToken),
+        Nack nack => _client.NackAsync(nack, cancellationToken),
+        Release release => _client.ReleaseAsync(release, cancellationToken),
+        _ => _client.RescheduleAsync((Reschedule)item, cancellationToken),
     };
 }

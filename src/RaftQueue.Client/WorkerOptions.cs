@@ -30,7 +30,7 @@ public sealed record WorkerOptions
     public bool StopWhenEmpty { get; init; }
 
     /// <summary>The number of jobs after which the worker stops, or null for no limit.</summary>
-    public long? MostJobs { get; init; }
+    public long? MaxJobs { get; init; }
 
     /// <summary>Called for each finished job, with the server's response. Must not throw.</summary>
     public Action<JobRun, JobOutcome, LeaseResult>? OnFinished { get; init; }
@@ -45,10 +45,10 @@ public sealed record WorkerOptions
     internal Action<RaftQueueException?>? OnLeaseRequest { get; init; }
 
     /// <summary>Overrides the interval between extensions, for tests that must not depend on the lease duration.</summary>
-    internal TimeSpan? ExtendEvery { get; init; }
+    internal TimeSpan? ExtendInterval { get; init; }
 
     /// <summary>
     /// How often a running job is checked for new progress. Jobs that finish sooner never send a progress update.
     /// </summary>
-    internal TimeSpan ProgressEvery { get; init; } = TimeSpan.FromSeconds(1);
+    internal TimeSpan ProgressInterval { get; init; } = TimeSpan.FromSeconds(1);
 }

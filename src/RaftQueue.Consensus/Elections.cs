@@ -31,22 +31,22 @@ internal sealed class Elections
     private readonly RaftNode _node;
     private readonly Dictionary<NodeId, bool> _votes = [];
     private readonly HashSet<NodeId> _closed = [];
-    private readonly bool _forgotPromises;
+    private readonly bool _hardStateLost;
     private (Term Term, LogIndex Index)? _voteFloor;
     private long _leaderHeardMs = Never;
-    private long _quietUntilMs = Never;
+    private long _suppressedUntilMs = Never;
     private int _lostRounds;
-    private int _waited; // Election timeouts that have passed without a leader.
+    private int _timeoutsWithoutLeader; // Election timeouts that have passed without a leader.
 
     public Elections(NodeState state, Messages messages, RaftNode node, RaftStart start)
     {
         _state = state;
         _messages = messages;
         _node = node;
-        _forgotPromises = start.HardState is null;
+        _hardStateLost = start.HardState is null;
         _voteFloor = new[] { start.VoteFloor, state.Log.LostTail }.Max();
         LogChanged();
-        SetDeadline(AloneInMembership() ? 0 : RandomTimeout());
+        SetDeadline(IsSoleVoter() ? 0 : RandomTimeout());
     }
 
     /// <summary>
@@ -58,7 +58,7 @@ internal sealed class Elections
     /// Whether the node may campaign and vote for any candidate that is at least as up to date. This requires that the membership
     /// lists its incarnation, its hard state is intact, and it is not missing entries that it once held.
     /// </summary>
-    public bool CanVote => !_forgotPromises && !LacksLog && _state.IsNamed;
+    public bool CanVote => !_hardStateLost && !LacksLog && _state.IsMember;
 
     /// <summary>Whether the log lost entries and has not yet grown back to its previous end.</summary>
     public bool LacksLog => _voteFloor is { } floor && (_state.Log.LastTerm, _state.Log.LastIndex).CompareTo(floor) < 0;
@@ -74,7 +74,7 @@ internal sealed class Elections
     /// <summary>
     /// Whether both copies of the hard state were corrupt, in which case this incarnation must not participate.
     /// </summary>
-    public bool ForgotPromises => _forgotPromises;
+    public bool HardStateLost => _hardStateLost;
 
     /// <summary>
     /// Whether candidates are ignored because this node is the leader or has heard from one within an election timeout.
@@ -83,28 +83,28 @@ internal sealed class Elections
         _state.Role == Role.Leader
         || (!_state.Leader.IsNone && _state.NowMs - _leaderHeardMs < _state.Options.ElectionTimeoutMs);
 
-    private bool MayCampaign => CanVote && _state.MayLead && !_state.LogHangs && (!_state.ApplyHangs || IsLastResort);
+    private bool MayCampaign => CanVote && _state.MayLead && !_state.IsLogStalled && (!_state.IsApplyStalled || IsLastResort);
 
     /// <summary>
     /// A node without its state cannot serve requests, but after a long time without a leader it may lead in order to replicate
     /// its log to a node that can.
     /// </summary>
-    private bool IsLastResort => _state.LacksState && _waited >= LastResortTimeouts;
+    private bool IsLastResort => _state.LacksState && _timeoutsWithoutLeader >= LastResortTimeouts;
 
     public void Tick()
     {
         if (_state.Role == Role.Leader || _state.NowMs < DeadlineMs) return;
-        _waited++;
-        if (MayCampaign && _state.NowMs >= _quietUntilMs) AskWhetherToCampaign();
-        else FollowNobody();
+        _timeoutsWithoutLeader++;
+        if (MayCampaign && _state.NowMs >= _suppressedUntilMs) StartPreVote();
+        else FollowWithoutLeader();
     }
 
     /// <summary>Called when a message arrives from the leader of the current term.</summary>
-    public void LeaderHeard()
+    public void HeardFromLeader()
     {
         _leaderHeardMs = _state.NowMs;
         _lostRounds = 0;
-        _waited = 0;
+        _timeoutsWithoutLeader = 0;
         _votes.Clear();
         SetDeadline(RandomTimeout());
     }
@@ -117,10 +117,10 @@ internal sealed class Elections
     }
 
     /// <summary>Prevents the node from campaigning or accepting a leadership transfer for one election timeout.</summary>
-    public void StayQuiet()
+    public void SuppressCampaigns()
     {
-        _quietUntilMs = _state.NowMs + _state.Options.ElectionTimeoutMs;
-        DeadlineMs = Math.Max(DeadlineMs, _quietUntilMs);
+        _suppressedUntilMs = _state.NowMs + _state.Options.ElectionTimeoutMs;
+        DeadlineMs = Math.Max(DeadlineMs, _suppressedUntilMs);
     }
 
     public void PeerOpened(NodeId peer) => _closed.Remove(peer);
@@ -155,12 +155,12 @@ internal sealed class Elections
             if (voter.Id < _state.Self) rank++;
         }
 
-        DeadlineMs = Math.Min(DeadlineMs, Math.Max(_quietUntilMs, _state.NowMs + (QuickCampaignMs * rank / Math.Max(1, others))));
+        DeadlineMs = Math.Min(DeadlineMs, Math.Max(_suppressedUntilMs, _state.NowMs + (QuickCampaignMs * rank / Math.Max(1, others))));
     }
 
     public void HandlePreVote(Message message)
     {
-        bool grant = message.Term > _state.Term && MayVoteFor(message) && !_state.LogHangs && !IsSticky;
+        bool grant = message.Term > _state.Term && MayVoteFor(message) && !_state.IsLogStalled && !IsSticky;
         Term term = grant ? message.Term : _state.Term;
         _messages.VoteReply(MessageKind.PreVoteReply, message.From, term, !grant);
     }
@@ -183,21 +183,21 @@ internal sealed class Elections
     private bool MayVoteFor(Message candidate)
     {
         if (!_state.Log.IsUpToDate(candidate.LogTerm, candidate.Index)) return false;
-        if (_forgotPromises || !LacksLog || _voteFloor is not { } floor) return CanVote;
+        if (_hardStateLost || !LacksLog || _voteFloor is not { } floor) return CanVote;
         return (candidate.LogTerm, candidate.Index).CompareTo(floor) >= 0
-            && _state.Members?.Names(_state.Self, _state.Options.SelfIncarnation) != false;
+            && _state.Members?.Contains(_state.Self, _state.Options.SelfIncarnation) != false;
     }
 
     /// <summary>Returns false if leader stickiness requires ignoring the vote request, including its term.</summary>
-    public bool Hears(Message vote) => vote.Force || !IsSticky;
+    public bool ShouldConsider(Message vote) => vote.Force || !IsSticky;
 
     /// <summary>Handles a vote request for the current term.</summary>
     public void HandleVote(Message message)
     {
-        bool again = _state.Vote == message.From;
+        bool alreadyVoted = _state.Vote == message.From;
         bool free = _state.Vote.IsNone && _state.Leader.IsNone;
-        bool grant = (again || free) && MayVoteFor(message);
-        if (grant && !again)
+        bool grant = (alreadyVoted || free) && MayVoteFor(message);
+        if (grant && !alreadyVoted)
         {
             _state.SetRole(Role.Follower, NodeId.None);
             _state.CastVote(message.From);
@@ -219,7 +219,7 @@ internal sealed class Elections
     /// </summary>
     public void HandleTimeoutNow()
     {
-        if (MayCampaign && _state.NowMs >= _quietUntilMs) Campaign(force: true);
+        if (MayCampaign && _state.NowMs >= _suppressedUntilMs) Campaign(force: true);
     }
 
     /// <summary>A candidate's vote for itself only counts once it is durable.</summary>
@@ -230,13 +230,13 @@ internal sealed class Elections
         CountVotes();
     }
 
-    private void FollowNobody()
+    private void FollowWithoutLeader()
     {
         _state.SetRole(Role.Follower, NodeId.None);
         RoundEnded();
     }
 
-    private void AskWhetherToCampaign()
+    private void StartPreVote()
     {
         _state.SetRole(Role.PreCandidate, NodeId.None);
         _votes.Clear();
@@ -307,9 +307,9 @@ internal sealed class Elections
         return voters;
     }
 
-    private bool AloneInMembership() => _state.IsVoter && OtherVoters().Count == 0;
+    private bool IsSoleVoter() => _state.IsVoter && OtherVoters().Count == 0;
 
     private long RandomTimeout() => _state.Options.ElectionTimeoutMs + _state.Random.NextBelow(_state.Options.ElectionTimeoutMs);
 
-    private void SetDeadline(long fromNow) => DeadlineMs = Math.Max(_state.NowMs + fromNow, _quietUntilMs);
+    private void SetDeadline(long fromNow) => DeadlineMs = Math.Max(_state.NowMs + fromNow, _suppressedUntilMs);
 }

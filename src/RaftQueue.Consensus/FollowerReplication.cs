@@ -29,7 +29,7 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
 
     public void HandleAppend(Message message)
     {
-        Note(message);
+        TrackLeader(message);
         if (!IsWellFormed(message)) return;
         LogIndex previous = message.Index;
         bool matches = previous < state.CommitIndex || state.Log.TermAt(previous) == message.LogTerm;
@@ -39,33 +39,33 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
             return;
         }
 
-        if (!TakeEntries(message.Entries)) return;
-        Matches(LogIndex.Max(previous + message.Entries.Count, state.CommitIndex));
+        if (!TryAppendEntries(message.Entries)) return;
+        AdvanceMatch(LogIndex.Max(previous + message.Entries.Count, state.CommitIndex));
         if (previous + message.Entries.Count <= state.Log.Durable) Acknowledge();
     }
 
     public void HandleHeartbeat(Message message)
     {
-        Note(message);
+        TrackLeader(message);
         bool matches = message.Index <= state.CommitIndex || state.Log.TermAt(message.Index) == message.LogTerm;
-        if (matches) Matches(message.Index);
+        if (matches) AdvanceMatch(message.Index);
         else Reject(message);
         if (message.Context > 0) messages.HeartbeatReply(message.From, message.Context);
     }
 
     public void HandleCheckpointOffer(Message message)
     {
-        Note(message);
+        TrackLeader(message);
         bool held = message.Index <= state.CommitIndex || state.Log.TermAt(message.Index) == message.LogTerm;
         if (held)
         {
-            Matches(LogIndex.Max(message.Index, state.CommitIndex));
+            AdvanceMatch(LogIndex.Max(message.Index, state.CommitIndex));
             if (message.Index <= state.Log.Durable) Acknowledge();
             return;
         }
 
-        CheckpointNeeded? asked = state.Effects.Checkpoint;
-        if (asked is null || asked.Value.From != message.From || asked.Value.Index < message.Index)
+        CheckpointNeeded? requested = state.Effects.Checkpoint;
+        if (requested is null || requested.Value.From != message.From || requested.Value.Index < message.Index)
         {
             state.Effects.Checkpoint = new CheckpointNeeded(message.From, message.Index);
         }
@@ -83,11 +83,11 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
     public void CheckpointInstalled(LogIndex index)
     {
         if (_leader.IsNone) return;
-        Matches(index);
+        AdvanceMatch(index);
         Acknowledge();
     }
 
-    private void Note(Message message)
+    private void TrackLeader(Message message)
     {
         Invariant.That(_leader.IsNone || _leader == message.From, "a term has at most one leader");
         _leader = message.From;
@@ -95,7 +95,7 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
         _leaderCommit = LogIndex.Max(_leaderCommit, message.Commit);
     }
 
-    private void Matches(LogIndex index)
+    private void AdvanceMatch(LogIndex index)
     {
         _matching = LogIndex.Max(_matching, index);
         Commit();
@@ -114,7 +114,7 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
     /// Appends entries, skipping those already present and overwriting only from the first conflict. Returns false if an earlier
     /// overwrite is not durable yet; the leader then resends the entries.
     /// </summary>
-    private bool TakeEntries(IReadOnlyList<LogEntry> entries)
+    private bool TryAppendEntries(IReadOnlyList<LogEntry> entries)
     {
         bool appending = false;
         foreach (LogEntry entry in entries)

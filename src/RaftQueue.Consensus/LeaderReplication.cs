@@ -17,7 +17,7 @@ internal sealed class LeaderReplication
     /// <summary>
     /// An apply loop counts as making progress if it has been stalled for at most the election timeout divided by this value.
     /// </summary>
-    private const int MovingPart = 4;
+    private const int ProgressDivisor = 4;
 
     private readonly NodeState _state;
     private readonly Messages _messages;
@@ -50,7 +50,7 @@ internal sealed class LeaderReplication
     public long QuorumCheckMs { get; private set; }
 
     /// <summary>The time at which lagging peers are notified of the commit index.</summary>
-    public long NoticeDueMs { get; private set; } = long.MaxValue;
+    public long CommitNoticeDueMs { get; private set; } = long.MaxValue;
 
     /// <summary>Whether too many bytes of this leader's entries are uncommitted or not yet durable locally.</summary>
     public bool IsBacklogFull => TermStarted && Math.Max(_uncommittedBytes, _state.Log.UnstableBytes) >= _state.Options.MaxUncommittedBytes;
@@ -60,7 +60,7 @@ internal sealed class LeaderReplication
         End();
         SyncPeers();
         QuorumCheckMs = _state.NowMs + _state.Options.ElectionTimeoutMs;
-        Beat();
+        BroadcastHeartbeat();
         foreach (Progress peer in _peers) SendEntries(peer);
     }
 
@@ -72,7 +72,7 @@ internal sealed class LeaderReplication
         _countedFromRound = 0;
         _termStart = LogIndex.Zero;
         _awaitedElsewhere = LogIndex.Zero;
-        NoticeDueMs = long.MaxValue;
+        CommitNoticeDueMs = long.MaxValue;
         _reads.Reset();
     }
 
@@ -110,35 +110,35 @@ internal sealed class LeaderReplication
         _uncommittedBytes += entry.SizeBytes;
         if (entry.Membership is not null) MembershipAppended();
         foreach (Progress peer in _peers) SendEntries(peer);
-        if (NoticeDueMs != long.MaxValue && _peers.TrueForAll(peer => peer.ToldCommit >= _state.CommitIndex)) NoticeDueMs = long.MaxValue;
+        if (CommitNoticeDueMs != long.MaxValue && _peers.TrueForAll(peer => peer.SentCommit >= _state.CommitIndex)) CommitNoticeDueMs = long.MaxValue;
     }
 
     public void HandleAppendReply(Progress peer, Message message)
     {
-        Heard(peer, message.Context);
+        RecordReply(peer, message.Context);
         if (message.Reject)
         {
             LogIndex possible = _state.Log.LastPossibleMatch(message.HintIndex, message.HintTerm, LogIndex.Zero);
-            if (peer.Refuse(message.Index, possible)) SendEntries(peer);
+            if (peer.HandleRejection(message.Index, possible)) SendEntries(peer);
             return;
         }
 
         Invariant.That(message.Index <= _state.Log.LastIndex, "a peer's match index does not exceed the leader's last index");
         peer.Acknowledge(message.Index, _state.Log.FirstIndex, _state.NowMs);
-        CommitWhatMatches();
+        AdvanceCommitIndex();
         SendEntries(peer);
     }
 
     public void HandleHeartbeatReply(Progress peer, Message message)
     {
-        peer.LogHangs = message.Reject;
+        peer.IsLogStalled = message.Reject;
         peer.IsUnfit = message.Unfit;
         peer.WantsCheckpoint = message.Force;
         // Ignore stale replies, including those that were buffered in the sockets while this process was paused. If a peer does
         // not report its apply stall time, the reason why it is unfit is unknown.
         if (message.Context >= Math.Max(_countedFromRound, peer.Round))
-            peer.TellsApply(message.ApplyStuckMs ?? (message.Unfit ? _state.Options.ElectionTimeoutMs : 0), _state.NowMs);
-        Heard(peer, message.Context);
+            peer.RecordApplyStall(message.ApplyStuckMs ?? (message.Unfit ? _state.Options.ElectionTimeoutMs : 0), _state.NowMs);
+        RecordReply(peer, message.Context);
         peer.AwaitsDisk = false;
         switch (peer.State)
         {
@@ -162,18 +162,18 @@ internal sealed class LeaderReplication
     /// persist votes, an election would only be disruptive. A silent voter is usually dead, but it may just be partitioned from
     /// this leader and able to win an election, so the leader eventually steps down in that case too.
     /// </summary>
-    public bool ShouldMakeWay(long logStuckMs, long applyStuckMs)
+    public bool ShouldStepDown(long logStuckMs, long applyStuckMs)
     {
         long timeoutMs = _state.Options.ElectionTimeoutMs;
         long stuckMs = Math.Max(logStuckMs, applyStuckMs);
         if (stuckMs <= timeoutMs) return false;
         long own = logStuckMs > timeoutMs ? 0 : 1;
-        if (Quorum.Reached(_state.Members!, id => id == _state.Self ? own : StoresOf(id)) == 0) return false;
+        if (Quorum.Reached(_state.Members!, id => id == _state.Self ? own : CanPersistOf(id)) == 0) return false;
         bool someSilent = false;
         foreach (Progress peer in _peers)
         {
             if (!_state.Members!.IsVoter(peer.Id)) continue;
-            bool silent = IsLate(peer.ToldApplyMs);
+            bool silent = IsStale(peer.ApplyReportedMs);
             if (!silent && CouldLead(peer)) return true;
             someSilent |= silent;
         }
@@ -185,13 +185,13 @@ internal sealed class LeaderReplication
     /// Returns whether a quorum can store new work without the nodes whose disks are full, whose reserve is meant for finishing
     /// jobs. A silent node also counts as unavailable, but only if some other node is full.
     /// </summary>
-    public bool HasRoom() => !_peers.Exists(IsFull) || Quorum.Reached(_state.Members!, RoomOf) > 0;
+    public bool HasCapacity() => !_peers.Exists(IsFull) || Quorum.Reached(_state.Members!, CapacityOf) > 0;
 
     /// <summary>Returns whether any responsive peer has a full disk.</summary>
-    public bool IsAnyFull() => _peers.Exists(peer => IsFull(peer) && !IsLate(peer.LastHeardMs));
+    public bool IsAnyFull() => _peers.Exists(peer => IsFull(peer) && !IsStale(peer.LastHeardMs));
 
     /// <summary>Returns whether any responsive peer wants a checkpoint.</summary>
-    public bool IsCheckpointWanted() => _peers.Exists(peer => peer.WantsCheckpoint && !IsLate(peer.LastHeardMs));
+    public bool IsCheckpointWanted() => _peers.Exists(peer => peer.WantsCheckpoint && !IsStale(peer.LastHeardMs));
 
     /// <summary>Called for a new connection. Messages that were in flight on the old connection may have been lost.</summary>
     public void PeerOpened(NodeId id)
@@ -212,8 +212,8 @@ internal sealed class LeaderReplication
             QuorumCheckMs = _state.NowMs + _state.Options.ElectionTimeoutMs;
         }
 
-        if (_state.NowMs >= HeartbeatDueMs) Beat();
-        if (_state.NowMs >= NoticeDueMs) TellCommit();
+        if (_state.NowMs >= HeartbeatDueMs) BroadcastHeartbeat();
+        if (_state.NowMs >= CommitNoticeDueMs) NotifyCommit();
         return true;
     }
 
@@ -221,13 +221,13 @@ internal sealed class LeaderReplication
     /// Called after this process was paused for longer than an election timeout. Earlier replies, including those buffered in the
     /// sockets, no longer prove leadership, so only replies to a new round are counted.
     /// </summary>
-    public void StartOver()
+    public void ResumeAfterPause()
     {
         foreach (Progress peer in _peers) peer.Active = false;
         QuorumCheckMs = _state.NowMs + _state.Options.ElectionTimeoutMs;
-        _reads.StartOver();
+        _reads.ResumeAfterPause();
         _countedFromRound = _reads.Round + 1;
-        Beat();
+        BroadcastHeartbeat();
     }
 
     /// <summary>Sends a round of heartbeats, which pending reads wait for.</summary>
@@ -239,7 +239,7 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>Commits the highest entry that is durable on a quorum, if that entry belongs to the current term.</summary>
-    public void CommitWhatMatches()
+    public void AdvanceCommitIndex()
     {
         var index = new LogIndex(Quorum.Reached(_state.Members!, MatchOf));
         if (index <= _state.CommitIndex || _state.Log.TermAt(index) != _state.Term) return;
@@ -251,26 +251,26 @@ internal sealed class LeaderReplication
             _uncommitted.Dequeue();
         }
 
-        if (awaited) TellCommit();
-        else NoticeDueMs = Math.Min(NoticeDueMs, _state.NowMs + _state.Options.CommitNoticeMs);
+        if (awaited) NotifyCommit();
+        else CommitNoticeDueMs = Math.Min(CommitNoticeDueMs, _state.NowMs + _state.Options.CommitNoticeMs);
     }
 
-    private void TellCommit()
+    private void NotifyCommit()
     {
-        NoticeDueMs = long.MaxValue;
+        CommitNoticeDueMs = long.MaxValue;
         foreach (Progress peer in _peers)
         {
-            if (peer.ToldCommit < _state.CommitIndex) SendHeartbeat(peer, 0);
+            if (peer.SentCommit < _state.CommitIndex) SendHeartbeat(peer, 0);
         }
     }
 
-    private void Beat()
+    private void BroadcastHeartbeat()
     {
         HeartbeatDueMs = _state.NowMs + _state.Options.HeartbeatMs;
         SendRound();
         foreach (Progress peer in _peers)
         {
-            peer.Beat();
+            peer.OnHeartbeat();
             if (peer.State == ProgressState.Checkpoint) _messages.CheckpointOffer(peer.Id);
         }
     }
@@ -280,7 +280,7 @@ internal sealed class LeaderReplication
     /// </summary>
     private void SendHeartbeat(Progress peer, ulong round)
     {
-        peer.ToldCommit = _state.CommitIndex;
+        peer.SentCommit = _state.CommitIndex;
         Term? term = _state.Log.TermAt(peer.Match);
         _messages.Heartbeat(peer.Id, round, term is null ? LogIndex.Zero : peer.Match, term ?? Term.Zero);
     }
@@ -288,14 +288,14 @@ internal sealed class LeaderReplication
     private void MembershipAppended()
     {
         SyncPeers();
-        CommitWhatMatches();
+        AdvanceCommitIndex();
         ConfirmRounds();
     }
 
-    private void Heard(Progress peer, ulong round)
+    private void RecordReply(Progress peer, ulong round)
     {
         if (round < _countedFromRound) return;
-        peer.Heard(round, _state.NowMs);
+        peer.RecordReply(round, _state.NowMs);
         ConfirmRounds();
     }
 
@@ -338,9 +338,9 @@ internal sealed class LeaderReplication
     private List<LogEntry> ReadFor(Progress peer)
     {
         var entries = new List<LogEntry>();
-        if (peer.State == ProgressState.Probe && IsLate(peer.LastHeardMs)) return entries;
-        long room = Math.Min(_state.Options.MaxAppendBytes, _state.Options.MaxInflightBytes - peer.InflightBytes);
-        _state.Log.Read(peer.Next, _state.Log.LastIndex, room, entries);
+        if (peer.State == ProgressState.Probe && IsStale(peer.LastHeardMs)) return entries;
+        long capacity = Math.Min(_state.Options.MaxAppendBytes, _state.Options.MaxInflightBytes - peer.InflightBytes);
+        _state.Log.Read(peer.Next, _state.Log.LastIndex, capacity, entries);
         return entries;
     }
 
@@ -348,25 +348,25 @@ internal sealed class LeaderReplication
     {
         Term? term = _state.Log.TermAt(previous);
         if (term is null) return;
-        peer.ToldCommit = _state.CommitIndex;
+        peer.SentCommit = _state.CommitIndex;
         _messages.Append(peer.Id, previous, term.Value, entries, _reads.Round);
         if (entries.Count > 0 || peer.State == ProgressState.Probe)
             peer.Sent(previous + entries.Count, entries.Sum(entry => (long)entry.SizeBytes));
     }
 
-    private bool IsLate(long ms) => ms < 0 || _state.NowMs - ms > _state.Options.ElectionTimeoutMs;
+    private bool IsStale(long ms) => ms < 0 || _state.NowMs - ms > _state.Options.ElectionTimeoutMs;
 
     /// <summary>
     /// Returns whether the peer is healthy enough to lead: its apply loop and log writes progress, and it has all committed
     /// entries.
     /// </summary>
     private bool CouldLead(Progress peer) =>
-        peer.ApplyStuckMs <= _state.Options.ElectionTimeoutMs / MovingPart && peer.Match >= _state.CommitIndex && Stores(peer);
+        peer.ApplyStuckMs <= _state.Options.ElectionTimeoutMs / ProgressDivisor && peer.Match >= _state.CommitIndex && IsPersisting(peer);
 
     /// <summary>Returns whether the peer has every entry, or has stored a new one within half an election timeout.</summary>
-    private bool Stores(Progress peer)
+    private bool IsPersisting(Progress peer)
     {
-        if (peer.LogHangs) return false;
+        if (peer.IsLogStalled) return false;
         if (peer.Match >= _state.Log.LastIndex) return true;
         return peer.StoredMs >= 0 && _state.NowMs - peer.StoredMs <= _state.Options.ElectionTimeoutMs / 2;
     }
@@ -376,27 +376,27 @@ internal sealed class LeaderReplication
     private long RoundOf(NodeId id) => id == _state.Self ? long.MaxValue : (long)(PeerOf(id)?.Round ?? 0);
 
     private long ActiveOf(NodeId id) =>
-        id == _state.Self || (PeerOf(id) is { Active: true } peer && !(peer.LogHangs && OthersMayDoBetter())) ? 1 : 0;
+        id == _state.Self || (PeerOf(id) is { Active: true } peer && !(peer.IsLogStalled && OthersMayFormQuorum())) ? 1 : 0;
 
     /// <summary>
     /// Returns whether the voters with working disks might form a quorum without this leader. If so, peers that respond but
     /// cannot write do not count toward its quorum check. With three voters, such a quorum would have to include this leader. If
     /// too many disks are stalled for any quorum, no other leader could commit either, while this one can still confirm reads.
     /// </summary>
-    private bool OthersMayDoBetter() => _state.Members!.Voters.Count > 3 && Quorum.Reached(_state.Members!, StoresOf) == 1;
+    private bool OthersMayFormQuorum() => _state.Members!.Voters.Count > 3 && Quorum.Reached(_state.Members!, CanPersistOf) == 1;
 
     /// <summary>A peer that is unfit to lead for a reason other than a stalled apply loop has a full disk.</summary>
     private bool IsFull(Progress peer) => peer.IsUnfit && peer.ApplyStuckMs <= _state.Options.ElectionTimeoutMs;
 
-    private long RoomOf(NodeId id)
+    private long CapacityOf(NodeId id)
     {
         if (PeerOf(id) is not { } peer) return 1;
-        bool silent = peer.LastHeardMs < 0 ? !peer.Active : IsLate(peer.LastHeardMs);
+        bool silent = peer.LastHeardMs < 0 ? !peer.Active : IsStale(peer.LastHeardMs);
         return silent || IsFull(peer) ? 0 : 1;
     }
 
     /// <summary>
     /// Returns 1 if the node's disk may be able to persist votes. A stall reported by a now silent voter is ignored as stale.
     /// </summary>
-    private long StoresOf(NodeId id) => PeerOf(id) is { LogHangs: true } peer && !IsLate(peer.ToldApplyMs) ? 0 : 1;
+    private long CanPersistOf(NodeId id) => PeerOf(id) is { IsLogStalled: true } peer && !IsStale(peer.ApplyReportedMs) ? 0 : 1;
 }

@@ -41,7 +41,7 @@ public sealed class LogEntry
         entry = null;
         ReadOnlySpan<byte> span = bytes.Span;
         if (!EntryHeader.TryRead(span, out EntryHeader header)) return false;
-        if (header.Length != span.Length - EntryHeader.Size || !EntryHeader.ChecksumHolds(span)) return false;
+        if (header.Length != span.Length - EntryHeader.Size || !EntryHeader.HasValidChecksum(span)) return false;
         if (!TryReadFrames(span[EntryHeader.Size..], header.CommandCount, out MembershipRecord? membership)) return false;
         entry = new LogEntry(header, bytes, membership);
         return true;
@@ -49,17 +49,17 @@ public sealed class LogEntry
 
     /// <summary>Creates the no-op entry that starts a leader's term (Raft thesis 6.4).</summary>
     public static LogEntry TermStart(ShardId shard, Term term, LogIndex index, long timestampMs) =>
-        OfOneCommand(shard, term, index, timestampMs, CommandFrame.TermStartType, [], null);
+        FromSingleCommand(shard, term, index, timestampMs, CommandFrame.TermStartType, [], null);
 
     /// <summary>
-    /// Creates an entry that contains only a membership, which takes effect immediately. <paramref name="isOfRestored"/> marks
+    /// Creates an entry that contains only a membership, which takes effect immediately. <paramref name="isRestored"/> marks
     /// the first membership of a cluster that was restored from a backup.
     /// </summary>
     public static LogEntry ForMembership(
-        ShardId shard, Term term, LogIndex index, long timestampMs, MembershipRecord membership, bool isOfRestored = false)
+        ShardId shard, Term term, LogIndex index, long timestampMs, MembershipRecord membership, bool isRestored = false)
     {
-        ushort type = isOfRestored ? CommandFrame.RestoredMembershipType : CommandFrame.MembershipType;
-        return OfOneCommand(shard, term, index, timestampMs, type, membership.Encode(), membership);
+        ushort type = isRestored ? CommandFrame.RestoredMembershipType : CommandFrame.MembershipType;
+        return FromSingleCommand(shard, term, index, timestampMs, type, membership.Encode(), membership);
     }
 
     /// <summary>
@@ -71,7 +71,7 @@ public sealed class LogEntry
 
     public override string ToString() => $"{Term}/{Index}";
 
-    private static LogEntry OfOneCommand(
+    private static LogEntry FromSingleCommand(
         ShardId shard, Term term, LogIndex index, long timestampMs, ushort type, byte[] body, MembershipRecord? membership)
     {
         var frame = new CommandFrame(type, Incarnation.None, 0, body);

@@ -20,11 +20,11 @@ internal sealed class LogView
         CheckpointTerm = start.CheckpointTerm;
         bool empty = stored.LastIndex < CheckpointIndex || stored.LastIndex < stored.FirstIndex;
         // A gap can also precede an empty log, if the log restarted after an acknowledged checkpoint that has since been lost.
-        bool hole = stored.FirstIndex > CheckpointIndex.Next;
+        bool hasGap = stored.FirstIndex > CheckpointIndex.Next;
         // A crash between receiving a checkpoint and restarting the log leaves a tail that conflicts with committed entries.
-        bool parted = !empty && stored.TermAt(CheckpointIndex) is { } term && CheckpointIndex.Value > 0 && term != CheckpointTerm;
-        if (hole) LostTail = (stored.TermAt(stored.LastIndex) ?? CheckpointTerm, stored.LastIndex);
-        ContinuesCheckpoint = !empty && !hole && !parted;
+        bool diverged = !empty && stored.TermAt(CheckpointIndex) is { } term && CheckpointIndex.Value > 0 && term != CheckpointTerm;
+        if (hasGap) LostTail = (stored.TermAt(stored.LastIndex) ?? CheckpointTerm, stored.LastIndex);
+        ContinuesCheckpoint = !empty && !hasGap && !diverged;
         if (!ContinuesCheckpoint)
         {
             _floor = CheckpointIndex;

@@ -48,7 +48,7 @@ public sealed class Message
     /// <summary>The leader's commit index (Append, Heartbeat).</summary>
     public LogIndex Commit { get; init; }
 
-    /// <summary>In a reply, whether the request was rejected. In a HeartbeatReply, see <see cref="RaftNode.LogHangs"/>.</summary>
+    /// <summary>In a reply, whether the request was rejected. In a HeartbeatReply, see <see cref="RaftNode.IsLogStalled"/>.</summary>
     public bool Reject { get; init; }
 
     /// <summary>In a rejecting AppendReply, the follower's last entry that may match.</summary>

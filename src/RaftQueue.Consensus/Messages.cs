@@ -64,7 +64,7 @@ internal sealed class Messages(NodeState state)
 
     public void HeartbeatReply(NodeId to, ulong round) => Send(new Message(state, MessageKind.HeartbeatReply, to)
     {
-        Reject = state.LogHangs,
+        Reject = state.IsLogStalled,
         Force = state.WantsCheckpoint,
         Unfit = state.IsUnfit,
         ApplyStuckMs = state.ApplyStuckMs,
@@ -89,7 +89,7 @@ internal sealed class Messages(NodeState state)
         for (int i = 0; i < _held.Count; i++)
         {
             Message message = _held[i];
-            if (MayLeave(message)) state.Effects.Messages.Add(message);
+            if (CanSend(message)) state.Effects.Messages.Add(message);
             else _held[kept++] = message;
         }
 
@@ -99,7 +99,7 @@ internal sealed class Messages(NodeState state)
     private void Send(Message message)
     {
         Invariant.That(message.To != state.Self, "a node does not send messages to itself");
-        if (MayLeave(message))
+        if (CanSend(message))
         {
             state.Effects.Messages.Add(message);
             return;
@@ -110,7 +110,7 @@ internal sealed class Messages(NodeState state)
         _held.Add(message);
     }
 
-    private bool MayLeave(Message message) => message.Kind switch
+    private bool CanSend(Message message) => message.Kind switch
     {
         MessageKind.PreVote or MessageKind.PreVoteReply => true,
         MessageKind.VoteReply when !message.Reject => state.Durable == new HardState(message.Term, message.To),

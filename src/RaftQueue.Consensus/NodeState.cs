@@ -35,8 +35,8 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     /// <summary>The current monotonic time, which never decreases.</summary>
     public long NowMs { get; set; }
 
-    /// <summary>See <see cref="RaftNode.LogHangs"/>.</summary>
-    public bool LogHangs { get; set; }
+    /// <summary>See <see cref="RaftNode.IsLogStalled"/>.</summary>
+    public bool IsLogStalled { get; set; }
 
     /// <summary>See <see cref="RaftNode.ApplyStuckSinceMs"/>.</summary>
     public long? ApplyStuckSinceMs { get; set; }
@@ -51,8 +51,8 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     public long ApplyStuckMs =>
         LacksState ? LacksStateTimeouts * Options.ElectionTimeoutMs : ApplyStuckSinceMs is { } since ? Math.Max(0, NowMs - since) : 0;
 
-    /// <summary>See <see cref="RaftNode.ApplyHangs"/>.</summary>
-    public bool ApplyHangs => ApplyStuckMs > Options.ElectionTimeoutMs;
+    /// <summary>See <see cref="RaftNode.IsApplyStalled"/>.</summary>
+    public bool IsApplyStalled => ApplyStuckMs > Options.ElectionTimeoutMs;
 
     /// <summary>See <see cref="RaftNode.IsUnfit"/>.</summary>
     public bool IsUnfit { get; set; }
@@ -62,8 +62,8 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
 
     public MembershipRecord? Members => Membership.Current;
 
-    /// <summary>See <see cref="RaftNode.HasBegun"/>.</summary>
-    public bool HasBegun => Log.LastIndex > Log.CheckpointIndex || Membership.CurrentIndex.Value > 0;
+    /// <summary>See <see cref="RaftNode.IsBootstrapped"/>.</summary>
+    public bool IsBootstrapped => Log.LastIndex > Log.CheckpointIndex || Membership.CurrentIndex.Value > 0;
 
     /// <summary>Whether this incarnation of the node counts toward quorums.</summary>
     public bool IsVoter => IsVoterIn(Members);
@@ -77,11 +77,11 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     /// <summary>
     /// Whether this incarnation is a member, or was one before an uncommitted membership change. See <see cref="MayLead"/>.
     /// </summary>
-    public bool IsNamed => IsNamedIn(Members) || (Membership.CurrentIndex > CommitIndex && IsNamedIn(Membership.Previous));
+    public bool IsMember => IsMemberOf(Members) || (Membership.CurrentIndex > CommitIndex && IsMemberOf(Membership.Previous));
 
-    private bool IsNamedIn(MembershipRecord? members) => members?.Names(Self, Options.SelfIncarnation) == true;
+    private bool IsMemberOf(MembershipRecord? members) => members?.Contains(Self, Options.SelfIncarnation) == true;
 
-    private bool IsVoterIn(MembershipRecord? members) => IsNamedIn(members) && members!.IsVoter(Self);
+    private bool IsVoterIn(MembershipRecord? members) => IsMemberOf(members) && members!.IsVoter(Self);
 
     public void Restore(HardState durable, Term term, LogIndex commit)
     {

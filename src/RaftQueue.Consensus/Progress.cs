@@ -23,7 +23,7 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
     public LogIndex Next { get; private set; } = next;
 
     /// <summary>The highest commit index that was sent to the peer.</summary>
-    public LogIndex ToldCommit { get; set; }
+    public LogIndex SentCommit { get; set; }
 
     /// <summary>
     /// While probing, whether an Append is in flight. The next one is sent after its reply or the next heartbeat.
@@ -42,7 +42,7 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
     public bool Active { get; set; }
 
     /// <summary>Whether the peer last reported stalled log writes.</summary>
-    public bool LogHangs { get; set; }
+    public bool IsLogStalled { get; set; }
 
     /// <summary>Whether the peer last reported that it should not lead.</summary>
     public bool IsUnfit { get; set; }
@@ -54,7 +54,7 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
     public long ApplyStuckMs { get; private set; }
 
     /// <summary>The monotonic time of that report, or -1 if there was none.</summary>
-    public long ToldApplyMs { get; private set; } = -1;
+    public long ApplyReportedMs { get; private set; } = -1;
 
     /// <summary>
     /// Whether no in-flight message was acknowledged between the last two heartbeats, which suggests that they were lost.
@@ -73,23 +73,23 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
     public bool WindowFull(RaftOptions options) =>
         InflightBytes >= options.MaxInflightBytes || _inflight.Count >= options.MaxInflightMessages;
 
-    public void Heard(ulong round, long nowMs)
+    public void RecordReply(ulong round, long nowMs)
     {
         Active = true;
         LastHeardMs = nowMs;
         if (round > Round) Round = round;
     }
 
-    public void TellsApply(long stuckMs, long nowMs)
+    public void RecordApplyStall(long stuckMs, long nowMs)
     {
         ApplyStuckMs = stuckMs;
-        ToldApplyMs = nowMs;
+        ApplyReportedMs = nowMs;
     }
 
     /// <summary>
     /// Called for each heartbeat. Detects whether the messages that were in flight at the previous one are still unacknowledged.
     /// </summary>
-    public void Beat()
+    public void OnHeartbeat()
     {
         bool probing = State == ProgressState.Probe && ProbeSent;
         bool silent = State == ProgressState.Replicate && _waitedFor > Match && _matchAtBeat == Match;
@@ -119,8 +119,8 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
     /// </summary>
     public bool Acknowledge(LogIndex match, LogIndex firstSendable, long nowMs)
     {
-        bool news = match > Match;
-        if (news)
+        bool advanced = match > Match;
+        if (advanced)
         {
             Match = match;
             StoredMs = nowMs;
@@ -140,19 +140,19 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
                 }
 
                 Next = LogIndex.Max(Next, Match.Next);
-                return news;
+                return advanced;
             default:
-                return news;
+                return advanced;
         }
     }
 
     /// <summary>
-    /// Handles a rejected Append whose preceding entry was <paramref name="rejected"/>. <paramref name="possible"/> is the last
+    /// Handles a rejected Append whose preceding entry was <paramref name="rejected"/>. <paramref name="possibleMatch"/> is the last
     /// entry that may match. Returns false if the rejection is stale. A peer that rejects a probe for entries that it once
     /// acknowledged has lost them to corruption and is below its vote floor. Its match index then moves back, but the commit
     /// index does not.
     /// </summary>
-    public bool Refuse(LogIndex rejected, LogIndex possible)
+    public bool HandleRejection(LogIndex rejected, LogIndex possibleMatch)
     {
         switch (State)
         {
@@ -160,7 +160,7 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
                 BecomeProbe(Match.Next);
                 return true;
             case ProgressState.Probe when rejected == Next.Previous && rejected.Value > 0:
-                Next = LogIndex.Max(LogIndex.Min(possible.Next, rejected), new LogIndex(1));
+                Next = LogIndex.Max(LogIndex.Min(possibleMatch.Next, rejected), new LogIndex(1));
                 _probingAtBeat = false;
                 Match = LogIndex.Min(Match, Next.Previous);
                 ProbeSent = false;

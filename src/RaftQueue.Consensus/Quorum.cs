@@ -41,7 +41,7 @@ internal static class Quorum
         values = values[..voters.Count];
         for (int i = 0; i < voters.Count; i++)
         {
-            values[i] = membership.Names(voters[i].Id, voters[i].Incarnation) ? valueOf(voters[i].Id) : 0;
+            values[i] = membership.Contains(voters[i].Id, voters[i].Incarnation) ? valueOf(voters[i].Id) : 0;
         }
 
         values.Sort();

@@ -16,7 +16,7 @@ public sealed class RaftNode
     private readonly Reads _reads;
     private readonly LeaderReplication _replication;
     private readonly MembershipChanges _changes;
-    private readonly Transfer _transfer;
+    private readonly LeadershipTransfer _transfer;
 
     public RaftNode(RaftOptions options, RaftStart start, IStoredLog stored, IRandomSource random, long nowMs)
     {
@@ -40,7 +40,7 @@ public sealed class RaftNode
         _reads = new Reads(_state);
         _replication = new LeaderReplication(_state, _messages, _reads);
         _changes = new MembershipChanges(_state, _replication);
-        _transfer = new Transfer(_state, _messages, _replication);
+        _transfer = new LeadershipTransfer(_state, _messages, _replication);
         _elections = new Elections(_state, _messages, this, start);
     }
 
@@ -79,7 +79,7 @@ public sealed class RaftNode
     /// <summary>
     /// Whether this node knows that the cluster was bootstrapped: it has a log entry, or a checkpoint that is not from a backup.
     /// </summary>
-    public bool HasBegun => _state.HasBegun;
+    public bool IsBootstrapped => _state.IsBootstrapped;
 
     /// <summary>
     /// The effective membership, which is the latest one in the log, committed or not. Null if the node has none.
@@ -108,7 +108,7 @@ public sealed class RaftNode
     /// <see cref="LogEntry.TermStart"/> or any other entry. False for an empty log, where <see cref="WantsMembership"/> comes
     /// first.
     /// </summary>
-    public bool WantsTermStart => Role == Role.Leader && _state.HasBegun && !_replication.TermStarted;
+    public bool WantsTermStart => Role == Role.Leader && _state.IsBootstrapped && !_replication.TermStarted;
 
     /// <summary>
     /// The membership that the runtime should propose now (initial, swap, promotion, or leaving a joint membership), or null.
@@ -119,10 +119,10 @@ public sealed class RaftNode
     /// Set by the caller when log writes have been stalled for a long time. The node reports this in heartbeat replies, and
     /// neither campaigns nor grants pre-votes, because it could not persist a vote.
     /// </summary>
-    public bool LogHangs
+    public bool IsLogStalled
     {
-        get => _state.LogHangs;
-        set => _state.LogHangs = value;
+        get => _state.IsLogStalled;
+        set => _state.IsLogStalled = value;
     }
 
     /// <summary>
@@ -150,7 +150,7 @@ public sealed class RaftNode
     /// Whether the apply loop has been stalled for longer than an election timeout. The node then cannot apply committed entries
     /// or respond to requests, so it does not campaign.
     /// </summary>
-    public bool ApplyHangs => _state.ApplyHangs;
+    public bool IsApplyStalled => _state.IsApplyStalled;
 
     /// <summary>
     /// Set by the caller if this node can replicate but should not lead, as with a full disk. Leaders prefer other successors.
@@ -169,7 +169,7 @@ public sealed class RaftNode
     /// False on a leader if only a minority of voters have disk space, so that new work would use up the reserve for finishing
     /// jobs.
     /// </summary>
-    public bool HasRoom => _replication.HasRoom();
+    public bool HasCapacity => _replication.HasCapacity();
 
     /// <summary>On a leader, whether any responsive peer has a full disk.</summary>
     public bool IsAnyFull => _replication.IsAnyFull();
@@ -182,9 +182,9 @@ public sealed class RaftNode
     {
         get
         {
-            if (_elections.ForgotPromises) return long.MaxValue;
+            if (_elections.HardStateLost) return long.MaxValue;
             if (Role != Role.Leader) return _elections.DeadlineMs;
-            long replication = Math.Min(Math.Min(_replication.HeartbeatDueMs, _replication.QuorumCheckMs), _replication.NoticeDueMs);
+            long replication = Math.Min(Math.Min(_replication.HeartbeatDueMs, _replication.QuorumCheckMs), _replication.CommitNoticeDueMs);
             return Math.Min(replication, _transfer.DeadlineMs);
         }
     }
@@ -193,7 +193,7 @@ public sealed class RaftNode
     public void Tick(long nowMs)
     {
         AdvanceTo(nowMs);
-        if (_elections.ForgotPromises) return;
+        if (_elections.HardStateLost) return;
         if (Role != Role.Leader)
         {
             _elections.Tick();
@@ -212,27 +212,27 @@ public sealed class RaftNode
     public void Step(Message message, long nowMs)
     {
         AdvanceTo(nowMs);
-        if (!IsForUs(message)) return;
+        if (!ShouldAccept(message)) return;
         if (message.Term < Term)
         {
-            AnswerEarlierTerm(message);
+            RejectStaleTerm(message);
             return;
         }
 
-        bool asksOnly = message.Kind == MessageKind.PreVote || (message.Kind == MessageKind.PreVoteReply && !message.Reject);
-        if (message.Term > Term && !asksOnly)
+        bool isPreVote = message.Kind == MessageKind.PreVote || (message.Kind == MessageKind.PreVoteReply && !message.Reject);
+        if (message.Term > Term && !isPreVote)
         {
-            if (message.Kind == MessageKind.Vote && !_elections.Hears(message)) return;
+            if (message.Kind == MessageKind.Vote && !_elections.ShouldConsider(message)) return;
             StartTerm(message.Term, NodeId.None);
             BecomeFollower(NodeId.None);
         }
 
         Dispatch(message);
-        if (Role == Role.Leader) LeadOn();
+        if (Role == Role.Leader) AdvanceLeadership();
     }
 
     /// <summary>Whether <see cref="Propose"/> would accept commands now. Check this before building a large entry.</summary>
-    public bool TakesCommands => Role == Role.Leader && !_transfer.IsRunning && _state.HasBegun && !_replication.IsBacklogFull;
+    public bool AcceptsCommands => Role == Role.Leader && !_transfer.IsRunning && _state.IsBootstrapped && !_replication.IsBacklogFull;
 
     /// <summary>
     /// Appends an entry on the leader, requests that it be written, and replicates it. The entry must have the current
@@ -254,13 +254,13 @@ public sealed class RaftNode
             if (!record.Equals(_changes.Wanted)) return ProposeResult.NotWanted;
             _changes.Proposed();
         }
-        else if (!TakesCommands)
+        else if (!AcceptsCommands)
         {
-            return _state.HasBegun ? ProposeResult.Full : ProposeResult.NotWanted;
+            return _state.IsBootstrapped ? ProposeResult.Full : ProposeResult.NotWanted;
         }
 
         _replication.Propose(entry, awaitedElsewhere);
-        LeadOn();
+        AdvanceLeadership();
         return ProposeResult.Accepted;
     }
 
@@ -272,11 +272,11 @@ public sealed class RaftNode
     public void Persisted(LogIndex index, Term term, long nowMs)
     {
         AdvanceTo(nowMs);
-        if (_elections.ForgotPromises || !_state.Log.Persisted(index, term)) return;
+        if (_elections.HardStateLost || !_state.Log.Persisted(index, term)) return;
         if (Role == Role.Leader)
         {
-            _replication.CommitWhatMatches();
-            LeadOn();
+            _replication.AdvanceCommitIndex();
+            AdvanceLeadership();
         }
         else
         {
@@ -312,7 +312,7 @@ public sealed class RaftNode
     public void InstallCheckpoint(LogIndex index, Term term, MembershipRecord membership, long nowMs)
     {
         AdvanceTo(nowMs);
-        if (index <= CommitIndex || _elections.ForgotPromises) return;
+        if (index <= CommitIndex || _elections.HardStateLost) return;
         // Another leader has committed entries that this node does not know about, so it must stop leading or campaigning.
         if (Role != Role.Follower) BecomeFollower(NodeId.None);
         if (term > Term) StartTerm(term, NodeId.None);
@@ -327,7 +327,7 @@ public sealed class RaftNode
 
         Effects.MembershipChanged = true;
         _state.Commit(index);
-        if (Effects.Checkpoint is { } asked && asked.Index <= index) Effects.Checkpoint = null;
+        if (Effects.Checkpoint is { } requested && requested.Index <= index) Effects.Checkpoint = null;
         _elections.LogChanged();
         _following.CheckpointInstalled(index);
     }
@@ -338,7 +338,7 @@ public sealed class RaftNode
     public void RequestRead(ulong context, long nowMs)
     {
         AdvanceTo(nowMs);
-        if (!LeaderReady) _reads.Refuse(context);
+        if (!LeaderReady) _reads.Reject(context);
         else if (_reads.Add(context)) _replication.SendRound();
     }
 
@@ -365,7 +365,7 @@ public sealed class RaftNode
     public void ConnectionClosed(NodeId peer, long nowMs)
     {
         AdvanceTo(nowMs);
-        if (!_elections.ForgotPromises) _elections.PeerClosed(peer);
+        if (!_elections.HardStateLost) _elections.PeerClosed(peer);
     }
 
     /// <summary>
@@ -375,7 +375,7 @@ public sealed class RaftNode
     public void Bootstrap(MembershipRecord initial, long nowMs)
     {
         AdvanceTo(nowMs);
-        if (_state.HasBegun || Membership is not null) return;
+        if (_state.IsBootstrapped || Membership is not null) return;
         Invariant.That(!initial.IsJoint, "the initial membership is not joint");
         _state.Membership.SetProvisional(initial);
         Effects.MembershipChanged = true;
@@ -411,9 +411,9 @@ public sealed class RaftNode
     {
         AdvanceTo(nowMs);
         LastStepDownReason = reason;
-        if (Role == Role.Leader) HandOver();
+        if (Role == Role.Leader) HandOffLeadership();
         else if (Role != Role.Follower) BecomeFollower(NodeId.None);
-        _elections.StayQuiet();
+        _elections.SuppressCampaigns();
     }
 
     /// <summary>
@@ -421,10 +421,10 @@ public sealed class RaftNode
     /// It should if a voter recently reported that it could lead, or if a voter has been silent for a long time and might be able
     /// to. Otherwise an election would only be disruptive.
     /// </summary>
-    public bool ShouldMakeWay(long logStuckMs, long applyStuckMs, long nowMs)
+    public bool ShouldStepDown(long logStuckMs, long applyStuckMs, long nowMs)
     {
         AdvanceTo(nowMs);
-        return _replication.ShouldMakeWay(logStuckMs, applyStuckMs);
+        return _replication.ShouldStepDown(logStuckMs, applyStuckMs);
     }
 
     /// <summary>The reason why this node last stepped down, or null if it never has.</summary>
@@ -435,7 +435,7 @@ public sealed class RaftNode
     [
         .. _replication.Peers.Select(peer => new PeerProgress(
             peer.Id, peer.Incarnation, peer.Match, peer.Next, peer.State, peer.LastHeardMs,
-            Membership?.IsVoter(peer.Id) == false, peer.InflightBytes, peer.LogHangs || peer.IsUnfit)),
+            Membership?.IsVoter(peer.Id) == false, peer.InflightBytes, peer.IsLogStalled || peer.IsUnfit)),
     ];
 
     /// <summary>Starts a higher term and discards the state of the previous one.</summary>
@@ -465,7 +465,7 @@ public sealed class RaftNode
         _elections.RoundEnded();
     }
 
-    private void HandOver()
+    private void HandOffLeadership()
     {
         NodeId successor = _transfer.BestSuccessor();
         if (!successor.IsNone) _messages.TimeoutNow(successor);
@@ -473,16 +473,16 @@ public sealed class RaftNode
     }
 
     /// <summary>Called after any input that may have advanced the leader's commit index or a follower's match index.</summary>
-    private void LeadOn()
+    private void AdvanceLeadership()
     {
         if (Role != Role.Leader) return;
         _transfer.Advance();
         bool settled = _state.Membership.CurrentIndex <= CommitIndex && !Membership!.IsJoint;
-        if (settled && _state.HasBegun && !_state.IsVoter)
+        if (settled && _state.IsBootstrapped && !_state.IsVoter)
         {
             // Raft thesis 4.2.2: a removed leader leads until its removal is committed.
             LastStepDownReason = "no longer a voter";
-            HandOver();
+            HandOffLeadership();
         }
     }
 
@@ -491,15 +491,15 @@ public sealed class RaftNode
         long gap = nowMs - _state.NowMs;
         if (gap <= 0) return;
         _state.NowMs = nowMs;
-        if (Role == Role.Leader && gap > _state.Options.ElectionTimeoutMs) _replication.StartOver();
+        if (Role == Role.Leader && gap > _state.Options.ElectionTimeoutMs) _replication.ResumeAfterPause();
     }
 
-    private bool IsForUs(Message message)
+    private bool ShouldAccept(Message message)
     {
-        if (_elections.ForgotPromises) return false;
+        if (_elections.HardStateLost) return false;
         if (message.To != _state.Self || message.From == _state.Self || message.From.IsNone) return false;
         if (message.Shard != _state.Options.Shard || message.Term.Value < 0) return false;
-        if (Membership is null && IsOfOtherCluster(message)) return false;
+        if (Membership is null && IsFromOtherCluster(message)) return false;
         bool counted = message.Kind is MessageKind.PreVoteReply or MessageKind.VoteReply
             or MessageKind.AppendReply or MessageKind.HeartbeatReply;
         if (!counted || message.FromIncarnation.IsNone) return true;
@@ -513,18 +513,18 @@ public sealed class RaftNode
     /// started from a different state. The local state must not be mistaken for a prefix of that cluster's log. The node can only
     /// catch up from a checkpoint that is later than its state.
     /// </summary>
-    private bool IsOfOtherCluster(Message message)
+    private bool IsFromOtherCluster(Message message)
     {
         LogIndex end = _state.Log.CheckpointIndex;
-        bool tellsOfLog = message.Kind is MessageKind.Append or MessageKind.CheckpointOffer || (message.Kind == MessageKind.Heartbeat && message.Index.Value > 0);
-        return tellsOfLog && (message.Index < end || (message.Index == end && message.LogTerm != _state.Log.CheckpointTerm));
+        bool describesLog = message.Kind is MessageKind.Append or MessageKind.CheckpointOffer || (message.Kind == MessageKind.Heartbeat && message.Index.Value > 0);
+        return describesLog && (message.Index < end || (message.Index == end && message.LogTerm != _state.Log.CheckpointTerm));
     }
 
     /// <summary>
     /// Rejects a message from an earlier term. A stale leader must learn of the higher term. Otherwise a node that once raised
     /// its term could never catch up, because its pre-votes fail and it ignores the leader's messages.
     /// </summary>
-    private void AnswerEarlierTerm(Message message)
+    private void RejectStaleTerm(Message message)
     {
         switch (message.Kind)
         {
@@ -579,7 +579,7 @@ public sealed class RaftNode
     {
         Invariant.That(Role != Role.Leader, "a term has at most one leader");
         BecomeFollower(message.From);
-        _elections.LeaderHeard();
+        _elections.HeardFromLeader();
         switch (message.Kind)
         {
             case MessageKind.Append:

@@ -22,7 +22,7 @@ internal sealed class Reads(NodeState state)
     /// <summary>Rejects pending reads and restarts the round numbers for a new leadership.</summary>
     public void Reset()
     {
-        RefuseAll();
+        RejectAll();
         Round = 0;
         Confirmed = 0;
     }
@@ -42,12 +42,12 @@ internal sealed class Reads(NodeState state)
     {
         if (_pending.Count >= state.Options.MaxPendingReads)
         {
-            Refuse(context);
+            Reject(context);
             return false;
         }
 
-        bool roundStillHere = Round > Confirmed && _roundGeneration == state.Effects.Generation;
-        ulong round = roundStillHere ? Round : Round + 1;
+        bool isRoundUnsent = Round > Confirmed && _roundGeneration == state.Effects.Generation;
+        ulong round = isRoundUnsent ? Round : Round + 1;
         _pending.Enqueue(new Pending(context, state.CommitIndex, round));
         return round > Round && Confirmed == Round;
     }
@@ -68,7 +68,7 @@ internal sealed class Reads(NodeState state)
     }
 
     /// <summary>Called after the process was paused. Replies to earlier rounds no longer grant any reads.</summary>
-    public void StartOver()
+    public void ResumeAfterPause()
     {
         for (int i = _pending.Count; i > 0; i--)
         {
@@ -76,11 +76,11 @@ internal sealed class Reads(NodeState state)
         }
     }
 
-    public void Refuse(ulong context) => state.Effects.Reads.Add(new ReadResult(context, false, state.CommitIndex));
+    public void Reject(ulong context) => state.Effects.Reads.Add(new ReadResult(context, false, state.CommitIndex));
 
-    public void RefuseAll()
+    public void RejectAll()
     {
-        while (_pending.TryDequeue(out Pending read)) Refuse(read.Context);
+        while (_pending.TryDequeue(out Pending read)) Reject(read.Context);
     }
 
     private readonly record struct Pending(ulong Context, LogIndex Index, ulong Round);

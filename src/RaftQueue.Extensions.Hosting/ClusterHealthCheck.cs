@@ -6,7 +6,7 @@ namespace RaftQueue.Extensions.Hosting;
 /// <summary>
 /// Reports healthy if a node responds and knows a leader, and the application's workers are able to lease jobs.
 /// </summary>
-internal sealed class ClusterHealthCheck(RaftQueueClient client, RefusedQueues refused) : IHealthCheck
+internal sealed class ClusterHealthCheck(RaftQueueClient client, FailingQueues failingQueues) : IHealthCheck
 {
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
@@ -15,7 +15,7 @@ internal sealed class ClusterHealthCheck(RaftQueueClient client, RefusedQueues r
             ClusterInfo cluster = await client.GetClusterAsync(cancellationToken).ConfigureAwait(false);
             if (cluster.Shards.Any(shard => shard.Leader is null))
                 return new HealthCheckResult(context.Registration.FailureStatus, $"Node {cluster.NodeId} reports no leader.");
-            foreach ((string queue, Exception error) in refused)
+            foreach ((string queue, Exception error) in failingQueues)
                 return new HealthCheckResult(context.Registration.FailureStatus, $"Cannot lease jobs from queue {queue}: {error.Message}", error);
             return HealthCheckResult.Healthy();
         }

@@ -18,6 +18,6 @@ public interface IJobFilter
     /// <summary>Wraps a job handler. An exception from the handler or the filter fails the attempt.</summary>
     /// <param name="context">The attempt, its scoped services and its outcome.</param>
     /// <param name="next">Deserializes the payload and runs the handler.</param>
-    /// <param name="cancel">The cancellation token that the handler receives.</param>
-    Task HandleAsync(JobContext context, Func<Task> next, CancellationToken cancel) => next();
+    /// <param name="cancellationToken">The cancellation token that the handler receives.</param>
+    Task HandleAsync(JobContext context, Func<Task> next, CancellationToken cancellationToken) => next();
 }

@@ -12,8 +12,8 @@ public interface IJobHandler<in TJob>
     /// </summary>
     /// <param name="job">The payload.</param>
     /// <param name="context">The attempt and its outcome.</param>
-    /// <param name="cancel">
+    /// <param name="cancellationToken">
     /// Signaled when the lease is lost, the job is cancelled, or the host's shutdown timeout is about to elapse.
     /// </param>
-    Task HandleAsync(TJob job, JobContext context, CancellationToken cancel);
+    Task HandleAsync(TJob job, JobContext context, CancellationToken cancellationToken);
 }

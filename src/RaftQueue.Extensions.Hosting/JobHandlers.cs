@@ -65,12 +65,12 @@ internal sealed class JobHandlers
         type is null ? _untyped : _byType.GetValueOrDefault(type) ?? (_registrations is [{ Types.Count: 0 } only] ? only : null);
 
     /// <summary>Runs a handler inside the registered filters.</summary>
-    public static async Task<JobOutcome> HandleAsync(Registration handler, IServiceProvider services, JobRun run, CancellationToken cancel)
+    public static async Task<JobOutcome> HandleAsync(Registration handler, IServiceProvider services, JobRun run, CancellationToken cancellationToken)
     {
         await using AsyncServiceScope scope = services.CreateAsyncScope();
         var context = new JobContext(run, scope.ServiceProvider);
         int? followUpsBefore = null;
-        Func<Task> handle = Filter(services, (filter, next) => filter.HandleAsync(context, next, cancel), CallHandlerAsync);
+        Func<Task> handle = BuildPipeline(services, (filter, next) => filter.HandleAsync(context, next, cancellationToken), CallHandlerAsync);
         await handle().ConfigureAwait(false);
         return context.Outcome;
 
@@ -82,7 +82,7 @@ internal sealed class JobHandlers
             run.DiscardFollowUps(count, keepIfDead: false);
             try
             {
-                await handler.HandleAsync(context, cancel).ConfigureAwait(false);
+                await handler.HandleAsync(context, cancellationToken).ConfigureAwait(false);
             }
             catch
             {
@@ -93,10 +93,10 @@ internal sealed class JobHandlers
     }
 
     /// <summary>Returns a function that runs an enqueue inside the registered filters.</summary>
-    public static Func<EnqueueContext, Func<Task>, Task> AroundEnqueues(IServiceProvider services) =>
-        (context, send) => Filter(services, (filter, next) => filter.EnqueueAsync(context, next), send)();
+    public static Func<EnqueueContext, Func<Task>, Task> CreateEnqueueFilter(IServiceProvider services) =>
+        (context, send) => BuildPipeline(services, (filter, next) => filter.EnqueueAsync(context, next), send)();
 
-    private static Func<Task> Filter(IServiceProvider services, Func<IJobFilter, Func<Task>, Task> call, Func<Task> last) =>
+    private static Func<Task> BuildPipeline(IServiceProvider services, Func<IJobFilter, Func<Task>, Task> call, Func<Task> last) =>
         services.GetServices<IJobFilter>().Reverse().Aggregate(last, (next, filter) => () => call(filter, next));
 
     private void Claim(Registration handler, IEnumerable<string> types)

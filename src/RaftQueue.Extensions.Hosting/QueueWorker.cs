@@ -8,20 +8,20 @@ namespace RaftQueue.Extensions.Hosting;
 /// The worker of one queue. It dispatches jobs to their handlers, logs failures, and restarts itself after any error.
 /// </summary>
 internal sealed class QueueWorker(
-    RaftQueueClient client, JobHandlers handlers, IServiceProvider services, RefusedQueues refused, ILogger logger)
+    RaftQueueClient client, JobHandlers handlers, IServiceProvider services, FailingQueues failingQueues, ILogger logger)
 {
     private const int DefaultConcurrency = 10;
 
-    private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan ShortestHandBack = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LongestHandBack = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MinReleaseDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxReleaseDelay = TimeSpan.FromMinutes(5);
 
     private readonly RecentMessages _errors = new();
     private readonly ConcurrentDictionary<string, bool> _unknownTypes = new(StringComparer.Ordinal);
 
-    public async Task RunAsync(CancellationToken stop, CancellationToken abort)
+    public async Task RunAsync(CancellationToken stoppingToken, CancellationToken abortToken)
     {
-        while (!stop.IsCancellationRequested)
+        while (!stoppingToken.IsCancellationRequested)
         {
             try
             {
@@ -30,18 +30,18 @@ internal sealed class QueueWorker(
                 {
                     OnError = LogError + options.OnError,
                     OnFinished = LogFinished + options.OnFinished,
-                    OnLeaseRequest = NoteLeaseRequest,
+                    OnLeaseRequest = TrackLeaseRequest,
                 };
                 logger.LogInformation("Processing queue {Queue} with concurrency {Concurrency}", handlers.Queue, options.Concurrency);
-                await new Worker(client, options, HandleAsync).RunAsync(stop, abort).ConfigureAwait(false);
+                await new Worker(client, options, HandleAsync).RunAsync(stoppingToken, abortToken).ConfigureAwait(false);
                 return;
             }
             catch (Exception exception)
             {
                 // An unhandled exception in a hosted service would stop the application, and a missing worker could go unnoticed.
-                refused[handlers.Queue] = exception;
+                failingQueues[handlers.Queue] = exception;
                 logger.LogError(exception, "The worker for queue {Queue} failed and will restart in 30 seconds", handlers.Queue);
-                await Task.Delay(PauseAfterFailure, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(RestartDelay, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }
@@ -50,21 +50,21 @@ internal sealed class QueueWorker(
     /// Returns the delay for releasing a job that has no handler here: half the time since it was first released, so that another
     /// worker can pick it up soon.
     /// </summary>
-    internal static TimeSpan HandBackFor(Job job)
+    internal static TimeSpan GetReleaseDelay(Job job)
     {
         DateTimeOffset[] starts = [.. job.Attempts.Reverse().TakeWhile(attempt => attempt.Outcome is "running" or "released").Select(attempt => attempt.StartedAt)];
-        long known = starts.Length == 0 ? 0 : (starts[0] - starts[^1]).Ticks;
-        return TimeSpan.FromTicks(Math.Clamp(known / 2, ShortestHandBack.Ticks, LongestHandBack.Ticks));
+        long elapsedTicks = starts.Length == 0 ? 0 : (starts[0] - starts[^1]).Ticks;
+        return TimeSpan.FromTicks(Math.Clamp(elapsedTicks / 2, MinReleaseDelay.Ticks, MaxReleaseDelay.Ticks));
     }
 
-    private async Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancel)
+    private async Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancellationToken)
     {
-        if (handlers.Find(run.Job.Type) is not { } handler) return HandBack(run.Job);
+        if (handlers.Find(run.Job.Type) is not { } handler) return ReleaseUnhandled(run.Job);
         using IDisposable? scope = logger.BeginScope("Job {Queue}/{JobId}, attempt {Attempt}", run.Job.Queue, run.Job.Id, run.Job.Attempt);
-        return await JobHandlers.HandleAsync(handler, services, run, cancel).ConfigureAwait(false);
+        return await JobHandlers.HandleAsync(handler, services, run, cancellationToken).ConfigureAwait(false);
     }
 
-    private JobOutcome HandBack(Job job)
+    private JobOutcome ReleaseUnhandled(Job job)
     {
         if (_unknownTypes.TryAdd(job.Type ?? "", true))
         {
@@ -74,19 +74,19 @@ internal sealed class QueueWorker(
                 handlers.Queue, job.Type is null ? "without a type" : $"of type {job.Type}", string.Join(", ", handlers.Types));
         }
 
-        return JobOutcome.HandBack(HandBackFor(job));
+        return JobOutcome.Release(GetReleaseDelay(job));
     }
 
-    private void NoteLeaseRequest(RaftQueueException? error)
+    private void TrackLeaseRequest(RaftQueueException? error)
     {
-        if (error is not null) refused[handlers.Queue] = error;
-        else if (refused.TryRemove(handlers.Queue, out _)) logger.LogInformation("Leasing from queue {Queue} has recovered", handlers.Queue);
+        if (error is not null) failingQueues[handlers.Queue] = error;
+        else if (failingQueues.TryRemove(handlers.Queue, out _)) logger.LogInformation("Leasing from queue {Queue} has recovered", handlers.Queue);
     }
 
     private void LogError(RaftQueueException error)
     {
         LogLevel level = error.Status is >= 400 and < 500 and not 429 ? LogLevel.Error : LogLevel.Warning;
-        if (_errors.IsNews(error.Message)) logger.Log(level, "A request for queue {Queue} failed; still trying: {Error}", handlers.Queue, error.Message);
+        if (_errors.ShouldLog(error.Message)) logger.Log(level, "A request for queue {Queue} failed; still trying: {Error}", handlers.Queue, error.Message);
     }
 
     private void LogFinished(JobRun run, JobOutcome outcome, LeaseResult result)
@@ -106,7 +106,7 @@ internal sealed class QueueWorker(
         }
         else if (failure is not null)
         {
-            bool isDead = run.DiesOf(failure);
+            bool isDead = run.IsPermanentFailure(failure);
             logger.Log(
                 isDead ? LogLevel.Error : LogLevel.Warning, exception, "Job {Queue}/{JobId} {Outcome}, attempt {Attempt} of {MaxAttempts}: {Error}",
                 job.Queue, job.Id, isDead ? "is dead" : "failed and will be retried", job.Attempt, job.MaxAttempts, exception?.Message ?? failure.Error);

@@ -9,7 +9,7 @@ internal sealed class FaktoryException(string message) : Exception(message)
 {
     public const string NoLeader = "the cluster currently has no leader; retry the command";
 
-    public static void ThrowUnlessDone(in CommandOutcome outcome)
+    public static void ThrowIfFailed(in CommandOutcome outcome)
     {
         if (ErrorOf(outcome) is { } error) throw new FaktoryException(error);
     }
@@ -23,7 +23,7 @@ internal sealed class FaktoryException(string message) : Exception(message)
         { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } => "the outcome of the command is unknown; retry it",
         { Code: ResultCode.QueueFull or ResultCode.BatchTooLarge } => "the queue is full",
         { Code: ResultCode.TooManyQueues } => "the maximum number of queues has been reached",
-        _ when HeldRequests.IsRefusedForNow(outcome) => "the cluster is at capacity; nothing was applied",
+        _ when RetryingRequests.IsTransientFailure(outcome) => "the cluster is at capacity; nothing was applied",
         _ => "the cluster rejected the command as invalid; nothing was applied",
     };
 }

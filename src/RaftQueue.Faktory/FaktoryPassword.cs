@@ -29,10 +29,10 @@ public sealed class FaktoryPassword
     internal string Fields => string.Create(CultureInfo.InvariantCulture, $"\"i\":{Iterations},\"s\":\"{Salt}\"");
 
     /// <summary>Verifies the client's hexadecimal hash in constant time.</summary>
-    internal bool IsProvedBy(string proof)
+    internal bool Verify(string passwordHash)
     {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
-        bool isHash = Convert.FromHexString(proof, hash, out _, out int written) == System.Buffers.OperationStatus.Done && written == hash.Length;
+        bool isHash = Convert.FromHexString(passwordHash, hash, out _, out int written) == System.Buffers.OperationStatus.Done && written == hash.Length;
         return CryptographicOperations.FixedTimeEquals(hash, _expected) && isHash;
     }
 }

@@ -26,5 +26,5 @@ public interface IFaktoryConnection
     /// </summary>
     /// <param name="bytes">The maximum length of the line.</param>
     /// <param name="isFinishing">Whether the command finishes work, which takes priority over new work.</param>
-    ValueTask<IDisposable?> RoomForAsync(int bytes, bool isFinishing);
+    ValueTask<IDisposable?> ReserveBufferAsync(int bytes, bool isFinishing);
 }

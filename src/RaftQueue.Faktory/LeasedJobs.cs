@@ -14,24 +14,24 @@ namespace RaftQueue.Faktory;
 /// this process are cached. Those granted by another node, or before a restart, are found by scanning the leased jobs.
 /// Thread-safe.
 /// </summary>
-internal sealed class LeasedJobs(HeldRequests requests, JobLists lists) : IDisposable
+internal sealed class LeasedJobs(RetryingRequests requests, JobLists lists) : IDisposable
 {
     /// <summary>The cache capacity, at about 300 bytes per entry. Leases that do not fit are found by scanning.</summary>
-    private const int MostKnown = 100_000;
+    private const int MaxCachedLeases = 100_000;
 
     private const int JobsPerPage = 1000;
 
     /// <summary>A slow worker may still finish a job after its lease has expired.</summary>
-    private static readonly TimeSpan KnownAfterLease = TimeSpan.FromHours(1);
+    private static readonly TimeSpan RetentionAfterExpiry = TimeSpan.FromHours(1);
 
-    private readonly MemoryCache _known = new(new MemoryCacheOptions { SizeLimit = MostKnown });
+    private readonly MemoryCache _cache = new(new MemoryCacheOptions { SizeLimit = MaxCachedLeases });
 
-    public void Dispose() => _known.Dispose();
+    public void Dispose() => _cache.Dispose();
 
-    public void Add(FetchedJob job, byte[] worker) => _known.Set(
-        job.Jid, new Lease(job.Token, worker), new MemoryCacheEntryOptions { Size = 1, AbsoluteExpirationRelativeToNow = TimeSpan.FromMilliseconds(job.ReserveMs) + KnownAfterLease });
+    public void Add(FetchedJob job, byte[] worker) => _cache.Set(
+        job.Jid, new Lease(job.Token, worker), new MemoryCacheEntryOptions { Size = 1, AbsoluteExpirationRelativeToNow = TimeSpan.FromMilliseconds(job.ReserveMs) + RetentionAfterExpiry });
 
-    public void Remove(string jid) => _known.Remove(jid);
+    public void Remove(string jid) => _cache.Remove(jid);
 
     /// <summary>
     /// Returns the lease token, or null if the worker has not leased a job with this <c>jid</c>. <paramref name="worker"/> is
@@ -40,8 +40,8 @@ internal sealed class LeasedJobs(HeldRequests requests, JobLists lists) : IDispo
     /// <exception cref="FaktoryException">There is no leader.</exception>
     public async ValueTask<LeaseToken?> FindAsync(string jid, byte[] worker)
     {
-        if (_known.TryGetValue(jid, out Lease? lease) && (worker.Length == 0 || worker.AsSpan().SequenceEqual(lease!.Worker))) return lease!.Token;
-        var what = new JobQuery(FilterOf(worker), [], JobParts.TagsAndHeaders);
+        if (_cache.TryGetValue(jid, out Lease? lease) && (worker.Length == 0 || worker.AsSpan().SequenceEqual(lease!.Worker))) return lease!.Token;
+        var query = new JobQuery(FilterOf(worker), [], JobParts.TagsAndHeaders);
         foreach (ShardId shard in requests.Node.Shards)
         {
             // Listings use the locally applied state, so first wait until that state includes the lease.
@@ -50,16 +50,16 @@ internal sealed class LeasedJobs(HeldRequests requests, JobLists lists) : IDispo
             if (!read.Decided) throw new FaktoryException(FaktoryException.NoLeader);
         }
 
-        for (JobPlace? behind = default(JobPlace); behind is { } place;)
+        for (JobPosition? next = default(JobPosition); next is { } cursor;)
         {
-            JobPage? page = await lists.ReadAsync(what, new ListPlace(place, NewestFirst: false), JobsPerPage, CancellationToken.None).ConfigureAwait(false);
+            JobPage? page = await lists.ReadAsync(query, new JobListCursor(cursor, NewestFirst: false), JobsPerPage, CancellationToken.None).ConfigureAwait(false);
             if (page is null) throw new FaktoryException(FaktoryException.NoLeader);
             foreach ((ShardId shard, ReadOnlyMemory<byte> jobs) in page.Parts)
             {
                 if (Find(jid, shard, jobs.Span) is { } found) return found;
             }
 
-            behind = page.Next;
+            next = page.Next;
         }
 
         return null;
@@ -86,8 +86,8 @@ internal sealed class LeasedJobs(HeldRequests requests, JobLists lists) : IDispo
             Invariant.That(JobView.TryRead(ref reader, out JobView job), "a job in a listing can be read");
             start += reader.Position;
             var id = new JobId(job.Sequence, shard, job.Slot);
-            using System.Text.Json.JsonDocument? kept = KeptFields.Find(job.Content);
-            if (job.HasLease && KeptFields.JidOf(kept, id) == jid) return new LeaseToken(id, job.LeaseFence);
+            using System.Text.Json.JsonDocument? fields = PreservedFields.Find(job.Content);
+            if (job.HasLease && PreservedFields.JidOf(fields, id) == jid) return new LeaseToken(id, job.LeaseFence);
         }
 
         return null;

@@ -20,7 +20,7 @@ internal static class QueueNames
 
     public delegate void Visit(scoped in QueueView queue);
 
-    public static byte[] Checked(string name)
+    public static byte[] Validate(string name)
     {
         byte[] utf8 = Encoding.UTF8.GetBytes(name);
         return QueueName.IsValid(utf8) ? utf8 : throw new FaktoryException("queue names must consist of 1 to 128 characters from A-Z, a-z, 0-9 and . _ : -");

@@ -10,7 +10,7 @@ namespace RaftQueue.Import;
 /// </summary>
 public sealed class Importer : IAsyncDisposable
 {
-    private const string HintForPrograms = " To allow this multiplexer";
+    private const string LibraryHintPrefix = " To allow this multiplexer";
 
     private readonly ConnectionMultiplexer _connection;
     private readonly Source _source;
@@ -45,14 +45,14 @@ public sealed class Importer : IAsyncDisposable
     public static Task<Importer> ConnectAsync(string source, RedisAddress address)
     {
         ArgumentNullException.ThrowIfNull(address);
-        return AskAsync(address, async () => new Importer(source, address, await ConnectionMultiplexer.ConnectAsync(address.ToOptions()).ConfigureAwait(false)));
+        return CallRedisAsync(address, async () => new Importer(source, address, await ConnectionMultiplexer.ConnectAsync(address.ToOptions()).ConfigureAwait(false)));
     }
 
     /// <summary>
     /// Returns a description of a worker that is still active or that died without deregistering, or null if there is none.
     /// </summary>
     /// <exception cref="IOException">Redis is unreachable.</exception>
-    public Task<string?> FindWorkerAsync() => AskAsync(_address, _source.FindWorkerAsync);
+    public Task<string?> FindWorkerAsync() => CallRedisAsync(_address, _source.FindWorkerAsync);
 
     /// <summary>Moves or copies all jobs that existed at the start, and returns the results by queue.</summary>
     /// <exception cref="IOException">Redis is unreachable.</exception>
@@ -60,20 +60,20 @@ public sealed class Importer : IAsyncDisposable
     /// The cluster is unreachable or rejects all jobs. Jobs that were already moved are safe.
     /// </exception>
     public Task<IReadOnlyDictionary<string, QueueTally>> RunAsync(RaftQueueClient client, ImportOptions options) =>
-        AskAsync(_address, () => new Mover(_connection.GetDatabase(), _source, _name, client, options).RunAsync());
+        CallRedisAsync(_address, () => new Mover(_connection.GetDatabase(), _source, _name, client, options).RunAsync());
 
     public ValueTask DisposeAsync() => _connection.DisposeAsync();
 
     /// <summary>Converts the Redis library's various exception types into an <see cref="IOException"/>.</summary>
-    private static async Task<T> AskAsync<T>(RedisAddress address, Func<Task<T>> ask)
+    private static async Task<T> CallRedisAsync<T>(RedisAddress address, Func<Task<T>> call)
     {
         try
         {
-            return await ask().ConfigureAwait(false);
+            return await call().ConfigureAwait(false);
         }
         catch (Exception exception) when (exception is RedisException or RedisCommandException or RedisTimeoutException)
         {
-            throw new IOException($"{address}: {exception.Message.Split(HintForPrograms)[0]}", exception);
+            throw new IOException($"{address}: {exception.Message.Split(LibraryHintPrefix)[0]}", exception);
         }
     }
 }

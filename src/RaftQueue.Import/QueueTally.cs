@@ -13,13 +13,13 @@ public sealed class QueueTally
     }
 
     /// <summary>The number of jobs that an earlier import had already added. They are not included in the other counts.</summary>
-    public long Known { get; internal set; }
+    public long AlreadyImported { get; internal set; }
 
     /// <summary>The number of imported schedules.</summary>
     public long Schedules { get; internal set; }
 
     /// <summary>The jobs that were not imported and remain only in Redis, by reason.</summary>
-    public IDictionary<string, StayingJobs> Staying { get; } = new SortedDictionary<string, StayingJobs>(StringComparer.Ordinal);
+    public IDictionary<string, SkippedJobs> Skipped { get; } = new SortedDictionary<string, SkippedJobs>(StringComparer.Ordinal);
 
     /// <summary>
     /// Whether the source queue uses priorities. Jobs without one ran first in the source, so they are imported with priority 9.

@@ -10,7 +10,7 @@ namespace RaftQueue.Import;
 public sealed class RedisAddress
 {
     private const int DefaultPort = 6379;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1); // A batch of large jobs can take a long time.
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(1); // A batch of large jobs can take a long time.
 
     private readonly Uri _uri;
     private readonly int _database;
@@ -39,17 +39,17 @@ public sealed class RedisAddress
 
     internal ConfigurationOptions ToOptions()
     {
-        string[] access = _uri.UserInfo.Split(':', 2);
+        string[] credentials = _uri.UserInfo.Split(':', 2);
         var options = new ConfigurationOptions
         {
             DefaultDatabase = _database,
             Ssl = _uri.Scheme == "rediss",
-            User = access[0].Length > 0 ? Uri.UnescapeDataString(access[0]) : null,
-            Password = access.Length > 1 ? Uri.UnescapeDataString(access[1]) : null,
+            User = credentials[0].Length > 0 ? Uri.UnescapeDataString(credentials[0]) : null,
+            Password = credentials.Length > 1 ? Uri.UnescapeDataString(credentials[1]) : null,
             ClientName = "raftqueue import",
             AllowAdmin = true, // Required for CLIENT LIST, which is used to detect BullMQ workers.
-            AsyncTimeout = (int)Patience.TotalMilliseconds,
-            SyncTimeout = (int)Patience.TotalMilliseconds,
+            AsyncTimeout = (int)CommandTimeout.TotalMilliseconds,
+            SyncTimeout = (int)CommandTimeout.TotalMilliseconds,
         };
         options.EndPoints.Add(IPAddress.TryParse(_uri.IdnHost, out IPAddress? address) ? new IPEndPoint(address, Port) : new DnsEndPoint(_uri.IdnHost, Port));
         return options;

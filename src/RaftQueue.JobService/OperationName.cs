@@ -8,12 +8,12 @@ namespace RaftQueue.JobService;
 /// </summary>
 public sealed record OperationName(IReadOnlyList<OperationId> Parts)
 {
-    private const char Between = '~';
+    private const char Separator = '~';
 
     /// <summary>Returns null for any text that <see cref="ToString"/> could not have produced.</summary>
     public static OperationName? Parse(string text, int shards)
     {
-        string[] parts = text.Split(Between, shards);
+        string[] parts = text.Split(Separator, shards);
         var ids = new OperationId[parts.Length];
         for (int i = 0; i < parts.Length; i++)
         {
@@ -24,5 +24,5 @@ public sealed record OperationName(IReadOnlyList<OperationId> Parts)
         return new OperationName(ids);
     }
 
-    public override string ToString() => string.Join(Between, Parts);
+    public override string ToString() => string.Join(Separator, Parts);
 }

@@ -20,10 +20,10 @@ public sealed class OperationService(Node node)
         node.ShardsOf(queue).Select(shard => node.SubmitAsync(shard, type, command.Span).AsTask())).ConfigureAwait(false));
 
     /// <summary>Returns the id of an operation that all shards have started.</summary>
-    public static OperationName NameOf(ShardOutcomes begun) => new([.. begun.Decided.Select(static outcome =>
+    public static OperationName NameOf(ShardOutcomes started) => new([.. started.Decided.Select(static outcome =>
     {
-        bool isWhole = CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result);
-        Invariant.That(OperationRow.TryRead(ref result.Body, out OperationRow row) && isWhole, "an accepted operation's id can be read");
+        bool isRead = CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result);
+        Invariant.That(OperationRow.TryRead(ref result.Body, out OperationRow row) && isRead, "an accepted operation's id can be read");
         return new OperationId(row.Number, outcome.Shard, row.Slot);
     })]);
 

@@ -39,7 +39,7 @@ public sealed class ScheduleService(Node node)
     public async Task<ShardOutcomes> DeleteAsync(byte[] name) => new(await DeleteAsync(name, node.Shards).ConfigureAwait(false));
 
     /// <summary>Pauses, resumes or runs a schedule.</summary>
-    public async Task<CommandOutcome> SteerAsync(CommandType type, byte[] name, IdempotencyKey? key)
+    public async Task<CommandOutcome> ControlAsync(CommandType type, byte[] name, IdempotencyKey? key)
     {
         byte[] command = Body(name, key);
         CommandOutcome outcome = default;

@@ -9,14 +9,14 @@ public sealed class ShardOutcomes(IReadOnlyList<CommandOutcome> all)
     /// <summary>
     /// The outcome that represents the whole request. It is the worst one, except that "not found" in a shard ranks lowest.
     /// </summary>
-    public CommandOutcome Decisive { get; } = all.MaxBy(Weight);
+    public CommandOutcome Overall { get; } = all.MaxBy(Severity);
 
     /// <summary>The number of shards in which the request took effect.</summary>
-    public int Effects { get; } = all.Count(outcome => Weight(outcome) == 1);
+    public int AppliedCount { get; } = all.Count(outcome => Severity(outcome) == 1);
 
     public CommandOutcome[] Decided { get; } = [.. all.Where(outcome => outcome.Kind == OutcomeKind.Applied)];
 
-    private static int Weight(CommandOutcome outcome) => outcome switch
+    private static int Severity(CommandOutcome outcome) => outcome switch
     {
         { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } => 4,
         { Kind: OutcomeKind.NotApplied } => 3,

@@ -27,9 +27,9 @@ public sealed class ApplyOutput : IDisposable
     /// <summary>
     /// Buffers that grew beyond this size are not retained for reuse, because each shard of a node has several.
     /// </summary>
-    public const int KeptBytes = 128 * 1024;
+    public const int MaxRetainedBytes = 128 * 1024;
 
-    private long _longBytes;
+    private long _largeResultBytes;
 
     /// <summary>The local incarnation. Results are only rendered for commands that originated here.</summary>
     public Incarnation Local { get; set; }
@@ -92,7 +92,7 @@ public sealed class ApplyOutput : IDisposable
     public bool CheckpointStarted { get; internal set; }
 
     /// <summary>The memory that the rendered results use.</summary>
-    internal long RenderedBytes => Buffer.Length + _longBytes;
+    internal long RenderedBytes => Buffer.Length + _largeResultBytes;
 
     /// <summary>Distinguishes one drain from the next, so that each wake-up is reported once per drain.</summary>
     internal ulong Generation { get; private set; } = 1;
@@ -107,25 +107,25 @@ public sealed class ApplyOutput : IDisposable
     /// Moves a large result into its own array, which is passed to the requester without another copy. The result consists of the
     /// buffer's content from <paramref name="offset"/> onward, followed by <paramref name="body"/>.
     /// </summary>
-    internal byte[] MakeLong(int offset, ReadOnlySpan<byte> body)
+    internal byte[] DetachLargeResult(int offset, ReadOnlySpan<byte> body)
     {
         ReadOnlySpan<byte> start = Buffer.WrittenSpan[offset..];
         byte[] encoded = GC.AllocateUninitializedArray<byte>(start.Length + body.Length);
         start.CopyTo(encoded);
         body.CopyTo(encoded.AsSpan(start.Length));
         Buffer.Truncate(offset);
-        _longBytes += encoded.Length;
+        _largeResultBytes += encoded.Length;
         return encoded;
     }
 
     public void Clear()
     {
-        _longBytes = 0;
+        _largeResultBytes = 0;
         Results.Clear();
         Codes.Clear();
         FireCodes.Clear();
         MoveCodes.Clear();
-        Buffer.Clear(KeptBytes);
+        Buffer.Clear(MaxRetainedBytes);
         Grants.Clear();
         QueueWakes.Clear();
         Created?.Clear();

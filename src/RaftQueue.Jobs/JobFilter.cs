@@ -37,10 +37,10 @@ public ref struct JobFilter
     public ReadOnlySpan<byte> Group;
 
     /// <summary>Whether the filter matches every job.</summary>
-    public readonly bool IsEmpty => Queue.IsEmpty && States == 0 && !LooksInside && CreatedAfterMs is null && CreatedBeforeMs is null && Retrying is null;
+    public readonly bool IsEmpty => Queue.IsEmpty && States == 0 && !NeedsContent && CreatedAfterMs is null && CreatedBeforeMs is null && Retrying is null;
 
     /// <summary>Whether matching requires more than the job's fixed-size record.</summary>
-    internal readonly bool LooksInside => !Type.IsEmpty || !Tags.IsEmpty || !UniqueKey.IsEmpty || !Worker.IsEmpty || !Group.IsEmpty;
+    internal readonly bool NeedsContent => !Type.IsEmpty || !Tags.IsEmpty || !UniqueKey.IsEmpty || !Worker.IsEmpty || !Group.IsEmpty;
 
     public readonly void Write(in MessagePackWriter writer)
     {
@@ -79,18 +79,18 @@ public ref struct JobFilter
             && (count < FieldCount + 2 || reader.TryReadStringOrNil(JobLimits.MaxGroupBytes, out filter.Group));
     }
 
-    internal readonly bool MayBe(JobState state) => States == 0 || (States & (1 << (int)state)) != 0;
+    internal readonly bool AllowsState(JobState state) => States == 0 || (States & (1 << (int)state)) != 0;
 
     /// <summary>
     /// Returns whether the job's fixed-size record matches. The caller must compare the queue, because it knows the queue's page.
     /// </summary>
-    internal readonly bool Fits(in JobRecord job) =>
-        MayBe(job.State)
+    internal readonly bool Matches(in JobRecord job) =>
+        AllowsState(job.State)
         && !(job.CreatedAt <= CreatedAfterMs)
         && !(job.CreatedAt >= CreatedBeforeMs)
         && (Retrying is null || Retrying == job.Has(JobFlags.Retrying));
 
-    internal readonly bool Fits(scoped in RareFields rare) =>
+    internal readonly bool Matches(scoped in RareFields rare) =>
         (Type.IsEmpty || Type.SequenceEqual(JobContent.FindText(rare.Content, ContentField.Type)))
         && (UniqueKey.IsEmpty || UniqueKey.SequenceEqual(rare.UniqueKey))
         && (Group.IsEmpty || Group.SequenceEqual(rare.Group))

@@ -31,10 +31,10 @@ public static class JobLimits
     /// The maximum size of a payload or result in a command's response. A larger one is omitted and must be read separately,
     /// because any number of commands can refer to one job, and each response with an idempotency key is stored.
     /// </summary>
-    public const int ShownBytes = 4096;
+    public const int MaxInlineBytes = 4096;
 
     /// <summary>The length of the payload preview in a listing that does not include full payloads.</summary>
-    public const int PayloadStartBytes = 304;
+    public const int PayloadPreviewBytes = 304;
 
     /// <summary>The maximum number of dependencies of one job, and of all jobs in a command together.</summary>
     public const int MaxDependencies = 10_000;
@@ -66,13 +66,13 @@ public static class JobLimits
     public const int MaxUniquePointers = 64;
 
     /// <summary>The number of attempts that are retained per job.</summary>
-    public const int RememberedAttempts = 10;
+    public const int RetainedAttempts = 10;
 
     /// <summary>The maximum number of recurring schedules in a shard.</summary>
     public const int MaxSchedules = 1_000_000;
 
     /// <summary>When the idempotency table is full, the oldest key is evicted if it is at least this old.</summary>
-    public const long LeastIdempotencyMs = 300_000;
+    public const long MinIdempotencyMs = 300_000;
 
     /// <summary>The number of upcoming run times stored per schedule. The leader adds more when half of them remain.</summary>
     public const int KnownScheduleTimes = 16;

@@ -73,11 +73,11 @@ internal static class MessagePackJobExtensions
         return Enum.IsDefined(value);
     }
 
-    public static bool TryReadInt32OrNil(this scoped ref MessagePackReader reader, int least, int most, out int? value)
+    public static bool TryReadInt32OrNil(this scoped ref MessagePackReader reader, int min, int max, out int? value)
     {
         value = null;
         if (reader.TryReadNil()) return true;
-        if (!reader.TryReadInt32(out int read) || read < least || read > most) return false;
+        if (!reader.TryReadInt32(out int read) || read < min || read > max) return false;
         value = read;
         return true;
     }
@@ -92,11 +92,11 @@ internal static class MessagePackJobExtensions
     public static bool TryReadTimeOrNil(this scoped ref MessagePackReader reader, out long? time) =>
         reader.TryReadInt64OrNil(out time) && time is null or <= JobLimits.MaxTimeMs;
 
-    public static bool TryReadStringOrNil(this scoped ref MessagePackReader reader, int mostBytes, out ReadOnlySpan<byte> utf8) =>
-        reader.TryReadStringOrNil(out utf8) && utf8.Length <= mostBytes;
+    public static bool TryReadStringOrNil(this scoped ref MessagePackReader reader, int maxBytes, out ReadOnlySpan<byte> utf8) =>
+        reader.TryReadStringOrNil(out utf8) && utf8.Length <= maxBytes;
 
-    public static bool TryReadBinaryOrNil(this scoped ref MessagePackReader reader, int mostBytes, out ReadOnlySpan<byte> bytes) =>
-        reader.TryReadBinaryOrNil(out bytes) && bytes.Length <= mostBytes;
+    public static bool TryReadBinaryOrNil(this scoped ref MessagePackReader reader, int maxBytes, out ReadOnlySpan<byte> bytes) =>
+        reader.TryReadBinaryOrNil(out bytes) && bytes.Length <= maxBytes;
 
     public static bool TryReadQueueName(this scoped ref MessagePackReader reader, out ReadOnlySpan<byte> name) =>
         reader.TryReadString(out name) && QueueName.IsValid(name);

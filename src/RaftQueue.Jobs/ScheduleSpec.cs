@@ -10,7 +10,7 @@ namespace RaftQueue.Jobs;
 /// </summary>
 public ref struct ScheduleSpec
 {
-    public const long LeastEveryMs = 1_000;
+    public const long MinEveryMs = 1_000;
 
     private const int FieldCount = 7;
 
@@ -53,14 +53,14 @@ public ref struct ScheduleSpec
     }
 
     /// <summary>Returns whether both schedules have the same run times.</summary>
-    public readonly bool IsDueAs(scoped in ScheduleSpec other) =>
+    public readonly bool HasSameTiming(scoped in ScheduleSpec other) =>
         Cron.SequenceEqual(other.Cron) && TimeZone.SequenceEqual(other.TimeZone) && EveryMs == other.EveryMs;
 
     private bool TryReadFields(scoped ref MessagePackReader reader) =>
         reader.TryReadStringOrNil(JobLimits.MaxCronBytes, out Cron)
         && reader.TryReadStringOrNil(JobLimits.MaxCronBytes, out TimeZone)
         && reader.TryReadDurationOrNil(out EveryMs)
-        && (Cron.IsEmpty ? EveryMs >= LeastEveryMs : EveryMs is null)
+        && (Cron.IsEmpty ? EveryMs >= MinEveryMs : EveryMs is null)
         && reader.TryReadEnum(out Missed)
         && reader.TryReadBool(out SkipsOverlap)
         && reader.TryReadBinary(out Job)

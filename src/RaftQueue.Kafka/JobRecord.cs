@@ -31,19 +31,19 @@ internal sealed record JobRecord(string Job, string Queue, string State, string?
     public static string StateOf(JobEvent ended) => ended.To!.Value.ToString().ToLowerInvariant();
 
     /// <summary>Returns the same record without the job's content.</summary>
-    public JobRecord Shortened()
+    public JobRecord WithoutContent()
     {
         using JsonDocument job = JsonDocument.Parse(Value, new JsonDocumentOptions { MaxDepth = MaxDepth });
         return Of(job.RootElement, static member => member is "id" or "queue" or "state" or "version" or "finishedAt");
     }
 
-    private static JobRecord Of(JsonElement job, Func<string, bool> keeps)
+    private static JobRecord Of(JsonElement job, Func<string, bool> includes)
     {
         var value = new ArrayBufferWriter<byte>();
         using (var writer = new Utf8JsonWriter(value))
         {
             writer.WriteStartObject();
-            foreach (JsonProperty member in job.EnumerateObject().Where(member => keeps(member.Name)))
+            foreach (JsonProperty member in job.EnumerateObject().Where(member => includes(member.Name)))
             {
                 writer.WritePropertyName(member.Name);
                 writer.WriteRawValue(JsonMarshal.GetRawUtf8Value(member.Value), skipInputValidation: true);

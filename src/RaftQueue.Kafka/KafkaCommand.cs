@@ -12,7 +12,7 @@ namespace RaftQueue.Kafka;
 /// </summary>
 internal static class KafkaCommand
 {
-    private static readonly TimeSpan ForEver = TimeSpan.FromDays(100_000);
+    private static readonly TimeSpan Forever = TimeSpan.FromDays(100_000);
 
     private static readonly Argument<string> Address = new("TOPIC") { Description = "The destination topic: kafka://HOST[:PORT][,HOST…]/TOPIC." };
 
@@ -40,7 +40,7 @@ internal static class KafkaCommand
         root.SetAction((parsed, _) => RelayAsync(cluster, parsed));
         ParseResult parsed = root.Parse(args);
         foreach (var error in parsed.Errors) Colored.WriteError(error.Message);
-        if (parsed.Errors.Count > 0) return ExitCode.WrongUsage;
+        if (parsed.Errors.Count > 0) return ExitCode.UsageError;
         try
         {
             return await parsed.InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null });
@@ -48,7 +48,7 @@ internal static class KafkaCommand
         catch (UsageException exception)
         {
             Colored.WriteError(exception.Message);
-            return ExitCode.WrongUsage;
+            return ExitCode.UsageError;
         }
         catch (RaftQueueException exception)
         {
@@ -69,22 +69,22 @@ internal static class KafkaCommand
             Servers = cluster.Servers(parsed),
             Token = cluster.Token(parsed),
             CertificateAuthorities = cluster.Authorities(parsed),
-            RetryFor = ForEver,
-            OnNoAnswer = error => outage.Tell(error?.Message ?? "no response yet"),
-            OnAnswerAtLast = outage.End,
+            RetryFor = Forever,
+            OnNoResponse = error => outage.Report(error?.Message ?? "no response yet"),
+            OnRecovered = outage.End,
         });
         using KafkaTopic topic = Open(parsed);
         using var signals = new StopSignals();
         try
         {
-            await new JobEndRelay(client, topic, parsed.GetValue(Queues)!, parsed.GetValue(Payload)).RunAsync(signals.Stop);
+            await new FinishedJobRelay(client, topic, parsed.GetValue(Queues)!, parsed.GetValue(Payload)).RunAsync(signals.Stop);
         }
         catch (OperationCanceledException) when (signals.Stop.IsCancellationRequested)
         {
             // The next run sends any unconfirmed records again.
         }
 
-        return ExitCode.Done;
+        return ExitCode.Success;
     }
 
     /// <summary>Creates the producer for the topic.</summary>

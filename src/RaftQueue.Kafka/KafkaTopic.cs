@@ -11,7 +11,7 @@ namespace RaftQueue.Kafka;
 /// </summary>
 internal sealed class KafkaTopic : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan OperationTimeout = TimeSpan.FromSeconds(5);
 
     private readonly string _topic;
     private readonly TopicPartition _positions;
@@ -20,8 +20,8 @@ internal sealed class KafkaTopic : IDisposable
     private readonly Outage _outage = new("Kafka");
     private readonly ConcurrentQueue<JobRecord> _tooLarge = new();
     private int _unconfirmed;
-    private volatile Error? _refusal;
-    private volatile string? _met;
+    private volatile Error? _rejection;
+    private volatile string? _lastError;
 
     /// <summary>Creates the producer.</summary>
     /// <param name="positions">The name of the position topic.</param>
@@ -43,12 +43,12 @@ internal sealed class KafkaTopic : IDisposable
         // a job's payload and result may each be 1 MiB, or more if the cluster is configured for it
         config.MessageMaxBytes ??= 100_000_000;
         config.BatchSize ??= 100_000; // a broker rejects an oversized batch as a whole
-        _producer = new ProducerBuilder<string, byte[]>(config).SetErrorHandler(Remember).SetLogHandler(Ignore).Build();
+        _producer = new ProducerBuilder<string, byte[]>(config).SetErrorHandler(OnError).SetLogHandler(IgnoreLog).Build();
     }
 
     public void Dispose()
     {
-        _producer.Flush(Patience); // flushes, for example, the last position
+        _producer.Flush(OperationTimeout); // flushes, for example, the last position
         _producer.Dispose();
     }
 
@@ -57,11 +57,11 @@ internal sealed class KafkaTopic : IDisposable
     /// relay.
     /// </summary>
     /// <exception cref="KafkaException">The position topic cannot be read.</exception>
-    public async Task<(string Event, DateTimeOffset At)?> FindPositionAsync(string relay, CancellationToken cancel)
+    public async Task<(string Event, DateTimeOffset At)?> FindPositionAsync(string relay, CancellationToken cancellationToken)
     {
         // the client requires a group id, but the group is never joined
         var config = new ConsumerConfig(_settings) { GroupId = "raftqueue-kafka", EnableAutoCommit = false };
-        using IConsumer<string, byte[]> consumer = new ConsumerBuilder<string, byte[]>(config).SetErrorHandler(Remember).SetLogHandler(Ignore).Build();
+        using IConsumer<string, byte[]> consumer = new ConsumerBuilder<string, byte[]>(config).SetErrorHandler(OnError).SetLogHandler(IgnoreLog).Build();
         while (true)
         {
             try
@@ -72,8 +72,8 @@ internal sealed class KafkaTopic : IDisposable
             }
             catch (KafkaException exception) when (exception.Error.IsLocalError || exception.Error.Code is ErrorCode.LeaderNotAvailable or ErrorCode.NotLeaderForPartition)
             {
-                _outage.Tell(_met ?? exception.Error.Reason);
-                await Task.Delay(TimeSpan.FromSeconds(1), cancel);
+                _outage.Report(_lastError ?? exception.Error.Reason);
+                await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);
             }
         }
     }
@@ -97,32 +97,32 @@ internal sealed class KafkaTopic : IDisposable
     /// content.
     /// </summary>
     /// <exception cref="KafkaException">A record was rejected for another reason.</exception>
-    public void Confirm(CancellationToken cancel)
+    public void Confirm(CancellationToken cancellationToken)
     {
-        Flush(cancel);
+        Flush(cancellationToken);
         JobRecord[] tooLarge = [.. _tooLarge];
         _tooLarge.Clear();
         foreach (JobRecord record in tooLarge)
         {
             Colored.WriteError($"job {record.Job} of queue {record.Queue} is too large for the topic and is published without its content.");
-            Send(record.Shortened());
+            Send(record.WithoutContent());
         }
 
-        if (tooLarge.Length > 0) Flush(cancel);
+        if (tooLarge.Length > 0) Flush(cancellationToken);
         if (!_tooLarge.IsEmpty) throw new KafkaException(ErrorCode.MsgSizeTooLarge);
     }
 
-    private void Flush(CancellationToken cancel)
+    private void Flush(CancellationToken cancellationToken)
     {
         while (Volatile.Read(ref _unconfirmed) > 0)
         {
-            if (_producer.Flush(Patience) == 0) continue;
-            _outage.Tell(_met ?? "no response yet");
-            cancel.ThrowIfCancellationRequested();
+            if (_producer.Flush(OperationTimeout) == 0) continue;
+            _outage.Report(_lastError ?? "no response yet");
+            cancellationToken.ThrowIfCancellationRequested();
         }
 
-        if (_refusal is { } refusal) throw new KafkaException(refusal);
-        _met = null;
+        if (_rejection is { } rejection) throw new KafkaException(rejection);
+        _lastError = null;
         _outage.End();
     }
 
@@ -131,18 +131,18 @@ internal sealed class KafkaTopic : IDisposable
         Interlocked.Increment(ref _unconfirmed);
         try
         {
-            _producer.Produce(to, message, report => Done(to.Topic, report.Error, record));
+            _producer.Produce(to, message, report => OnDelivery(to.Topic, report.Error, record));
         }
         catch (ProduceException<string, byte[]> exception)
         {
-            Done(to.Topic, exception.Error, record);
+            OnDelivery(to.Topic, exception.Error, record);
         }
     }
 
-    private void Done(string topic, Error error, JobRecord? record)
+    private void OnDelivery(string topic, Error error, JobRecord? record)
     {
         if (error.Code == ErrorCode.MsgSizeTooLarge && record is not null) _tooLarge.Enqueue(record);
-        else if (error.IsError) _refusal ??= new Error(error.Code, $"topic {topic}: {error.Reason}");
+        else if (error.IsError) _rejection ??= new Error(error.Code, $"topic {topic}: {error.Reason}");
         Interlocked.Decrement(ref _unconfirmed);
     }
 
@@ -150,10 +150,10 @@ internal sealed class KafkaTopic : IDisposable
     {
         try
         {
-            WatermarkOffsets all = consumer.QueryWatermarkOffsets(_positions, Patience);
+            WatermarkOffsets all = consumer.QueryWatermarkOffsets(_positions, OperationTimeout);
             if (all.High == all.Low) return null;
             consumer.Assign(new TopicPartitionOffset(_positions, all.High - 1));
-            return consumer.Consume(Patience) ?? throw new KafkaException(ErrorCode.Local_TimedOut);
+            return consumer.Consume(OperationTimeout) ?? throw new KafkaException(ErrorCode.Local_TimedOut);
         }
         catch (KafkaException exception) when (exception.Error.Code is ErrorCode.UnknownTopicOrPart or ErrorCode.Local_UnknownTopic or ErrorCode.Local_UnknownPartition)
         {
@@ -164,14 +164,14 @@ internal sealed class KafkaTopic : IDisposable
     /// <summary>
     /// Records the last error, except for "all brokers are down", which is less informative than the preceding error.
     /// </summary>
-    private void Remember(IClient client, Error error)
+    private void OnError(IClient client, Error error)
     {
-        if (error.Code != ErrorCode.Local_AllBrokersDown) _met = error.Reason;
-        if (error.IsFatal) _refusal ??= error; // pending records fail next, but without this reason
+        if (error.Code != ErrorCode.Local_AllBrokersDown) _lastError = error.Reason;
+        if (error.IsFatal) _rejection ??= error; // pending records fail next, but without this reason
     }
 
     /// <summary>Discards librdkafka's log, because everything relevant is also reported as an error.</summary>
-    private static void Ignore(IClient client, LogMessage message)
+    private static void IgnoreLog(IClient client, LogMessage message)
     {
     }
 }

@@ -6,15 +6,15 @@ namespace RaftQueue.Kafka;
 /// <param name="system">The system's name, capitalized for the start of a sentence.</param>
 internal sealed class Outage(string system)
 {
-    private int _isTold;
+    private int _isReported;
 
-    public void Tell(string why)
+    public void Report(string why)
     {
-        if (Interlocked.Exchange(ref _isTold, 1) == 0) Colored.WriteError($"{system} is not responding; retrying: {why}");
+        if (Interlocked.Exchange(ref _isReported, 1) == 0) Colored.WriteError($"{system} is not responding; retrying: {why}");
     }
 
     public void End()
     {
-        if (Interlocked.Exchange(ref _isTold, 0) == 1) Colored.WriteError($"{system} is responding again.");
+        if (Interlocked.Exchange(ref _isReported, 0) == 1) Colored.WriteError($"{system} is responding again.");
     }
 }

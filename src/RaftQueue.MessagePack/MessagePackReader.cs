@@ -51,12 +51,12 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
     public bool TryReadInt64(out long value)
     {
         // Most integers fit in one byte, so only this fast path is inlined into callers.
-        if (NextCode > MessagePackCode.PositiveFixIntMax) return TryReadLongInt64(out value);
+        if (NextCode > MessagePackCode.PositiveFixIntMax) return TryReadInt64Slow(out value);
         value = _data[_position++];
         return true;
     }
 
-    private bool TryReadLongInt64(out long value)
+    private bool TryReadInt64Slow(out long value)
     {
         if (TryPeekInteger(out ulong bits, out bool negative, out int size) && (negative || bits <= long.MaxValue))
         {

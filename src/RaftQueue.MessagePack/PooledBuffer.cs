@@ -12,13 +12,13 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
     /// <summary>The default size limit, 64 MiB.</summary>
     public const int DefaultMaxBytes = 64 * 1024 * 1024;
 
-    private const int SmallestArray = 256;
+    private const int MinArrayLength = 256;
 
     /// <summary>
     /// Larger arrays are allocated directly and left to the garbage collector. The shared pool retains dozens of arrays of each
     /// size per core, which would amount to gigabytes after one burst of the largest request bodies.
     /// </summary>
-    private const int LargestPooledArray = 1024 * 1024;
+    private const int MaxPooledArrayLength = 1024 * 1024;
 
     private byte[] _array;
     private int _length;
@@ -31,11 +31,11 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
         ArgumentOutOfRangeException.ThrowIfNegative(initialBytes);
         ArgumentOutOfRangeException.ThrowIfLessThan(maxBytes, 1);
         MaxBytes = maxBytes;
-        _array = Rent(Math.Clamp(initialBytes, SmallestArray, Math.Max(SmallestArray, maxBytes)));
+        _array = Rent(Math.Clamp(initialBytes, MinArrayLength, Math.Max(MinArrayLength, maxBytes)));
     }
 
     /// <summary>
-    /// The upper bound for <see cref="Length"/>. A write beyond it throws, so callers should check <see cref="HasRoomFor"/>
+    /// The upper bound for <see cref="Length"/>. A write beyond it throws, so callers should check <see cref="HasCapacityFor"/>
     /// first.
     /// </summary>
     public int MaxBytes { get; }
@@ -48,7 +48,7 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
     public ReadOnlyMemory<byte> WrittenMemory => _array.AsMemory(0, _length);
 
     /// <summary>Returns whether another <paramref name="bytes"/> bytes fit within <see cref="MaxBytes"/>.</summary>
-    public bool HasRoomFor(int bytes) => bytes <= MaxBytes - _length;
+    public bool HasCapacityFor(int bytes) => bytes <= MaxBytes - _length;
 
     /// <summary>
     /// Ensures capacity for another <paramref name="bytes"/> bytes in one step, which avoids the intermediate arrays of
@@ -57,20 +57,20 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
     public void Reserve(int bytes)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(bytes);
-        if (!HasRoomFor(bytes)) throw Full(bytes);
-        if (bytes > _array.Length - _length) MoveTo(_length + bytes);
+        if (!HasCapacityFor(bytes)) throw CreateFullException(bytes);
+        if (bytes > _array.Length - _length) Resize(_length + bytes);
     }
 
     /// <summary>Discards the content and keeps the array.</summary>
     public void Clear() => _length = 0;
 
-    /// <summary>Discards the content, and releases the array if it is larger than <paramref name="keptBytes"/>.</summary>
-    public void Clear(int keptBytes)
+    /// <summary>Discards the content, and releases the array if it is larger than <paramref name="maxRetainedBytes"/>.</summary>
+    public void Clear(int maxRetainedBytes)
     {
         _length = 0;
-        if (_array.Length <= keptBytes) return;
+        if (_array.Length <= maxRetainedBytes) return;
         Return(_array);
-        _array = Rent(SmallestArray);
+        _array = Rent(MinArrayLength);
     }
 
     /// <summary>
@@ -80,10 +80,10 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
     public ReadOnlyMemory<byte> Detach()
     {
         ReadOnlyMemory<byte> written;
-        if (_array.Length > LargestPooledArray && _length >= _array.Length - (_array.Length / 8))
+        if (_array.Length > MaxPooledArrayLength && _length >= _array.Length - (_array.Length / 8))
         {
             written = WrittenMemory;
-            _array = Rent(SmallestArray);
+            _array = Rent(MinArrayLength);
         }
         else
         {
@@ -118,7 +118,7 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
     /// <summary>Appends one byte.</summary>
     public void Write(byte value)
     {
-        EnsureRoom(1);
+        EnsureCapacity(1);
         _array[_length++] = value;
     }
 
@@ -132,13 +132,13 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
 
     public Memory<byte> GetMemory(int sizeHint = 0)
     {
-        EnsureRoom(sizeHint);
+        EnsureCapacity(sizeHint);
         return _array.AsMemory(_length);
     }
 
     public Span<byte> GetSpan(int sizeHint = 0)
     {
-        EnsureRoom(sizeHint);
+        EnsureCapacity(sizeHint);
         return _array.AsSpan(_length);
     }
 
@@ -153,7 +153,7 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
 
     private bool IsDisposed => _array.Length == 0;
 
-    private void EnsureRoom(int sizeHint)
+    private void EnsureCapacity(int sizeHint)
     {
         int wanted = Math.Max(sizeHint, 1);
         if (wanted > _array.Length - _length || wanted > MaxBytes - _length) Grow(wanted, sizeHint);
@@ -163,15 +163,15 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
     {
         ObjectDisposedException.ThrowIf(IsDisposed, this);
         ArgumentOutOfRangeException.ThrowIfNegative(sizeHint);
-        if (sizeHint > MaxBytes - _length) throw Full(sizeHint);
+        if (sizeHint > MaxBytes - _length) throw CreateFullException(sizeHint);
         if (wanted <= _array.Length - _length) return;
         long size = Math.Max((long)_length + wanted, Math.Min(2L * _array.Length, MaxBytes));
-        MoveTo((int)size);
+        Resize((int)size);
     }
 
-    private InvalidOperationException Full(int wanted) => new($"The buffer is full: {_length} + {wanted} bytes exceeds the limit of {MaxBytes}.");
+    private InvalidOperationException CreateFullException(int wanted) => new($"The buffer is full: {_length} + {wanted} bytes exceeds the limit of {MaxBytes}.");
 
-    private void MoveTo(int size)
+    private void Resize(int size)
     {
         ObjectDisposedException.ThrowIf(IsDisposed, this);
         byte[] grown = Rent(size);
@@ -181,10 +181,10 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
     }
 
     private static byte[] Rent(int size) =>
-        size <= LargestPooledArray ? ArrayPool<byte>.Shared.Rent(size) : GC.AllocateUninitializedArray<byte>(size);
+        size <= MaxPooledArrayLength ? ArrayPool<byte>.Shared.Rent(size) : GC.AllocateUninitializedArray<byte>(size);
 
     private static void Return(byte[] array)
     {
-        if (array.Length <= LargestPooledArray) ArrayPool<byte>.Shared.Return(array);
+        if (array.Length <= MaxPooledArrayLength) ArrayPool<byte>.Shared.Return(array);
     }
 }

@@ -27,20 +27,20 @@ public sealed class JobOutbox(RaftQueueClient client)
     /// <param name="queue">The name of the queue, which is created if it does not exist.</param>
     /// <param name="payload">The payload, which is serialized with <see cref="RaftQueueClientOptions.Json"/>.</param>
     /// <param name="options">Additional job options.</param>
-    /// <param name="cancel">Cancels the wait for the database.</param>
+    /// <param name="cancellationToken">Cancels the wait for the database.</param>
     /// <exception cref="ArgumentException">
     /// <see cref="NewJob.DependsOn"/> contains a <c>#name</c> reference instead of a job id.
     /// </exception>
     /// <exception cref="DbException">The database rejected the insert. Roll the transaction back.</exception>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
     public Task EnqueueAsync<T>(
-        DbConnection connection, DbTransaction transaction, string queue, T payload, NewJob? options = null, CancellationToken cancel = default) =>
-        EnqueueAsync(connection, transaction, queue, client.ToJob(payload, options), cancel);
+        DbConnection connection, DbTransaction transaction, string queue, T payload, NewJob? options = null, CancellationToken cancellationToken = default) =>
+        EnqueueAsync(connection, transaction, queue, client.ToJob(payload, options), cancellationToken);
 
     /// <summary>Enqueues a job.</summary>
     /// <inheritdoc cref="EnqueueAsync{T}(DbConnection, DbTransaction, string, T, NewJob?, CancellationToken)"/>
     [OverloadResolutionPriority(1)] // ensures that a NewJob is never treated as a payload
-    public async Task EnqueueAsync(DbConnection connection, DbTransaction transaction, string queue, NewJob job, CancellationToken cancel = default)
+    public async Task EnqueueAsync(DbConnection connection, DbTransaction transaction, string queue, NewJob job, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(connection);
         ArgumentNullException.ThrowIfNull(transaction);
@@ -50,7 +50,7 @@ public sealed class JobOutbox(RaftQueueClient client)
         command.CommandText = "insert into raftqueue_outbox (queue, job) values (@queue, @job)";
         command.AddParameter("@queue", queue);
         command.AddParameter("@job", text);
-        await command.ExecuteNonQueryAsync(cancel).ConfigureAwait(false);
+        await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }
 
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]

@@ -17,56 +17,56 @@ namespace RaftQueue.Outbox;
 /// </param>
 public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, ILogger logger)
 {
-    private const int QueuesAtOnce = 8;
+    private const int MaxConcurrentQueues = 8;
     private const string Database = "The database";
     private const string Cluster = "The cluster";
 
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan LongPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// Bounds the time between database calls, so that the database can use a short idle timeout to detect a dead relay and admit
     /// another.
     /// </summary>
-    private static readonly TimeSpan LongestRound = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxRoundDuration = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// How long a stopping relay waits for responses to its requests, so that it can delete the rows whose jobs were enqueued.
     /// </summary>
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ShutdownGracePeriod = TimeSpan.FromSeconds(5);
 
     private readonly RowSender _sender = new(client);
     private readonly RelayLog _log = new(logger);
     private readonly Dictionary<string, long> _heldUntil = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// Runs until <paramref name="stop"/> is cancelled, retrying while the database or the cluster is unavailable.
+    /// Runs until <paramref name="stoppingToken"/> is cancelled, retrying while the database or the cluster is unavailable.
     /// </summary>
-    public Task RunAsync(CancellationToken stop) => RunAsync(untilEmpty: false, stop);
+    public Task RunAsync(CancellationToken stoppingToken) => RunAsync(untilEmpty: false, stoppingToken);
 
-    /// <summary>Runs until the outbox is empty or <paramref name="stop"/> is cancelled.</summary>
-    public Task DrainAsync(CancellationToken stop) => RunAsync(untilEmpty: true, stop);
+    /// <summary>Runs until the outbox is empty or <paramref name="stoppingToken"/> is cancelled.</summary>
+    public Task DrainAsync(CancellationToken stoppingToken) => RunAsync(untilEmpty: true, stoppingToken);
 
-    private async Task RunAsync(bool untilEmpty, CancellationToken stop)
+    private async Task RunAsync(bool untilEmpty, CancellationToken stoppingToken)
     {
         using var abort = new CancellationTokenSource();
-        await using CancellationTokenRegistration stopping = stop.Register(() => abort.CancelAfter(Grace));
-        while (!stop.IsCancellationRequested)
+        await using CancellationTokenRegistration stopping = stoppingToken.Register(() => abort.CancelAfter(ShutdownGracePeriod));
+        while (!stoppingToken.IsCancellationRequested)
         {
             try
             {
-                await using OutboxTable table = await OutboxTable.OpenAsync(database, stop).ConfigureAwait(false);
-                if (await table.TryLockAsync(stop).ConfigureAwait(false))
+                await using OutboxTable table = await OutboxTable.OpenAsync(database, stoppingToken).ConfigureAwait(false);
+                if (await table.TryLockAsync(stoppingToken).ConfigureAwait(false))
                 {
                     _log.Standby(false);
-                    await RelayAsync(table, untilEmpty, stop, abort.Token).ConfigureAwait(false);
+                    await RelayAsync(table, untilEmpty, stoppingToken, abort.Token).ConfigureAwait(false);
                     return;
                 }
 
-                _log.Works(Database);
+                _log.Recovered(Database);
                 _log.Standby(true);
             }
-            catch (OperationCanceledException) when (stop.IsCancellationRequested)
+            catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
             {
                 return;
             }
@@ -75,11 +75,11 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
                 _log.Failed(Database, exception.Message);
             }
 
-            await Task.Delay(LongPause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(RetryDelay, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private async Task RelayAsync(OutboxTable table, bool untilEmpty, CancellationToken stop, CancellationToken abort)
+    private async Task RelayAsync(OutboxTable table, bool untilEmpty, CancellationToken stoppingToken, CancellationToken abort)
     {
         long measureAt = 0;
         while (true)
@@ -87,43 +87,43 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
             long now = Environment.TickCount64;
             if (now >= measureAt)
             {
-                _log.Lag(table.Database, await table.GetLagAsync(stop).ConfigureAwait(false));
-                measureAt = now + (long)LongPause.TotalMilliseconds;
+                _log.Lag(table.Database, await table.GetLagAsync(stoppingToken).ConfigureAwait(false));
+                measureAt = now + (long)RetryDelay.TotalMilliseconds;
             }
 
             foreach (string queue in _heldUntil.Where(held => held.Value <= now).Select(held => held.Key).ToArray()) _heldUntil.Remove(queue);
-            IReadOnlyList<OutboxRow> rows = await table.ReadAsync(_heldUntil.Keys, stop).ConfigureAwait(false);
+            IReadOnlyList<OutboxRow> rows = await table.ReadAsync(_heldUntil.Keys, stoppingToken).ConfigureAwait(false);
             if (rows.Count == 0 && _heldUntil.Count == 0 && untilEmpty) return;
-            bool isWell = await SendAsync(rows, stop, abort).ConfigureAwait(false);
+            bool isHealthy = await SendAsync(rows, stoppingToken, abort).ConfigureAwait(false);
             await table.DeleteAsync(rows.Where(row => row.IsEnqueued)).ConfigureAwait(false);
-            foreach (OutboxRow row in rows.Where(row => row.Refusal is not null))
+            foreach (OutboxRow row in rows.Where(row => row.RejectionReason is not null))
             {
-                await table.SetAsideAsync(row).ConfigureAwait(false);
-                _log.SetAside(table.Database, row);
+                await table.MoveToFailedAsync(row).ConfigureAwait(false);
+                _log.RowRejected(table.Database, row);
             }
 
-            _log.Works(Database);
-            if (!isWell || !table.HasMore) await Task.Delay(isWell ? Pause : LongPause, stop).ConfigureAwait(false);
+            _log.Recovered(Database);
+            if (!isHealthy || !table.HasMore) await Task.Delay(isHealthy ? PollInterval : RetryDelay, stoppingToken).ConfigureAwait(false);
         }
     }
 
     /// <summary>Sends the rows, grouped by queue. Returns false if the cluster is unavailable.</summary>
-    private async Task<bool> SendAsync(IReadOnlyList<OutboxRow> rows, CancellationToken stop, CancellationToken abort)
+    private async Task<bool> SendAsync(IReadOnlyList<OutboxRow> rows, CancellationToken stoppingToken, CancellationToken abort)
     {
-        using var round = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        round.CancelAfter(LongestRound);
-        IEnumerable<OutboxRow[]> queues = rows.Where(row => row.Refusal is null).GroupBy(row => row.Queue, StringComparer.Ordinal).Select(queue => queue.ToArray());
-        foreach (OutboxRow[][] some in queues.Chunk(QueuesAtOnce))
+        using var round = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
+        round.CancelAfter(MaxRoundDuration);
+        IEnumerable<OutboxRow[]> queues = rows.Where(row => row.RejectionReason is null).GroupBy(row => row.Queue, StringComparer.Ordinal).Select(queue => queue.ToArray());
+        foreach (OutboxRow[][] chunk in queues.Chunk(MaxConcurrentQueues))
         {
-            RaftQueueException?[] failures = await Task.WhenAll(some.Select(queue => _sender.TrySendAsync(queue, round.Token, abort))).ConfigureAwait(false);
-            foreach ((OutboxRow[] queue, RaftQueueException? failure) in some.Zip(failures))
+            RaftQueueException?[] failures = await Task.WhenAll(chunk.Select(queue => _sender.TrySendAsync(queue, round.Token, abort))).ConfigureAwait(false);
+            foreach ((OutboxRow[] queue, RaftQueueException? failure) in chunk.Zip(failures))
             {
                 string name = $"Queue {queue[0].Queue}";
-                if (failure is null) _log.Works(name);
+                if (failure is null) _log.Recovered(name);
                 else if (failure.Status is 403 or 429)
                 {
                     _log.Failed(name, failure.Message);
-                    _heldUntil[queue[0].Queue] = Environment.TickCount64 + (long)LongPause.TotalMilliseconds;
+                    _heldUntil[queue[0].Queue] = Environment.TickCount64 + (long)RetryDelay.TotalMilliseconds;
                 }
                 else
                 {
@@ -132,7 +132,7 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
                 }
             }
 
-            _log.Works(Cluster);
+            _log.Recovered(Cluster);
             if (round.IsCancellationRequested) return true;
         }
 

@@ -17,7 +17,7 @@ internal sealed class OutboxRow
     /// The deduplication window. A relay may be down for this long between enqueuing a job and deleting its row without creating
     /// a duplicate.
     /// </summary>
-    private static readonly TimeSpan Window = TimeSpan.FromDays(7);
+    private static readonly TimeSpan DeduplicationWindow = TimeSpan.FromDays(7);
 
     public OutboxRow(long id, string key, string queue, string job)
     {
@@ -25,7 +25,7 @@ internal sealed class OutboxRow
         Key = "outbox:" + key;
         Queue = queue;
         // URL normalization removes these path segments
-        if (queue is "" or "." or "..") Refusal = "The queue name is invalid because it cannot be used in a URL.";
+        if (queue is "" or "." or "..") RejectionReason = "The queue name is invalid because it cannot be used in a URL.";
         try
         {
             Json = WithUnique(Encoding.UTF8.GetBytes(job));
@@ -33,7 +33,7 @@ internal sealed class OutboxRow
         // the latter is thrown for a lone surrogate in a property name
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
-            Refusal = $"The job is not a JSON object: {exception.Message}";
+            RejectionReason = $"The job is not a JSON object: {exception.Message}";
         }
     }
 
@@ -54,7 +54,7 @@ internal sealed class OutboxRow
     public bool IsEnqueued { get; set; }
 
     /// <summary>Why the job was permanently rejected, or null if it has not been.</summary>
-    public string? Refusal { get; set; }
+    public string? RejectionReason { get; set; }
 
     /// <summary>
     /// Whether the property at the reader's position is a <c>ref</c>, or a <c>dependsOn</c> that contains a reference.
@@ -86,13 +86,13 @@ internal sealed class OutboxRow
         {
             isEmpty = false;
             HasOwnUnique |= reader.ValueTextEquals("unique"u8);
-            if (UsesRefs(reader)) Refusal ??= RefsNotAllowed;
+            if (UsesRefs(reader)) RejectionReason ??= RefsNotAllowed;
             reader.Skip();
         }
 
         reader.Read(); // throws if there is trailing content
         if (HasOwnUnique) return job;
-        string unique = $$"""{"unique":{"key":{{JsonSerializer.Serialize(Key)}},"until":"window","windowMs":{{Window.TotalMilliseconds}}}{{(isEmpty ? "" : ",")}}""";
+        string unique = $$"""{"unique":{"key":{{JsonSerializer.Serialize(Key)}},"until":"window","windowMs":{{DeduplicationWindow.TotalMilliseconds}}}{{(isEmpty ? "" : ",")}}""";
         return [.. Encoding.UTF8.GetBytes(unique), .. job.AsSpan(start)];
     }
 }

@@ -9,8 +9,8 @@ namespace RaftQueue.Outbox;
 /// </summary>
 internal sealed class OutboxTable : IAsyncDisposable
 {
-    private const int MostRows = 500;
-    private const int MostLetters = 2 << 20; // at most 6 MiB of UTF-8; the request limit is 8 MiB
+    private const int MaxRows = 500;
+    private const int MaxChars = 2 << 20; // at most 6 MiB of UTF-8; the request limit is 8 MiB
 
     /// <summary>
     /// The lock only keeps other relays from duplicating work; correctness does not depend on it. The server releases it after
@@ -24,7 +24,7 @@ internal sealed class OutboxTable : IAsyncDisposable
     private const string LockMySql = "set wait_timeout = 120, time_zone = '+00:00'; select get_lock(concat('raftqueue_outbox ', left(sha2(database(), 256), 40)), 0)";
 
     private readonly DbConnection _connection;
-    private int _most = MostRows;
+    private int _rowLimit = MaxRows;
 
     private OutboxTable(DbConnection connection) => _connection = connection;
 
@@ -33,52 +33,52 @@ internal sealed class OutboxTable : IAsyncDisposable
     /// <summary>Whether the last read may have left rows unread.</summary>
     public bool HasMore { get; private set; }
 
-    public static async Task<OutboxTable> OpenAsync(DbDataSource database, CancellationToken cancel) =>
-        new(await database.OpenConnectionAsync(cancel).ConfigureAwait(false));
+    public static async Task<OutboxTable> OpenAsync(DbDataSource database, CancellationToken cancellationToken) =>
+        new(await database.OpenConnectionAsync(cancellationToken).ConfigureAwait(false));
 
     public ValueTask DisposeAsync() => _connection.DisposeAsync();
 
     /// <summary>Acquires the relay lock for the lifetime of the connection. Returns false if another relay holds it.</summary>
-    public async Task<bool> TryLockAsync(CancellationToken cancel)
+    public async Task<bool> TryLockAsync(CancellationToken cancellationToken)
     {
         await using DbCommand version = Command("select version()");
-        bool isPostgreSql = ((string)(await version.ExecuteScalarAsync(cancel).ConfigureAwait(false))!).StartsWith("PostgreSQL", StringComparison.Ordinal);
+        bool isPostgreSql = ((string)(await version.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))!).StartsWith("PostgreSQL", StringComparison.Ordinal);
         await using DbCommand command = Command(isPostgreSql ? LockPostgreSql : LockMySql);
-        await using DbDataReader reader = await command.ExecuteReaderAsync(cancel).ConfigureAwait(false);
-        if (isPostgreSql) await reader.NextResultAsync(cancel).ConfigureAwait(false);
-        return await reader.ReadAsync(cancel).ConfigureAwait(false) && Convert.ToInt64(reader.GetValue(0), CultureInfo.InvariantCulture) == 1;
+        await using DbDataReader reader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
+        if (isPostgreSql) await reader.NextResultAsync(cancellationToken).ConfigureAwait(false);
+        return await reader.ReadAsync(cancellationToken).ConfigureAwait(false) && Convert.ToInt64(reader.GetValue(0), CultureInfo.InvariantCulture) == 1;
     }
 
     /// <summary>Returns the age of the oldest row, or zero if the outbox is empty.</summary>
-    public async Task<TimeSpan> GetLagAsync(CancellationToken cancel)
+    public async Task<TimeSpan> GetLagAsync(CancellationToken cancellationToken)
     {
         await using DbCommand command = Command("select current_timestamp(6), created_at from raftqueue_outbox order by id limit 1");
-        await using DbDataReader reader = await command.ExecuteReaderAsync(cancel).ConfigureAwait(false);
-        return await reader.ReadAsync(cancel).ConfigureAwait(false) ? reader.GetDateTime(0) - reader.GetDateTime(1) : TimeSpan.Zero;
+        await using DbDataReader reader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
+        return await reader.ReadAsync(cancellationToken).ConfigureAwait(false) ? reader.GetDateTime(0) - reader.GetDateTime(1) : TimeSpan.Zero;
     }
 
     /// <summary>Reads the oldest rows, as many as fit in one request.</summary>
-    /// <param name="without">Queues to skip because they currently accept no jobs.</param>
-    public async Task<IReadOnlyList<OutboxRow>> ReadAsync(IReadOnlyCollection<string> without, CancellationToken cancel)
+    /// <param name="excludedQueues">Queues to skip because they currently accept no jobs.</param>
+    public async Task<IReadOnlyList<OutboxRow>> ReadAsync(IReadOnlyCollection<string> excludedQueues, CancellationToken cancellationToken)
     {
         await using DbCommand command = Command("");
-        foreach ((int i, string queue) in without.Index()) command.AddParameter($"@q{i}", queue);
-        string others = without.Count == 0 ? "" : $"where queue not in ({string.Join(',', without.Select((_, i) => $"@q{i}"))})";
-        command.CommandText = $"select id, job_key, queue, job from raftqueue_outbox {others} order by id limit {_most}";
-        await using DbDataReader reader = await command.ExecuteReaderAsync(cancel).ConfigureAwait(false);
+        foreach ((int i, string queue) in excludedQueues.Index()) command.AddParameter($"@q{i}", queue);
+        string others = excludedQueues.Count == 0 ? "" : $"where queue not in ({string.Join(',', excludedQueues.Select((_, i) => $"@q{i}"))})";
+        command.CommandText = $"select id, job_key, queue, job from raftqueue_outbox {others} order by id limit {_rowLimit}";
+        await using DbDataReader reader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
         var rows = new List<OutboxRow>();
-        int letters = 0;
-        while (letters < MostLetters && await reader.ReadAsync(cancel).ConfigureAwait(false))
+        int chars = 0;
+        while (chars < MaxChars && await reader.ReadAsync(cancellationToken).ConfigureAwait(false))
         {
             string job = reader.GetString(3);
-            letters += job.Length;
-            if (letters > MostLetters && rows.Count > 0) break;
+            chars += job.Length;
+            if (chars > MaxChars && rows.Count > 0) break;
             rows.Add(new OutboxRow(reader.GetInt64(0), reader.GetValue(1).ToString()!, reader.GetString(2), job));
         }
 
-        HasMore = letters >= MostLetters || rows.Count == _most;
+        HasMore = chars >= MaxChars || rows.Count == _rowLimit;
         // otherwise every read would fetch large jobs that do not fit yet
-        _most = letters >= MostLetters ? rows.Count : Math.Min(MostRows, _most * 2);
+        _rowLimit = chars >= MaxChars ? rows.Count : Math.Min(MaxRows, _rowLimit * 2);
         return rows;
     }
 
@@ -94,8 +94,8 @@ internal sealed class OutboxTable : IAsyncDisposable
         await command.ExecuteNonQueryAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Moves a row to the table of failed jobs, together with its <see cref="OutboxRow.Refusal"/>.</summary>
-    public async Task SetAsideAsync(OutboxRow row)
+    /// <summary>Moves a row to the table of failed jobs, together with its <see cref="OutboxRow.RejectionReason"/>.</summary>
+    public async Task MoveToFailedAsync(OutboxRow row)
     {
         await using DbTransaction transaction = await _connection.BeginTransactionAsync().ConfigureAwait(false);
         await using DbCommand command = Command($"""
@@ -103,7 +103,7 @@ internal sealed class OutboxTable : IAsyncDisposable
             delete from raftqueue_outbox where id = {row.Id}
             """);
         command.Transaction = transaction;
-        command.AddParameter("@reason", row.Refusal!);
+        command.AddParameter("@reason", row.RejectionReason!);
         await command.ExecuteNonQueryAsync().ConfigureAwait(false);
         await transaction.CommitAsync().ConfigureAwait(false);
     }

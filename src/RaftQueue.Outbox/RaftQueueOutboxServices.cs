@@ -12,7 +12,7 @@ public static class RaftQueueOutboxServices
 {
     /// <summary>
     /// Registers a <see cref="JobOutbox"/> and runs an <see cref="OutboxRelay"/> as a hosted service. Requires
-    /// <see cref="RaftQueueServices.AddRaftQueue(IServiceCollection, string[])"/>.
+    /// <see cref="RaftQueueServiceCollectionExtensions.AddRaftQueue(IServiceCollection, string[])"/>.
     /// </summary>
     /// <param name="services">The application's service collection.</param>
     /// <param name="database">

@@ -8,9 +8,9 @@ namespace RaftQueue.Outbox;
 /// </summary>
 internal sealed class RelayLog(ILogger logger)
 {
-    private const long TellAgainMs = 60_000;
+    private const long RepeatIntervalMs = 60_000;
 
-    private static readonly TimeSpan LongLag = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LagWarningThreshold = TimeSpan.FromSeconds(30);
     private static readonly Meter Meter = new("RaftQueue.Outbox");
     private static readonly Gauge<double> LagGauge = Meter.CreateGauge<double>("raftqueue.outbox.lag", "s", "The age of the oldest row in the outbox.");
     private static readonly Counter<long> FailedRows = Meter.CreateCounter<long>("raftqueue.outbox.failed", "{row}", "The number of rows that the cluster rejected.");
@@ -18,7 +18,7 @@ internal sealed class RelayLog(ILogger logger)
     private readonly HashSet<string> _failed = new(StringComparer.Ordinal);
     private bool? _isStandby;
     private TimeSpan? _lag;
-    private long _lagToldAt;
+    private long _lagLoggedAt;
 
     public void Standby(bool isStandby)
     {
@@ -33,7 +33,7 @@ internal sealed class RelayLog(ILogger logger)
         if (_failed.Add(what)) logger.LogWarning("{What} cannot be used; retrying: {Why}", what, why);
     }
 
-    public void Works(string what)
+    public void Recovered(string what)
     {
         if (_failed.Remove(what)) logger.LogInformation("{What} can be used again.", what);
     }
@@ -42,22 +42,22 @@ internal sealed class RelayLog(ILogger logger)
     public void Lag(string database, TimeSpan lag)
     {
         LagGauge.Record(Math.Max(0, lag.TotalSeconds), new KeyValuePair<string, object?>("db.namespace", database));
-        if (lag < LongLag)
+        if (lag < LagWarningThreshold)
         {
             if (_lag is not null) logger.LogInformation("The outbox has caught up.");
             _lag = null;
             return;
         }
 
-        if (_lag is not null && Environment.TickCount64 - _lagToldAt < TellAgainMs) return;
+        if (_lag is not null && Environment.TickCount64 - _lagLoggedAt < RepeatIntervalMs) return;
         if (_lag is null || lag > _lag) logger.LogWarning("The oldest row in the outbox has been waiting for {Seconds:0} s.", lag.TotalSeconds);
         _lag = lag;
-        _lagToldAt = Environment.TickCount64;
+        _lagLoggedAt = Environment.TickCount64;
     }
 
-    public void SetAside(string database, OutboxRow row)
+    public void RowRejected(string database, OutboxRow row)
     {
         FailedRows.Add(1, new KeyValuePair<string, object?>("db.namespace", database));
-        logger.LogError("A job for queue {Queue} was rejected and moved to raftqueue_outbox_failed: {Reason}", row.Queue, row.Refusal);
+        logger.LogError("A job for queue {Queue} was rejected and moved to raftqueue_outbox_failed: {Reason}", row.Queue, row.RejectionReason);
     }
 }

@@ -9,7 +9,7 @@ internal sealed class RowSender(RaftQueueClient client)
     /// <summary>
     /// Enqueues the rows of one queue in order. Returns the error that stopped it early, such as a full queue or an unavailable
     /// cluster, or null. Each row records its own outcome; a row with neither <see cref="OutboxRow.IsEnqueued"/> nor
-    /// <see cref="OutboxRow.Refusal"/> set must be sent again.
+    /// <see cref="OutboxRow.RejectionReason"/> set must be sent again.
     /// </summary>
     /// <param name="stop">Prevents further requests from starting.</param>
     /// <param name="abort">Cancels the wait for a response.</param>
@@ -34,26 +34,26 @@ internal sealed class RowSender(RaftQueueClient client)
         }
     }
 
-    private async Task SendAsync(OutboxRow[] rows, CancellationToken cancel)
+    private async Task SendAsync(OutboxRow[] rows, CancellationToken cancellationToken)
     {
         while (rows.Length > 0)
         {
             try
             {
                 string? key = rows[0].HasOwnUnique ? rows[0].Key : null;
-                await client.EnqueueBatchAsync(rows[0].Queue, ToBatch(rows), rows.Length, key, cancel).ConfigureAwait(false);
+                await client.EnqueueBatchAsync(rows[0].Queue, ToBatch(rows), rows.Length, key, cancellationToken).ConfigureAwait(false);
                 foreach (OutboxRow row in rows) row.IsEnqueued = true;
                 return;
             }
-            catch (RaftQueueException refusal) when (IsForGood(refusal) || (refusal.Status == 429 && rows.Length > 1))
+            catch (RaftQueueException rejection) when (IsPermanent(rejection) || (rejection.Status == 429 && rows.Length > 1))
             {
-                if (IsForGood(refusal)) Blame(rows, refusal);
-                OutboxRow[] others = [.. rows.Where(row => row.Refusal is null)];
+                if (IsPermanent(rejection)) MarkRejectedRows(rows, rejection);
+                OutboxRow[] others = [.. rows.Where(row => row.RejectionReason is null)];
                 if (others.Length == rows.Length)
                 {
                     // Split the batch, because part of it may be accepted if it was too large for a request or for the queue's
                     // free capacity.
-                    await SendAsync(rows[..(rows.Length / 2)], cancel).ConfigureAwait(false);
+                    await SendAsync(rows[..(rows.Length / 2)], cancellationToken).ConfigureAwait(false);
                     others = rows[(rows.Length / 2)..];
                 }
 
@@ -66,19 +66,19 @@ internal sealed class RowSender(RaftQueueClient client)
     /// Returns whether the error is caused by a row itself, rather than by the cluster's address, the token or a temporary
     /// condition.
     /// </summary>
-    private static bool IsForGood(RaftQueueException refusal) =>
-        refusal.Code is "invalid_request" or "payload_too_large" or "job_not_found" or "unique_conflict" or "idempotency_conflict";
+    private static bool IsPermanent(RaftQueueException rejection) =>
+        rejection.Code is "invalid_request" or "payload_too_large" or "job_not_found" or "unique_conflict" or "idempotency_conflict";
 
-    private static void Blame(OutboxRow[] rows, RaftQueueException refusal)
+    private static void MarkRejectedRows(OutboxRow[] rows, RaftQueueException rejection)
     {
-        foreach (RequestError error in refusal.Errors)
+        foreach (RequestError error in rejection.Errors)
         {
-            string[] place = error.Pointer.Split('/', 4); // /jobs/3/delayMs
-            if (place.Length < 3 || place[1] != "jobs" || !int.TryParse(place[2], NumberStyles.None, CultureInfo.InvariantCulture, out int i) || i >= rows.Length) continue;
-            rows[i].Refusal ??= place.Length == 4 ? $"{place[3]}: {error.Detail}" : error.Detail;
+            string[] segments = error.Pointer.Split('/', 4); // /jobs/3/delayMs
+            if (segments.Length < 3 || segments[1] != "jobs" || !int.TryParse(segments[2], NumberStyles.None, CultureInfo.InvariantCulture, out int i) || i >= rows.Length) continue;
+            rows[i].RejectionReason ??= segments.Length == 4 ? $"{segments[3]}: {error.Detail}" : error.Detail;
         }
 
-        if (rows.Length == 1) rows[0].Refusal ??= refusal.Message;
+        if (rows.Length == 1) rows[0].RejectionReason ??= rejection.Message;
     }
 
     private static byte[] ToBatch(OutboxRow[] rows)

@@ -22,11 +22,11 @@ internal sealed unsafe class BufferPool : IDisposable
     private nint[] _chunks = [];
     private int _chunkCount;
     private readonly FrameChain _free = new();
-    private readonly FrameChain _beyond = new(); // free frames above the limit, reused only if no other frame is free
-    private ushort[] _beyondIn = [];             // how many of those frames each chunk has
-    private uint _kept = uint.MaxValue;
-    private uint _empty;         // frames above the limit whose memory was returned to the OS
-    private bool _mayHideBeyond; // whether _free may contain frames above the limit
+    private readonly FrameChain _surplus = new(); // free frames above the limit, reused only if no other frame is free
+    private ushort[] _surplusPerChunk = [];             // how many of those frames each chunk has
+    private uint _frameLimit = uint.MaxValue;
+    private uint _decommitted;         // frames above the limit whose memory was returned to the OS
+    private bool _freeMayHaveSurplus; // whether _free may contain frames above the limit
     private uint _unused;
 
     ~BufferPool() => Release();
@@ -38,13 +38,13 @@ internal sealed unsafe class BufferPool : IDisposable
     public uint Used => _unused;
 
     /// <summary>The number of frames in use.</summary>
-    public long Taken => _unused - _free.Count - _beyond.Count;
+    public long Taken => _unused - _free.Count - _surplus.Count;
 
     /// <summary>The number of frames backed by physical memory, whether in use or not.</summary>
-    public long Filled => _unused - _empty;
+    public long Filled => _unused - _decommitted;
 
     /// <summary>Whether the next <see cref="Take"/> needs a new chunk.</summary>
-    public bool IsExhausted => _free.Count == 0 && _beyond.Count == 0 && _unused == (uint)_chunkCount << FramesPerChunkShift;
+    public bool IsExhausted => _free.Count == 0 && _surplus.Count == 0 && _unused == (uint)_chunkCount << FramesPerChunkShift;
 
     /// <summary>The number of bytes allocated from the OS.</summary>
     public long ReservedBytes => (long)_chunkCount * FramesPerChunk * PageStore.PageSize;
@@ -64,11 +64,11 @@ internal sealed unsafe class BufferPool : IDisposable
         while (_free.Count > 0)
         {
             uint frame = _free.Take();
-            if (!IsBeyond(frame)) return frame;
+            if (!IsSurplus(frame)) return frame;
             SetAside(frame);
         }
 
-        if (_beyond.Count > 0) return TakeBeyond();
+        if (_surplus.Count > 0) return TakeSurplus();
         if (IsExhausted) Grow();
         return _unused++;
     }
@@ -78,31 +78,31 @@ internal sealed unsafe class BufferPool : IDisposable
     /// the OS once all its frames are free; returning only part of it would break up its huge page. Takes time proportional to
     /// the number of free frames.
     /// </summary>
-    public void Keep(uint frames)
+    public void LowerLimit(uint frames)
     {
-        uint kept = (frames + FrameInChunkMask) & ~FrameInChunkMask;
-        if (kept >= _kept) return;
-        _kept = kept;
-        _mayHideBeyond = true;
+        uint limit = (frames + FrameInChunkMask) & ~FrameInChunkMask;
+        if (limit >= _frameLimit) return;
+        _frameLimit = limit;
+        _freeMayHaveSurplus = true;
         SetAsideFree();
     }
 
     /// <summary>Returns whether the frame is above the pool's limit, so that its page should be evicted.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public bool IsBeyond(uint frame) => frame >= _kept;
+    public bool IsSurplus(uint frame) => frame >= _frameLimit;
 
     /// <summary>
     /// Sets aside the free frames above the limit that were freed before the limit was lowered, or were returned in a chain.
     /// </summary>
     public void SetAsideFree()
     {
-        if (!_mayHideBeyond || _kept >= _unused) return;
-        _mayHideBeyond = false;
+        if (!_freeMayHaveSurplus || _frameLimit >= _unused) return;
+        _freeMayHaveSurplus = false;
         var rest = new FrameChain();
         while (_free.Count > 0)
         {
             uint frame = _free.Take();
-            if (IsBeyond(frame)) SetAside(frame);
+            if (IsSurplus(frame)) SetAside(frame);
             else rest.Add(frame);
         }
 
@@ -113,7 +113,7 @@ internal sealed unsafe class BufferPool : IDisposable
     public void Return(uint frame)
     {
         Invariant.That(frame < _unused, "a returned frame was taken from this pool");
-        if (IsBeyond(frame)) SetAside(frame);
+        if (IsSurplus(frame)) SetAside(frame);
         else _free.Add(frame);
     }
 
@@ -121,7 +121,7 @@ internal sealed unsafe class BufferPool : IDisposable
     public void Return(FrameChain frames)
     {
         _free.TakeAll(frames);
-        _mayHideBeyond = true;
+        _freeMayHaveSurplus = true;
     }
 
     public void Dispose()
@@ -132,19 +132,19 @@ internal sealed unsafe class BufferPool : IDisposable
 
     private void SetAside(uint frame)
     {
-        _beyond.Add(frame);
+        _surplus.Add(frame);
         uint chunk = frame >> FramesPerChunkShift;
-        if (chunk >= (uint)_beyondIn.Length) Array.Resize(ref _beyondIn, _chunks.Length);
-        if (++_beyondIn[chunk] < FramesIn(chunk)) return;
-        LargePages.GiveBack((void*)_chunks[chunk]);
-        _empty += FramesIn(chunk);
+        if (chunk >= (uint)_surplusPerChunk.Length) Array.Resize(ref _surplusPerChunk, _chunks.Length);
+        if (++_surplusPerChunk[chunk] < FramesIn(chunk)) return;
+        LargePages.Decommit((void*)_chunks[chunk]);
+        _decommitted += FramesIn(chunk);
     }
 
-    private uint TakeBeyond()
+    private uint TakeSurplus()
     {
-        uint frame = _beyond.Take();
+        uint frame = _surplus.Take();
         uint chunk = frame >> FramesPerChunkShift;
-        if (_beyondIn[chunk]-- == FramesIn(chunk)) _empty -= FramesIn(chunk);
+        if (_surplusPerChunk[chunk]-- == FramesIn(chunk)) _decommitted -= FramesIn(chunk);
         return frame;
     }
 
@@ -163,7 +163,7 @@ internal sealed unsafe class BufferPool : IDisposable
         }
 
         void* chunk = NativeMemory.AlignedAlloc(LargePages.Size, LargePages.Size);
-        if (_chunkCount >= SmallChunks) LargePages.Ask(chunk);
+        if (_chunkCount >= SmallChunks) LargePages.Request(chunk);
         _chunks[_chunkCount++] = (nint)chunk;
     }
 

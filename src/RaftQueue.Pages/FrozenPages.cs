@@ -22,13 +22,13 @@ public sealed class FrozenPages
 
     internal FrozenPages(
         CheckpointInfo info,
-        (PageSet Changed, PageSet Freed, PagePlaces Places) changes,
+        (PageSet Changed, PageSet Freed, PageLocations Places) changes,
         (PageEntries Entries, BufferPool Pool) memory,
         (CheckpointFile? File, StoreSlots? Slots, TableNode? Table) evictedTo,
         int allocated)
     {
         Info = info;
-        (Changed, Freed, Places) = changes;
+        (Changed, Freed, Locations) = changes;
         (_entries, _pool) = memory;
         _chunks = _pool.Chunks;
         (File, Slots, BaseTable) = evictedTo;
@@ -48,7 +48,7 @@ public sealed class FrozenPages
     {
         get
         {
-            lock (Gate) return Changed.Count - Places.Count;
+            lock (Gate) return Changed.Count - Locations.Count;
         }
     }
 
@@ -86,10 +86,10 @@ public sealed class FrozenPages
     /// The handed-over frames that the writer has not copied yet, by page. Guarded by <see cref="Gate"/> while the snapshot is
     /// open.
     /// </summary>
-    internal PageFrames Left { get; private set; } = new();
+    internal PageFrames HandedOver { get; private set; } = new();
 
     /// <summary>The file locations of frozen pages. Guarded by <see cref="Gate"/> while the snapshot is open.</summary>
-    internal PagePlaces Places { get; }
+    internal PageLocations Locations { get; }
 
     /// <summary>
     /// Returns the frames that the writer no longer needs to the pool. The apply loop may call this at any time.
@@ -101,11 +101,11 @@ public sealed class FrozenPages
     }
 
     /// <summary>Detaches the handed-over frames that the writer of an aborted checkpoint did not copy.</summary>
-    internal PageFrames TakeLeft()
+    internal PageFrames TakeHandedOver()
     {
         Invariant.That(_state == FrozenState.Aborted, "handed-over frames are reclaimed only after the checkpoint is aborted");
-        PageFrames left = Left;
-        Left = new PageFrames();
+        PageFrames left = HandedOver;
+        HandedOver = new PageFrames();
         return left;
     }
 
@@ -127,14 +127,14 @@ public sealed class FrozenPages
         _state == FrozenState.Open
         && page > CopiedThrough
         && Changed.Contains(page)
-        && Places[page].IsEmpty
-        && !Left.Contains(page);
+        && Locations[page].IsEmpty
+        && !HandedOver.Contains(page);
 
     /// <summary>
     /// Returns whether the writer will still read the page from a handed-over frame. The caller must hold <see cref="Gate"/>.
     /// </summary>
-    internal bool NeedsLeftFrameOf(uint page) =>
-        _state == FrozenState.Open && Left.Contains(page);
+    internal bool NeedsHandedOverFrameOf(uint page) =>
+        _state == FrozenState.Open && HandedOver.Contains(page);
 
     /// <summary>Returns the first changed or freed page at or above <paramref name="from"/>.</summary>
     internal uint? NextFrom(uint from, out bool isFreed)
@@ -146,29 +146,29 @@ public sealed class FrozenPages
     }
 
     /// <summary>Returns the page's location in the file, or an empty entry if it has none yet.</summary>
-    internal TableEntry PlaceOf(uint page)
+    internal TableEntry LocationOf(uint page)
     {
-        lock (Gate) return Places[page];
+        lock (Gate) return Locations[page];
     }
 
     /// <summary>
     /// Copies a page as it was at the time of the freeze. If the page has since been written to the file, returns false and its
     /// location instead. Pages must be requested in ascending order.
     /// </summary>
-    internal unsafe bool TryCopy(uint page, Span<byte> destination, out TableEntry place)
+    internal unsafe bool TryCopy(uint page, Span<byte> destination, out TableEntry location)
     {
         lock (Gate)
         {
-            place = Places[page];
-            if (!place.IsEmpty)
+            location = Locations[page];
+            if (!location.IsEmpty)
             {
                 Volatile.Write(ref _copiedThrough, page);
                 return false;
             }
 
-            if (Left.TryGet(page, out uint frame))
+            if (HandedOver.TryGet(page, out uint frame))
             {
-                Left.Remove(page);
+                HandedOver.Remove(page);
                 _copied.Add(frame);
             }
             else
@@ -187,7 +187,7 @@ public sealed class FrozenPages
     }
 
     /// <summary>Advances the writer past a page that needs no copy.</summary>
-    internal void Pass(uint page)
+    internal void Skip(uint page)
     {
         lock (Gate) Volatile.Write(ref _copiedThrough, page);
     }
@@ -198,10 +198,10 @@ public sealed class FrozenPages
         if (File is null) return;
         lock (Gate)
         {
-            foreach ((uint page, TableEntry place) in pages)
+            foreach ((uint page, TableEntry location) in pages)
             {
-                File.Slots.Move(Slots!, place.Slot, SlotUse.Checkpoint, SlotUse.Frozen);
-                Places.Set(page, place);
+                File.Slots.Move(Slots!, location.Slot, SlotUse.Checkpoint, SlotUse.Frozen);
+                Locations.Set(page, location);
             }
         }
     }

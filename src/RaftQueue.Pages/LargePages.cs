@@ -19,7 +19,7 @@ internal static unsafe partial class LargePages
     private const int AdviceLargePages = 14; // MADV_HUGEPAGE
 
     /// <summary>Requests a huge page for an aligned region of <see cref="Size"/> bytes. A denied request has no effect.</summary>
-    public static void Ask(void* memory)
+    public static void Request(void* memory)
     {
         if (Platform.IsLinux) _ = Advise(memory, Size, AdviceLargePages);
     }
@@ -27,7 +27,7 @@ internal static unsafe partial class LargePages
     /// <summary>
     /// Returns the physical memory of such a region to the OS. The region stays usable, but its content is undefined.
     /// </summary>
-    public static void GiveBack(void* memory)
+    public static void Decommit(void* memory)
     {
         if (Platform.IsLinux) _ = Advise(memory, Size, AdviceNotNeeded);
     }

@@ -31,12 +31,12 @@ internal sealed unsafe class PageEntries : IDisposable
     public const ulong UseOne = 1UL << 27;
 
     /// <summary>
-    /// The tag of the <see cref="AheadBatch"/> that is writing a copy of the page, or 0. It is cleared as soon as the page
+    /// The tag of the <see cref="WriteBehindBatch"/> that is writing a copy of the page, or 0. It is cleared as soon as the page
     /// changes.
     /// </summary>
-    public const ulong AheadMask = 7UL << AheadShift;
+    public const ulong BatchTagMask = 7UL << BatchTagShift;
 
-    public const int AheadShift = 29;
+    public const int BatchTagShift = 29;
     public const int StepShift = 32;
     public const ulong StepMask = 0xFFUL << StepShift;
     public const ulong WritePin = 1UL << 40;
@@ -45,7 +45,7 @@ internal sealed unsafe class PageEntries : IDisposable
     public const ulong Pins = ~(WritePin - 1);
     public const ulong WritePins = Pins & ~ReadPins;
 
-    private const uint LargestStep = 1 << 16; // 512 KiB to zero per growth step
+    private const uint MaxGrowth = 1 << 16; // 512 KiB to zero per growth step
 
     ~PageEntries() => NativeMemory.Free(Pointer);
 
@@ -60,7 +60,7 @@ internal sealed unsafe class PageEntries : IDisposable
     public void Grow(uint count)
     {
         uint capacity = Math.Max(1024, Capacity);
-        while (capacity < count) capacity += Math.Min(capacity, LargestStep);
+        while (capacity < count) capacity += Math.Min(capacity, MaxGrowth);
         Pointer = (ulong*)NativeMemory.Realloc(Pointer, (nuint)capacity * sizeof(ulong));
         NativeMemory.Clear(Pointer + Capacity, (nuint)(capacity - Capacity) * sizeof(ulong));
         Capacity = capacity;

@@ -10,9 +10,9 @@ namespace RaftQueue.Pages;
 // waits, one batch at a time, and memory stays bounded.
 public sealed unsafe partial class PageStore
 {
-    private const uint LeftOwner = 1u << 31;   // the frame was handed over to a checkpoint that has yet to copy it
-    private const uint QueuedOwner = 1u << 30; // the frame is a victim that is being written
-    private const uint OwnerPage = QueuedOwner - 1;
+    private const uint HandedOverFlag = 1u << 31;   // the frame was handed over to a checkpoint that has yet to copy it
+    private const uint QueuedFlag = 1u << 30; // the frame is a victim that is being written
+    private const uint OwnerPageMask = QueuedFlag - 1;
     private const int MaxBatch = 64;
     private const uint WindowFrames = 1024; // eviction picks the least used pages within a window of this size
     private const int MaxWindows = 4;
@@ -23,10 +23,10 @@ public sealed unsafe partial class PageStore
     private const int SpareShare = 16;      // this fraction (1/n) of memory is retained above the limit
 
     /// <summary>The maximum number of pages that are prefetched before the first of them is pinned.</summary>
-    public const int MostPrefetched = 256;
+    public const int MaxPrefetchedPages = 256;
 
     private readonly List<uint> _victims = []; // frames to be written
-    private AheadBatch? _ownBatch;
+    private WriteBehindBatch? _ownBatch;
     private uint[] _owners = new uint[1024];   // per frame: its page and the flags above, or 0 if the frame is free
     private ulong _step = 1UL << PageEntries.StepShift;
     private uint _hand;
@@ -37,7 +37,7 @@ public sealed unsafe partial class PageStore
     private long _evictionWrites;
     private long _longestEviction;
     private int _visits;
-    private int _mostVisits;
+    private int _maxVisits;
 
     /// <summary>
     /// An upper bound on the bookkeeping memory per state page, resident or not. It covers the store, the newest checkpoint's
@@ -59,13 +59,13 @@ public sealed unsafe partial class PageStore
     public bool IsShortOfSpace { get; private set; }
 
     /// <summary>
-    /// See <see cref="CheckpointFile.WantsTending"/>. It applies only once pages have been evicted to the file, or if the file is
+    /// See <see cref="CheckpointFile.NeedsMaintenance"/>. It applies only once pages have been evicted to the file, or if the file is
     /// low on space.
     /// </summary>
-    public bool WantsTending => _file is { WantsTending: true } file && (_evictionWrites > 0 || file.IsShort);
+    public bool NeedsMaintenance => _file is { NeedsMaintenance: true } file && (_evictionWrites > 0 || file.IsLowOnSpace);
 
-    /// <summary>See <see cref="CheckpointFile.IsShort"/>.</summary>
-    public bool HasNoReserve => _file is { IsShort: true };
+    /// <summary>See <see cref="CheckpointFile.IsLowOnSpace"/>.</summary>
+    public bool HasNoReserve => _file is { IsLowOnSpace: true };
 
     /// <summary>The store's current statistics.</summary>
     public PageCounters Counters =>
@@ -74,7 +74,7 @@ public sealed unsafe partial class PageStore
     /// <summary>
     /// The memory that the state's owner uses outside of pages. It is subtracted from the memory available for pages.
     /// </summary>
-    public long BesideBytes
+    public long ExternalBytes
     {
         get;
         set
@@ -85,7 +85,7 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>The largest number of frames examined by a single search for victims.</summary>
-    internal int MostVisits => _mostVisits;
+    internal int MaxVisits => _maxVisits;
 
     /// <summary>Starts a step (an entry or a read). Repeated accesses to a page within one step count as one use.</summary>
     public void BeginStep() => _step = (_step + (1UL << PageEntries.StepShift)) & PageEntries.StepMask;
@@ -97,16 +97,16 @@ public sealed unsafe partial class PageStore
     public bool IsOutOfSpace => IsShortOfSpace && _pool.Taken >= (long)_limit + (_options.OvershootPages / 2);
 
     /// <summary>Tries again to get under the memory limit after the disk was full.</summary>
-    public void MakeRoomAgain()
+    public void RetryEviction()
     {
-        if (_pool.Taken >= _limit) TryMakeRoom();
-        else IsShortOfSpace = _aheadFailed = false;
+        if (_pool.Taken >= _limit) EvictBatch();
+        else IsShortOfSpace = _writeBehindFailed = false;
     }
 
-    /// <summary>See <see cref="CheckpointFile.Tend"/>. Safe to call from any thread.</summary>
-    public bool TendFile() => _file?.Tend() ?? true;
+    /// <summary>See <see cref="CheckpointFile.Maintain"/>. Safe to call from any thread.</summary>
+    public bool MaintainFile() => _file?.Maintain() ?? true;
 
-    private ulong UsedAgain(ulong entry)
+    private ulong CountUse(ulong entry)
     {
         if ((entry & PageEntries.UseMask) != PageEntries.UseMask) entry += PageEntries.UseOne;
         return (entry & ~PageEntries.StepMask) | _step;
@@ -119,28 +119,28 @@ public sealed unsafe partial class PageStore
     {
         if (_options.MaxResidentPages == 0) return;
         long table = (long)_capacity * (TableBytesPerPage + MapBytesPerPage) / PageSize;
-        int limit = (int)Math.Max(MinResidentPages, _options.MaxResidentPages - table - (BesideBytes / PageSize));
+        int limit = (int)Math.Max(MinResidentPages, _options.MaxResidentPages - table - (ExternalBytes / PageSize));
         if (limit == _limit) return;
         _limit = limit;
-        _pool.Keep((uint)(_limit + (_limit / SpareShare) + MinResidentPages));
-        PlanAhead();
+        _pool.LowerLimit((uint)(_limit + (_limit / SpareShare) + MinResidentPages));
+        ConfigureWriteBehind();
     }
 
     private uint TakeFrame()
     {
-        if (_pool.Taken >= Math.Min(_aheadFrom, _limit)) HaveRoomMade();
+        if (_pool.Taken >= Math.Min(_writeBehindThreshold, _limit)) EnsureFreeFrame();
         uint frame = _pool.Take();
         if (frame >= (uint)_owners.Length) Array.Resize(ref _owners, _owners.Length * 2);
         _owners[frame] = 0; // a frame returned by a checkpoint still names its old page
         return frame;
     }
 
-    private void HaveRoomMade()
+    private void EnsureFreeFrame()
     {
         _frozen?.ReturnCopied();
-        if (_pool.Taken < Math.Min(_aheadFrom, _limit)) return;
-        if (_pool.Taken >= _aheadFrom) WriteAhead();
-        if (_pool.Taken >= _limit) MakeRoom();
+        if (_pool.Taken < Math.Min(_writeBehindThreshold, _limit)) return;
+        if (_pool.Taken >= _writeBehindThreshold) ReplenishReserve();
+        if (_pool.Taken >= _limit) EvictOrThrow();
     }
 
     private void ReleaseFrame(uint frame)
@@ -151,15 +151,15 @@ public sealed unsafe partial class PageStore
 
     /// <summary>Reads an allocated page into memory and returns its entry, which the caller updates and stores.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private ulong BringIn(uint page)
+    private ulong ReadIntoMemory(uint page)
     {
         if ((_entry[page] & PageEntries.Allocated) == 0) NoSuchPage(new PageNumber(page));
         uint frame = TakeFrame();
         try
         {
-            _file!.ReadPage(PlaceOf(page), page, new Span<byte>(_pool.Pointer(frame), PageSize));
+            _file!.ReadPage(LocationOf(page), page, new Span<byte>(_pool.Pointer(frame), PageSize));
         }
-        catch (Exception exception) when (exception is CheckpointDamagedException or DiskException)
+        catch (Exception exception) when (exception is CheckpointCorruptedException or DiskException)
         {
             ReleaseFrame(frame);
             _options.OnUnreadable?.Invoke(exception);
@@ -188,57 +188,57 @@ public sealed unsafe partial class PageStore
         // Each entry or table lookup is a CPU cache miss. Doing the independent lookups first lets those misses overlap.
         foreach (PageNumber page in pages)
         {
-            if (IsAway(page.Value)) PlaceOf(page.Value);
+            if (IsCold(page.Value)) LocationOf(page.Value);
         }
 
         foreach (PageNumber page in pages)
         {
-            if (IsAway(page.Value)) Fetch(page.Value);
+            if (IsCold(page.Value)) Fetch(page.Value);
         }
     }
 
     /// <summary>Whether the page exists and is not in memory.</summary>
-    private bool IsAway(uint page) =>
+    private bool IsCold(uint page) =>
         page < _capacity && (_entry[page] & (PageEntries.Allocated | PageEntries.Resident)) == PageEntries.Allocated;
 
     private void Fetch(uint page)
     {
         _prefetches++;
         uint frame = TakeFrame();
-        TableEntry place = PlaceOf(page);
-        if (_file!.TryReadPageNow(place, new Span<byte>(_pool.Pointer(frame), PageSize)))
+        TableEntry location = LocationOf(page);
+        if (_file!.TryReadPageNow(location, new Span<byte>(_pool.Pointer(frame), PageSize)))
         {
             Admit(page, frame);
             return;
         }
 
         ReleaseFrame(frame);
-        _file.Prefetch(place);
+        _file.Prefetch(location);
     }
 
     /// <summary>
     /// The number of pages that are worth passing to <see cref="Prefetch"/> before the first is pinned. It is a small fraction of
     /// memory, or 0 if all pages are in memory.
     /// </summary>
-    public int PrefetchDepth => _pool.Taken < AllocatedPages ? Math.Min(MostPrefetched, _limit / PrefetchShare) : 0;
+    public int PrefetchDepth => _pool.Taken < AllocatedPages ? Math.Min(MaxPrefetchedPages, _limit / PrefetchShare) : 0;
 
     /// <summary>Returns the file location of a page that is not in memory.</summary>
-    private TableEntry PlaceOf(uint page)
+    private TableEntry LocationOf(uint page)
     {
-        TableEntry place;
-        if (_dirty.Contains(page)) place = _saved[page];
-        else if (_frozen is { } frozen && frozen.Changed.Contains(page)) place = frozen.PlaceOf(page);
-        else place = _baseTable?.Child((int)(page >> 16))?.Child((int)(page >> 8) & 0xFF) is { } leaf ? leaf[(int)page & 0xFF] : default;
-        Invariant.That(!place.IsEmpty, "a page is in memory or in the file");
-        return place;
+        TableEntry location;
+        if (_dirty.Contains(page)) location = _saved[page];
+        else if (_frozen is { } frozen && frozen.Changed.Contains(page)) location = frozen.LocationOf(page);
+        else location = _baseTable?.Child((int)(page >> 16))?.Child((int)(page >> 8) & 0xFF) is { } leaf ? leaf[(int)page & 0xFF] : default;
+        Invariant.That(!location.IsEmpty, "a page is in memory or in the file");
+        return location;
     }
 
     /// <summary>Discards the saved copy of a page that is about to change.</summary>
-    private void ForgetSaved(uint page)
+    private void DiscardSavedCopy(uint page)
     {
-        TableEntry place = _saved.Remove(page);
-        Invariant.That(!place.IsEmpty, "a saved page has a file location");
-        _file!.Slots.Release(_slots, place.Slot, SlotUse.Evicted);
+        TableEntry location = _saved.Remove(page);
+        Invariant.That(!location.IsEmpty, "a saved page has a file location");
+        _file!.Slots.Release(_slots, location.Slot, SlotUse.Evicted);
     }
 
     /// <summary>
@@ -246,18 +246,18 @@ public sealed unsafe partial class PageStore
     /// but not written yet, memory exceeds its limit slightly. While the disk is full, it may exceed the limit by up to
     /// <see cref="PageStoreOptions.OvershootPages"/>.
     /// </summary>
-    private void MakeRoom()
+    private void EvictOrThrow()
     {
-        TryMakeRoom();
+        EvictBatch();
         if (_pool.Taken < (long)_limit + _options.OvershootPages) return;
         throw new StateSpaceException(
             $"{_pool.Taken} state pages are in memory, the limit is {_limit}, and the disk is too full to evict any");
     }
 
-    private void TryMakeRoom()
+    private void EvictBatch()
     {
         long begin = _options.Microseconds?.Invoke() ?? 0;
-        Settle();
+        CleanUpStep();
         if (_pool.Taken >= _limit)
         {
             FindVictims((int)Math.Clamp(Math.Max(_limit / 32, _pool.Taken - _limit + 1), 1, MaxBatch), MaxWindows);
@@ -273,10 +273,10 @@ public sealed unsafe partial class PageStore
     /// </summary>
     private void FindVictims(int wanted, int windows)
     {
-        int gone = 0;
+        int freed = 0;
         _visits = 0;
-        for (int i = 0; i < windows && gone + _victims.Count < wanted; i++) gone += Sweep(wanted - gone);
-        _mostVisits = Math.Max(_mostVisits, _visits);
+        for (int i = 0; i < windows && freed + _victims.Count < wanted; i++) freed += Sweep(wanted - freed);
+        _maxVisits = Math.Max(_maxVisits, _visits);
     }
 
     /// <summary>
@@ -288,20 +288,20 @@ public sealed unsafe partial class PageStore
     {
         uint frames = _pool.Used;
         uint begin = _hand;
-        int gone = 0;
+        int freed = 0;
         for (int round = 0; round < SweepRounds; round++)
         {
             _hand = begin;
             for (uint i = Math.Min(frames, WindowFrames); i > 0; i--)
             {
-                if (gone + _victims.Count >= wanted) return gone;
+                if (freed + _victims.Count >= wanted) return freed;
                 _visits++;
                 if (++_hand >= frames) BeginRound();
-                if (_owners[_hand] != 0 && TryDrop(_hand)) gone++;
+                if (_owners[_hand] != 0 && TryDrop(_hand)) freed++;
             }
         }
 
-        return gone;
+        return freed;
     }
 
     private void BeginRound()
@@ -316,23 +316,23 @@ public sealed unsafe partial class PageStore
     private bool TryDrop(uint frame)
     {
         uint owner = _owners[frame];
-        if ((owner & QueuedOwner) != 0) return false;
-        uint page = owner & OwnerPage;
-        if ((owner & LeftOwner) != 0)
+        if ((owner & QueuedFlag) != 0) return false;
+        uint page = owner & OwnerPageMask;
+        if ((owner & HandedOverFlag) != 0)
         {
-            QueueLeft(frame, page);
+            QueueHandedOver(frame, page);
             return false;
         }
 
         ulong entry = _entry[page];
         if ((entry & PageEntries.Pins) != 0) return false;
-        if ((entry & PageEntries.UseMask) != 0 && !_pool.IsBeyond(frame))
+        if ((entry & PageEntries.UseMask) != 0 && !_pool.IsSurplus(frame))
         {
             _entry[page] = entry - PageEntries.UseOne;
             return false;
         }
 
-        if ((entry & PageEntries.AheadMask) != 0) return false; // the page is already being written
+        if ((entry & PageEntries.BatchTagMask) != 0) return false; // the page is already being written
         if (_dirty.Contains(page))
         {
             if ((entry & PageEntries.Saved) == 0) return Queue(frame);
@@ -342,7 +342,7 @@ public sealed unsafe partial class PageStore
             lock (frozen.Gate)
             {
                 if (frozen.NeedsFrameOf(page)) return Queue(frame);
-                if (frozen.Places[page].IsEmpty) return false; // the writer has copied the page and will write it soon
+                if (frozen.Locations[page].IsEmpty) return false; // the writer has copied the page and will write it soon
             }
         }
 
@@ -353,13 +353,13 @@ public sealed unsafe partial class PageStore
     /// <summary>
     /// Queues a frame that a checkpoint has yet to copy, so that the checkpoint uses the evicted page in the file instead.
     /// </summary>
-    private void QueueLeft(uint frame, uint page)
+    private void QueueHandedOver(uint frame, uint page)
     {
         if (_frozen is not { State: FrozenState.Open } frozen) return; // the frame is about to be released
         lock (frozen.Gate)
         {
             // If the frame is not listed, it has been copied and is free, or soon will be.
-            if (!frozen.Left.TryGet(page, out uint left) || left != frame) return;
+            if (!frozen.HandedOver.TryGet(page, out uint left) || left != frame) return;
         }
 
         Queue(frame);
@@ -367,7 +367,7 @@ public sealed unsafe partial class PageStore
 
     private bool Queue(uint frame)
     {
-        _owners[frame] |= QueuedOwner;
+        _owners[frame] |= QueuedFlag;
         _victims.Add(frame);
         return false;
     }
@@ -383,11 +383,11 @@ public sealed unsafe partial class PageStore
     private void WriteVictims()
     {
         if (_wakeWriter is not null) _evictionWaits++;
-        AheadBatch batch = _ownBatch ??= new AheadBatch(tag: 0, MaxBatch);
+        WriteBehindBatch batch = _ownBatch ??= new WriteBehindBatch(tag: 0, MaxBatch);
         Fill(batch);
-        SyncWhenMuch();
+        SyncIfBacklogged();
         WriteBatch(batch, SlotUse.Evicted);
         Collect(batch, SlotUse.Evicted);
-        IsShortOfSpace = _aheadFailed;
+        IsShortOfSpace = _writeBehindFailed;
     }
 }

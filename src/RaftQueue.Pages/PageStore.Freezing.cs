@@ -8,11 +8,11 @@ public sealed unsafe partial class PageStore
 {
     private PageSet _dirty = new();  // allocated pages that changed since the last freeze
     private PageSet _freed = new();  // pages that were freed since the last freeze and not reallocated
-    private PagePlaces _saved = new(); // file locations of dirty pages that were written and have not changed since
+    private PageLocations _saved = new(); // file locations of dirty pages that were written and have not changed since
     private TableNode? _baseTable;   // file locations of all other pages
     private FrozenPages? _frozen;
-    private uint _takenBack;         // after an aborted checkpoint, pages below this number are dirty again
-    private readonly Queue<PageFrames> _left = new(); // frames from aborted checkpoints that must be released
+    private uint _rolledBackThrough;         // after an aborted checkpoint, pages below this number are dirty again
+    private readonly Queue<PageFrames> _abandonedFrames = new(); // frames from aborted checkpoints that must be released
     private readonly List<uint> _releasing = [];
 
     /// <summary>The number of pages changed or freed since the last freeze.</summary>
@@ -25,7 +25,7 @@ public sealed unsafe partial class PageStore
     {
         get
         {
-            Settle();
+            CleanUpStep();
             return _frozen is not null;
         }
     }
@@ -38,13 +38,13 @@ public sealed unsafe partial class PageStore
     {
         Invariant.That(_pins == 0, "no page is pinned across a freeze");
         Invariant.That(info.Membership.Length <= CheckpointInfo.MaxMembershipBytes, "the membership fits in the superblock");
-        while (_frozen is { State: not FrozenState.Open }) Settle();
+        while (_frozen is { State: not FrozenState.Open }) CleanUpStep();
         Invariant.That(_frozen is null, "only one checkpoint is written at a time");
         _frozen = new FrozenPages(
             info, (_dirty, _freed, _saved), (_entries, _pool), (_file, _slots, _baseTable), (int)AllocatedPages);
         _dirty = new PageSet();
         _freed = new PageSet();
-        _saved = new PagePlaces();
+        _saved = new PageLocations();
         if (_slots is not null)
         {
             _slots.LivePages = AllocatedPages;
@@ -55,13 +55,13 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>Detaches a frame from its page. The frame is freed immediately, or after the checkpoint has copied it.</summary>
-    private void LeaveFrame(uint page, uint frame)
+    private void DetachFrame(uint page, uint frame)
     {
         if (_frozen is { State: FrozenState.Open } frozen && frozen.Changed.Contains(page))
         {
             lock (frozen.Gate)
             {
-                if (TryLeave(frozen, page, frame)) return;
+                if (TryHandOver(frozen, page, frame)) return;
             }
         }
 
@@ -69,11 +69,11 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>Hands the frame over to the checkpoint if the checkpoint still needs it. The caller must hold the gate.</summary>
-    private bool TryLeave(FrozenPages frozen, uint page, uint frame)
+    private bool TryHandOver(FrozenPages frozen, uint page, uint frame)
     {
         if (!frozen.NeedsFrameOf(page)) return false;
-        frozen.Left.Add(page, frame);
-        _owners[frame] = page | LeftOwner;
+        frozen.HandedOver.Add(page, frame);
+        _owners[frame] = page | HandedOverFlag;
         return true;
     }
 
@@ -90,7 +90,7 @@ public sealed unsafe partial class PageStore
         {
             lock (frozen.Gate)
             {
-                left = TryLeave(frozen, page, shared);
+                left = TryHandOver(frozen, page, shared);
                 if (left)
                 {
                     Unsafe.CopyBlock(_pool.Pointer(frame), _pool.Pointer(shared), PageSize);
@@ -105,82 +105,82 @@ public sealed unsafe partial class PageStore
         return entry;
     }
 
-    /// <summary>Whether a finished checkpoint has left work for <see cref="Settle"/>.</summary>
-    public bool IsUnsettled => _left.Count > 0 || _frozen is { State: not FrozenState.Open };
+    /// <summary>Whether a finished checkpoint has left work for <see cref="CleanUpStep"/>.</summary>
+    public bool NeedsCleanup => _abandonedFrames.Count > 0 || _frozen is { State: not FrozenState.Open };
 
     /// <summary>
     /// Performs one bounded step of cleanup after a checkpoint, and returns true while more remains. After a commit, the frames
     /// kept for the checkpoint are freed in one step. After an abort, they are freed incrementally and the checkpoint's changes
     /// become dirty again. Call this between entries; the store remains fully usable between steps.
     /// </summary>
-    public bool Settle()
+    public bool CleanUpStep()
     {
         ReleaseSome();
-        if (_frozen is not { } frozen) return _left.Count > 0;
+        if (_frozen is not { } frozen) return _abandonedFrames.Count > 0;
         // read the state first, so that all frames copied by a finished checkpoint are visible below
         FrozenState state = frozen.State;
         frozen.ReturnCopied();
-        if (state == FrozenState.Open) return _left.Count > 0;
+        if (state == FrozenState.Open) return _abandonedFrames.Count > 0;
         if (state == FrozenState.Committed)
         {
-            Invariant.That(frozen.Left.Count == 0, "a committed checkpoint has copied all handed-over frames");
+            Invariant.That(frozen.HandedOver.Count == 0, "a committed checkpoint has copied all handed-over frames");
             _baseTable = frozen.CommittedTable;
             _frozen = null;
-            _file?.StoreSettled();
+            _file?.StoreSwitchedTable();
         }
         else
         {
-            if (frozen.Left.Count > 0) _left.Enqueue(frozen.TakeLeft());
-            if (!TakeBackSome(frozen))
+            if (frozen.HandedOver.Count > 0) _abandonedFrames.Enqueue(frozen.TakeHandedOver());
+            if (!RollBackSome(frozen))
             {
                 _frozen = null;
-                _takenBack = 0;
+                _rolledBackThrough = 0;
             }
         }
 
-        return _left.Count > 0 || _frozen is not null;
+        return _abandonedFrames.Count > 0 || _frozen is not null;
     }
 
     /// <summary>Releases a bounded number of the frames left by aborted checkpoints.</summary>
     private void ReleaseSome()
     {
-        if (!_left.TryPeek(out PageFrames? left)) return;
+        if (!_abandonedFrames.TryPeek(out PageFrames? left)) return;
         _releasing.Clear();
         left.TakeSome(_options.StepPages, _releasing);
         foreach (uint frame in _releasing) ReleaseFrame(frame);
-        if (left.Count == 0) _left.Dequeue();
+        if (left.Count == 0) _abandonedFrames.Dequeue();
     }
 
     /// <summary>
     /// Marks the next changes of an aborted checkpoint as dirty again. The remaining pages are still found through the snapshot.
     /// Returns false when all are done.
     /// </summary>
-    private bool TakeBackSome(FrozenPages frozen)
+    private bool RollBackSome(FrozenPages frozen)
     {
         for (int i = 0; i < _options.StepPages; i++)
         {
-            if (frozen.NextFrom(_takenBack, out bool isFreed) is not { } page) return false;
-            if (!isFreed) TakeBack(frozen, page);
+            if (frozen.NextFrom(_rolledBackThrough, out bool isFreed) is not { } page) return false;
+            if (!isFreed) RollBack(frozen, page);
             else if (!_dirty.Contains(page)) _freed.Add(page);
-            _takenBack = page + 1;
+            _rolledBackThrough = page + 1;
         }
 
         return true;
     }
 
-    private void TakeBack(FrozenPages frozen, uint page)
+    private void RollBack(FrozenPages frozen, uint page)
     {
-        TableEntry place = frozen.Places[page];
+        TableEntry location = frozen.Locations[page];
         if (_freed.Contains(page) || !_dirty.Add(page))
         {
-            if (!place.IsEmpty) _file!.Slots.Release(_slots, place.Slot, SlotUse.Frozen);
+            if (!location.IsEmpty) _file!.Slots.Release(_slots, location.Slot, SlotUse.Frozen);
             return;
         }
 
         _entry[page] &= ~PageEntries.Saved;
-        if (place.IsEmpty) return;
-        _file!.Slots.Move(_slots!, place.Slot, SlotUse.Frozen, SlotUse.Evicted);
-        _saved.Set(page, place);
+        if (location.IsEmpty) return;
+        _file!.Slots.Move(_slots!, location.Slot, SlotUse.Frozen, SlotUse.Evicted);
+        _saved.Set(page, location);
         _entry[page] |= PageEntries.Saved;
     }
 }

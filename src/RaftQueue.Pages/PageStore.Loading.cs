@@ -38,7 +38,7 @@ public sealed unsafe partial class PageStore
     public ulong ComputeRootHashInPlace() => HashOf(TableNode.RootLevel, 0, page =>
     {
         ulong entry = _entry[page];
-        if ((entry & PageEntries.Resident) == 0) return PlaceOf(page).Hash;
+        if ((entry & PageEntries.Resident) == 0) return LocationOf(page).Hash;
         return PageHash.OfPage(new ReadOnlySpan<byte>(_pool.Pointer((uint)(entry & PageEntries.FrameMask)), PageSize));
     });
 

@@ -115,9 +115,9 @@ public sealed unsafe partial class PageStore : IDisposable
         if (number >= _capacity || (_entry[number] & PageEntries.Allocated) == 0) NoSuchPage(page);
         ulong entry = _entry[number];
         Invariant.That((entry & PageEntries.Pins) == 0, "a page that is freed is not pinned");
-        if (_dirty.Remove(number) && (entry & PageEntries.Saved) != 0) ForgetSaved(number);
+        if (_dirty.Remove(number) && (entry & PageEntries.Saved) != 0) DiscardSavedCopy(number);
         _freed.Add(number);
-        if ((entry & PageEntries.Resident) != 0) LeaveFrame(number, (uint)(entry & PageEntries.FrameMask));
+        if ((entry & PageEntries.Resident) != 0) DetachFrame(number, (uint)(entry & PageEntries.FrameMask));
         _entry[number] = 0;
         _free.Add(number);
         // Shrink by a bounded amount. After a purge, later calls continue the work.
@@ -129,7 +129,7 @@ public sealed unsafe partial class PageStore : IDisposable
     /// page must exist, and the handle must be disposed before <see cref="Freeze"/>.
     /// </summary>
     /// <remarks>
-    /// A failed read throws <see cref="CheckpointDamagedException"/> or <see cref="DiskException"/>, and
+    /// A failed read throws <see cref="CheckpointCorruptedException"/> or <see cref="DiskException"/>, and
     /// <see cref="StateSpaceException"/> is thrown if no frame can be freed. The store is unusable after any of these.
     /// </remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -140,18 +140,18 @@ public sealed unsafe partial class PageStore : IDisposable
         ulong entry = _entry[number];
         if (intent == PageIntent.Read)
         {
-            if ((entry & PageEntries.Resident) == 0) entry = BringIn(number);
+            if ((entry & PageEntries.Resident) == 0) entry = ReadIntoMemory(number);
             entry += PageEntries.ReadPin;
         }
         else
         {
-            const ulong Deciding = PageEntries.Resident | PageEntries.Saved | PageEntries.AheadMask | PageEntries.ReadPins;
-            if ((entry & Deciding) != PageEntries.Resident || !_dirty.Contains(number)) entry = MakeWritable(number);
+            const ulong FastPathMask = PageEntries.Resident | PageEntries.Saved | PageEntries.BatchTagMask | PageEntries.ReadPins;
+            if ((entry & FastPathMask) != PageEntries.Resident || !_dirty.Contains(number)) entry = MakeWritable(number);
             entry += PageEntries.WritePin;
             _writePins++;
         }
 
-        if (((entry ^ _step) & PageEntries.StepMask) != 0) entry = UsedAgain(entry);
+        if (((entry ^ _step) & PageEntries.StepMask) != 0) entry = CountUse(entry);
         _entry[number] = entry;
         _pins++;
         byte* bytes = _pool.Pointer((uint)(entry & PageEntries.FrameMask));
@@ -181,7 +181,7 @@ public sealed unsafe partial class PageStore : IDisposable
     {
         if (_disposed) return;
         Invariant.That(_pins == 0, "no page is pinned when its store is disposed");
-        lock (_aheadGate) _disposed = true;
+        lock (_writeBehindGate) _disposed = true;
         _capacity = 0;
         _entry = null;
         _file?.StoreClosed(_slots!);
@@ -208,13 +208,13 @@ public sealed unsafe partial class PageStore : IDisposable
         Invariant.That(
             (entry & PageEntries.ReadPins) == 0 || (entry & PageEntries.WritePins) != 0,
             "a page with only read pins is not pinned for writing");
-        if ((entry & PageEntries.Resident) == 0) entry = BringIn(page);
+        if ((entry & PageEntries.Resident) == 0) entry = ReadIntoMemory(page);
         // Invalidate any copy that is being written behind.
-        entry &= ~PageEntries.AheadMask;
+        entry &= ~PageEntries.BatchTagMask;
         _entry[page] = entry;
         if (!_dirty.Add(page))
         {
-            if ((entry & PageEntries.Saved) != 0) ForgetSaved(page);
+            if ((entry & PageEntries.Saved) != 0) DiscardSavedCopy(page);
         }
         else if (_frozen is { State: FrozenState.Open } frozen && frozen.Changed.Contains(page))
         {

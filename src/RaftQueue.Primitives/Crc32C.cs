@@ -16,7 +16,7 @@ public static class Crc32C
     /// <summary>The length of a lane, chosen so that two rounds of three lanes cover all but 16 bytes of a 4 KiB page.</summary>
     private const int LaneWords = 85;
 
-    private static readonly uint[] OverALane = TableOverALane();
+    private static readonly uint[] LaneShiftTable = CreateLaneShiftTable();
 
     /// <summary>Returns the checksum of <paramref name="data"/>.</summary>
     public static uint Compute(ReadOnlySpan<byte> data) => Append(0, data);
@@ -50,15 +50,15 @@ public static class Crc32C
             c = BitOperations.Crc32C(c, LittleEndian(third[i]));
         }
 
-        return MoveOverALane(MoveOverALane(a) ^ b) ^ c;
+        return ShiftByLane(ShiftByLane(a) ^ b) ^ c;
     }
 
     private static ulong LittleEndian(ulong word) => BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word);
 
     /// <summary>Advances the CRC state over one lane of zero bytes.</summary>
-    private static uint MoveOverALane(uint state)
+    private static uint ShiftByLane(uint state)
     {
-        uint[] table = OverALane;
+        uint[] table = LaneShiftTable;
         return table[state & 0xFF]
             ^ table[256 + ((state >> 8) & 0xFF)]
             ^ table[512 + ((state >> 16) & 0xFF)]
@@ -68,7 +68,7 @@ public static class Crc32C
     /// <summary>
     /// Builds the table that gives, for each byte position and value of the state, its contribution after one lane of zeros.
     /// </summary>
-    private static uint[] TableOverALane()
+    private static uint[] CreateLaneShiftTable()
     {
         uint[] table = new uint[4 * 256];
         for (int bit = 0; bit < 32; bit++)

@@ -54,16 +54,16 @@ public readonly record struct EntryHeader(
         header = default;
         if (data.Length < Size) return false;
         var read = MemoryMarshal.Read<EntryHeader>(data);
-        bool possible = read is { Format: CurrentFormat, CommandCount: >= 0, Term.Value: > 0, Index.Value: > 0, Length: >= 0 }
+        bool isValid = read is { Format: CurrentFormat, CommandCount: >= 0, Term.Value: > 0, Index.Value: > 0, Length: >= 0 }
             && read.Length <= MaxEntryBytes - Size
             && (long)read.CommandCount * CommandFrame.HeaderSize <= read.Length;
-        if (!possible) return false;
+        if (!isValid) return false;
         header = read;
         return true;
     }
 
     /// <summary>Returns whether <paramref name="entry"/>, which must be exactly one entry, has a valid checksum.</summary>
-    public static bool ChecksumHolds(ReadOnlySpan<byte> entry) =>
+    public static bool HasValidChecksum(ReadOnlySpan<byte> entry) =>
         entry.Length >= Size && BinaryPrimitives.ReadUInt32LittleEndian(entry[CrcOffset..]) == Checksum(entry);
 
     private static uint Checksum(ReadOnlySpan<byte> entry) =>

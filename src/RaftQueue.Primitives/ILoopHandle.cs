@@ -16,7 +16,7 @@ public interface ILoopHandle
     /// Like <see cref="Wake"/>, but may run the body once on the calling thread, which saves a thread wakeup. The body must never
     /// block, and the caller must hold no lock. An exception from the body goes to the usual failure handler, not to the caller.
     /// </summary>
-    void RunHere() => Wake();
+    void RunInline() => Wake();
 
     /// <summary>Stops the loop after its current slice, and waits for that slice to finish. Idempotent.</summary>
     void Stop();

@@ -11,8 +11,8 @@ public interface ILoopHost
     /// to its failure handler, which stops the process.
     /// </summary>
     /// <param name="name">The loop's name, for diagnostics.</param>
-    /// <param name="givesWay">
+    /// <param name="lowPriority">
     /// Whether the loop does background work and should yield to other threads when processors are scarce.
     /// </param>
-    ILoopHandle Start(string name, ILoopBody body, bool givesWay = false);
+    ILoopHandle Start(string name, ILoopBody body, bool lowPriority = false);
 }

@@ -13,15 +13,15 @@ public static class Invariant
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void That(
         [DoesNotReturnIf(false)] bool condition,
-        string meaning,
+        string description,
         [CallerFilePath] string file = "",
         [CallerLineNumber] int line = 0)
     {
-        if (!condition) Broken(meaning, file, line);
+        if (!condition) Broken(description, file, line);
     }
 
     /// <summary>Reports a violated invariant unconditionally, for code that must be unreachable.</summary>
     [DoesNotReturn]
-    public static void Broken(string meaning, [CallerFilePath] string file = "", [CallerLineNumber] int line = 0) =>
-        throw new InvariantViolationException($"Invariant broken: {meaning} ({Path.GetFileName(file)}:{line})");
+    public static void Broken(string description, [CallerFilePath] string file = "", [CallerLineNumber] int line = 0) =>
+        throw new InvariantViolationException($"Invariant broken: {description} ({Path.GetFileName(file)}:{line})");
 }

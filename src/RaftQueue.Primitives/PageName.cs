@@ -28,6 +28,6 @@ public readonly record struct PageName(int Level, uint Number, ulong Hash)
     public int ContentBytes => Level == 0 ? PageBytes : NodeBytes;
 
     /// <summary>Whether the level, number and hash are within their valid ranges.</summary>
-    public bool IsPossible =>
+    public bool IsValid =>
         Level is >= 0 and <= RootLevel && Hash != 0 && Number >> (PageBits - (FanOutBits * Level)) == 0 && (Level > 0 || Number > 0);
 }

@@ -4,11 +4,11 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>Waiting requests ordered by deadline, in monotonic microseconds.</summary>
-/// <param name="isOver">Returns whether a request has already been completed.</param>
-internal sealed class Deadlines<TWaiter>(Func<TWaiter, bool> isOver)
+/// <param name="isCompleted">Returns whether a request has already been completed.</param>
+internal sealed class Deadlines<TWaiter>(Func<TWaiter, bool> isCompleted)
     where TWaiter : class
 {
-    private const int MinToDrop = 1024;
+    private const int MinCountToPrune = 1024;
 
     private readonly PriorityQueue<TWaiter, long> _waiters = new();
 
@@ -20,10 +20,10 @@ internal sealed class Deadlines<TWaiter>(Func<TWaiter, bool> isOver)
     /// <summary>Dequeues the next open request whose deadline has passed.</summary>
     public bool TryTake(long now, [NotNullWhen(true)] out TWaiter? waiter)
     {
-        while (_waiters.TryPeek(out waiter, out long at) && (at <= now || isOver(waiter)))
+        while (_waiters.TryPeek(out waiter, out long at) && (at <= now || isCompleted(waiter)))
         {
             _waiters.Dequeue();
-            if (!isOver(waiter)) return true;
+            if (!isCompleted(waiter)) return true;
         }
 
         waiter = null;
@@ -33,10 +33,10 @@ internal sealed class Deadlines<TWaiter>(Func<TWaiter, bool> isOver)
     /// <summary>
     /// Removes requests that completed before their deadline, once they greatly outnumber the <paramref name="open"/> ones.
     /// </summary>
-    public void DropOver(int open)
+    public void RemoveCompleted(int open)
     {
-        if (_waiters.Count < MinToDrop || _waiters.Count < 4 * open) return;
-        List<(TWaiter, long)> left = [.. _waiters.UnorderedItems.Where(item => !isOver(item.Element))];
+        if (_waiters.Count < MinCountToPrune || _waiters.Count < 4 * open) return;
+        List<(TWaiter, long)> left = [.. _waiters.UnorderedItems.Where(item => !isCompleted(item.Element))];
         _waiters.Clear();
         _waiters.EnqueueRange(left);
     }

@@ -54,7 +54,7 @@ public sealed class Node : IAsyncDisposable
     public Task<Exception?> Completion => _completion.Task;
 
     /// <summary>
-    /// Whether, for every shard, the node knows a leader, has applied the committed entries (see <see cref="CommitToHave"/>) and
+    /// Whether, for every shard, the node knows a leader, has applied the committed entries (see <see cref="ReadinessIndex"/>) and
     /// has no unconfirmed state.
     /// </summary>
     public bool IsReady
@@ -66,7 +66,7 @@ public sealed class Node : IAsyncDisposable
             {
                 ShardView view = shard.Link.View;
                 if (view.IsStateUnconfirmed || view.Leader.IsNone) return false;
-                if (shard.Link.AppliedIndex < view.CommitToHave || view.CommitToHave == LogIndex.Zero) return false;
+                if (shard.Link.AppliedIndex < view.ReadinessIndex || view.ReadinessIndex == LogIndex.Zero) return false;
             }
 
             return true;
@@ -91,7 +91,7 @@ public sealed class Node : IAsyncDisposable
     /// <summary>
     /// Returns whether enqueues wait for capacity while the queue is full, according to the state applied on this node.
     /// </summary>
-    public bool LetsWait(ShardId shard, byte[] queue) => _parts.Applies[shard.Value].Store.LetsWait(queue);
+    public bool WaitsWhenFull(ShardId shard, byte[] queue) => _parts.Applies[shard.Value].Store.WaitsWhenFull(queue);
 
     /// <summary>
     /// Submits an enqueue command. If the queue is configured to wait when full, the command is submitted once this node's state
@@ -108,11 +108,11 @@ public sealed class Node : IAsyncDisposable
         ShardId shard, byte[] queue, ReadOnlyMemory<byte> body, long waitMs, CancellationToken callerGone)
     {
         long until = _shared.Clock.MonotonicMicroseconds + (waitMs * 1000);
-        bool MayWait() => LetsWait(shard, queue) && _shared.Clock.MonotonicMicroseconds < until;
+        bool MayWait() => WaitsWhenFull(shard, queue) && _shared.Clock.MonotonicMicroseconds < until;
         while (true)
         {
             bool waits = MayWait();
-            bool isLast = waits && !await HasRoomAsync(shard, queue, body, until, callerGone).ConfigureAwait(false);
+            bool isLast = waits && !await WaitForCapacityAsync(shard, queue, body, until, callerGone).ConfigureAwait(false);
             if (waits && callerGone.IsCancellationRequested) return CommandOutcome.NotApplied(shard, NotAppliedReason.Stopping);
             CommandOutcome outcome = await RouterOf(shard).Submit(CommandType.Enqueue, body, out _).ConfigureAwait(false);
             // Other requests may have used the capacity, or this node has only just learned that the queue waits when full.
@@ -142,11 +142,11 @@ public sealed class Node : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns the currently open lease requests of this node and of every peer that responds before <paramref name="patience"/>
+    /// Returns the currently open lease requests of this node and of every peer that responds before <paramref name="cancellationToken"/>
     /// is canceled. Each element holds one node's lease command bodies, concatenated.
     /// </summary>
-    public Task<ReadOnlyMemory<byte>[]> WaitingLeasesAsync(CancellationToken patience) =>
-        _parts.Replica.Waiting.ReadAsync(_parts.Replica.Peers.ConnectedPeers(), patience);
+    public Task<ReadOnlyMemory<byte>[]> WaitingLeasesAsync(CancellationToken cancellationToken) =>
+        _parts.Replica.Waiting.ReadAsync(_parts.Replica.Peers.ConnectedPeers(), cancellationToken);
 
     /// <summary>
     /// Completes when the cluster is about to remove this node. The node can still finish requests in flight but should not
@@ -169,7 +169,7 @@ public sealed class Node : IAsyncDisposable
     /// <summary>
     /// Sends an operator's cluster change to a shard's leader. Completes when the change is done, is rejected or times out.
     /// </summary>
-    public Task<ClusterChangeResult> ChangeAsync(ShardId shard, ClusterChange change) => _parts.Replica.Changes.AskAsync(shard, change);
+    public Task<ClusterChangeResult> ChangeAsync(ShardId shard, ClusterChange change) => _parts.Replica.Changes.RequestAsync(shard, change);
 
     /// <summary>Revokes the grants of a lease result. Use this only if no part of the result reached the caller.</summary>
     public void Revoke(ShardId shard, ReadOnlySpan<byte> leaseResult) => RouterOf(shard).Revoke(leaseResult);
@@ -178,11 +178,11 @@ public sealed class Node : IAsyncDisposable
     /// Runs <paramref name="read"/> on the apply loop between two entries, either linearizably or on the locally applied state.
     /// </summary>
     public ValueTask<ReadOutcome> ReadAsync<TArgument>(
-        ShardId shard, ReadConsistency consistency, TArgument argument, StateRead<TArgument> read, CancellationToken cancel = default)
+        ShardId shard, ReadConsistency consistency, TArgument argument, StateRead<TArgument> read, CancellationToken cancellationToken = default)
     {
-        var answer = new TaskCompletionSource<ReadOutcome>(_shared.CompletionOptions);
-        Read(new PendingStateRead<TArgument>(shard, _shared.Clock.MonotonicMicroseconds, argument, read, answer), consistency);
-        return new ValueTask<ReadOutcome>(answer.Task.WaitAsync(cancel));
+        var completion = new TaskCompletionSource<ReadOutcome>(_shared.CompletionOptions);
+        Read(new PendingStateRead<TArgument>(shard, _shared.Clock.MonotonicMicroseconds, argument, read, completion), consistency);
+        return new ValueTask<ReadOutcome>(completion.Task.WaitAsync(cancellationToken));
     }
 
     /// <summary>Reads a job, waiting up to <paramref name="waitMs"/> for it to finish.</summary>
@@ -193,26 +193,26 @@ public sealed class Node : IAsyncDisposable
     {
         if (id.Shard.Value >= _shared.Options.Shards) return new ReadOutcome(true, false, id.Shard, default, default);
         long now = _shared.Clock.MonotonicMicroseconds;
-        var answer = new TaskCompletionSource<ReadOutcome>(_shared.CompletionOptions);
-        var read = new PendingJobRead(id, withPayload, now, now + (waitMs * 1000), answer);
+        var completion = new TaskCompletionSource<ReadOutcome>(_shared.CompletionOptions);
+        var read = new PendingJobRead(id, withPayload, now, now + (waitMs * 1000), completion);
         Read(read, consistency);
         ShardApply shard = _parts.Applies[id.Shard.Value];
-        using (callerGone.UnsafeRegister(_ => shard.Post(() => read.CallerLeft(shard)), null)) return await answer.Task.ConfigureAwait(false);
+        using (callerGone.UnsafeRegister(_ => shard.Post(() => read.CallerLeft(shard)), null)) return await completion.Task.ConfigureAwait(false);
     }
 
     /// <summary>
     /// Appends a checkpoint entry to the log and returns its position in the outcome. Every node takes a checkpoint there, unless
     /// it is still writing the previous one.
     /// </summary>
-    public ValueTask<CommandOutcome> NameCheckpointAsync(ShardId shard) =>
+    public ValueTask<CommandOutcome> RequestCheckpointAsync(ShardId shard) =>
         new(RouterOf(shard).Submit(CommandType.Checkpoint, CommandBodies.Empty, out _));
 
     /// <summary>Returns whether this node and every connected voter have a checkpoint on disk at or after this index.</summary>
     public Task<bool> IsCheckpointedAsync(ShardId shard, LogIndex index)
     {
-        var answer = new TaskCompletionSource<bool>(_shared.CompletionOptions);
-        _parts.Replica.Post(_ => answer.TrySetResult(_parts.Replica.Hashes.AllHaveCheckpoint(_parts.Replica.Shard(shard), index)));
-        return answer.Task;
+        var completion = new TaskCompletionSource<bool>(_shared.CompletionOptions);
+        _parts.Replica.Post(_ => completion.TrySetResult(_parts.Replica.Hashes.AllHaveCheckpoint(_parts.Replica.Shard(shard), index)));
+        return completion.Task;
     }
 
     /// <summary>
@@ -289,13 +289,13 @@ public sealed class Node : IAsyncDisposable
     /// <summary>
     /// Waits until this node's state shows capacity for the new jobs of an enqueue. Returns false if the wait ends first.
     /// </summary>
-    private async Task<bool> HasRoomAsync(
+    private async Task<bool> WaitForCapacityAsync(
         ShardId shard, byte[] queue, ReadOnlyMemory<byte> command, long waitUntilMicroseconds, CancellationToken callerGone)
     {
-        var answer = new TaskCompletionSource<ReadOutcome>(_shared.CompletionOptions);
+        var completion = new TaskCompletionSource<ReadOutcome>(_shared.CompletionOptions);
         long now = _shared.Clock.MonotonicMicroseconds;
-        Read(new WaitingEnqueue(shard, queue, command, now, waitUntilMicroseconds, answer, callerGone), ReadConsistency.Stale);
-        return (await answer.Task.ConfigureAwait(false)).Found;
+        Read(new WaitingEnqueue(shard, queue, command, now, waitUntilMicroseconds, completion, callerGone), ReadConsistency.Stale);
+        return (await completion.Task.ConfigureAwait(false)).Found;
     }
 
     // Cancels synchronously. The callbacks only post to a loop, and using a pool thread would make simulations nondeterministic.

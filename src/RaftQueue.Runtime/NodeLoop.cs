@@ -8,7 +8,7 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class NodeLoop(string name, ILoopBody body, IClock clock, Action<Exception> failed) : ILoopBody
 {
-    private const long LatelyMicroseconds = 60_000_000;
+    private const long WindowMicroseconds = 60_000_000;
 
     private long _longest;
     private long _longestAt;
@@ -30,16 +30,16 @@ internal sealed class NodeLoop(string name, ILoopBody body, IClock clock, Action
         }
         finally
         {
-            NoteTurn(begin, clock.MonotonicMicroseconds);
+            RecordIteration(begin, clock.MonotonicMicroseconds);
         }
     }
 
-    private void NoteTurn(long begin, long end)
+    private void RecordIteration(long begin, long end)
     {
         if (end - begin < _longest && !IsOld(end)) return;
         Volatile.Write(ref _longest, end - begin);
         Volatile.Write(ref _longestAt, end);
     }
 
-    private bool IsOld(long now) => now - Volatile.Read(ref _longestAt) >= LatelyMicroseconds;
+    private bool IsOld(long now) => now - Volatile.Read(ref _longestAt) >= WindowMicroseconds;
 }

@@ -22,7 +22,7 @@ public sealed record NodeOptions
     public required string HttpAdvertised { get; init; }
 
     /// <summary>The maximum number of members in a cluster.</summary>
-    public const int MostMembers = 9;
+    public const int MaxMembers = 9;
 
     /// <summary>The initial members of a new cluster. Once the log contains a membership, it takes precedence.</summary>
     public required IReadOnlyList<MemberOptions> Members { get; init; }

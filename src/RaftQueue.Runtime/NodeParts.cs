@@ -57,60 +57,60 @@ internal sealed record NodeParts(
 
         replica.Use(replicas);
         apply.Use(applies);
-        MarkDamagedJob[] marks = [.. applies.Select(shard => new MarkDamagedJob(checkpoints, directory.Files, shard.Shard))];
-        void Damaged(ShardId shard, PageName[] damaged)
+        MarkCorruptJob[] marks = [.. applies.Select(shard => new MarkCorruptJob(checkpoints, directory.Files, shard.Shard))];
+        void OnCorruptPages(ShardId shard, PageName[] corrupt)
         {
             checkpoints.Post(marks[shard.Value]);
-            replica.Post(_ => replica.Transfers.Damaged.Add(shard, replica.Shard(shard).Link, damaged));
+            replica.Post(_ => replica.Transfers.CorruptPages.Add(shard, replica.Shard(shard).Link, corrupt));
         }
 
-        var source = new CheckpointSource(directory.Files, environment.Clock, environment.Log, Damaged);
+        var source = new CheckpointSource(directory.Files, environment.Clock, environment.Log, OnCorruptPages);
         NodePeers peers = environment.Network(source);
-        checkpoints.Post(new CheckPagesJob(checkpoints, directory.Files, shared, Damaged));
+        checkpoints.Post(new ScrubPagesJob(checkpoints, directory.Files, shared, OnCorruptPages));
         shared.Network = peers.Network;
         shared.Process = environment.Random.NextUInt64();
         replica.Bootstrap = new BootstrapRounds(shared, directory.Files, directory.Shards);
         replica.Hashes = new StateHashWatch(shared, directory.Files);
-        foreach (ShardApply shard in applies) TellCheckpoints(directory.Files[shard.Shard], shard, replica.Hashes);
+        foreach (ShardApply shard in applies) ReportCheckpoints(directory.Files[shard.Shard], shard, replica.Hashes);
         replica.Transfers = new StateTransfer(shared, checkpoints, directory.Files, peers.Transfers);
         return new NodeParts(shared, replica, apply, applies, directory.Files, source, pages, directory.Lock);
     }
 
     /// <summary>Reports the checkpoints that exist at startup.</summary>
-    private static void TellCheckpoints(CheckpointFile file, ShardApply shard, StateHashWatch hashes)
+    private static void ReportCheckpoints(CheckpointFile file, ShardApply shard, StateHashWatch hashes)
     {
-        if (file.Older is { } older) hashes.BeginsWith(shard.Shard, older.Index, file.OlderRootHash);
-        if (file.Newest is { } newest) hashes.BeginsWith(shard.Shard, newest.Index, file.RootHash);
+        if (file.Older is { } older) hashes.AddInitialCheckpoint(shard.Shard, older.Index, file.OlderRootHash);
+        if (file.Newest is { } newest) hashes.AddInitialCheckpoint(shard.Shard, newest.Index, file.RootHash);
         shard.Link.CheckpointWritten(LogIndex.Zero, 0, 0, file.FileBytes);
     }
 
     /// <summary>Starts the loops and the peer network.</summary>
-    /// <param name="ended">Called with the exception if the node must stop.</param>
-    public void StartLoops(ILoopHost host, Action<Exception> ended)
+    /// <param name="onFailure">Called with the exception if the node must stop.</param>
+    public void StartLoops(ILoopHost host, Action<Exception> onFailure)
     {
         void Failed(Exception exception)
         {
             Shared.Log.Error("a loop failed; stopping the node", exception);
-            ended(exception);
+            onFailure(exception);
         }
 
-        ILoopHandle Start(string name, ILoopBody body, bool givesWay = false)
+        ILoopHandle Start(string name, ILoopBody body, bool lowPriority = false)
         {
             var loop = new NodeLoop(name, body, Shared.Clock, Failed);
-            ILoopHandle handle = host.Start(name, loop, givesWay);
+            ILoopHandle handle = host.Start(name, loop, lowPriority);
             _loops.Add((loop, handle));
             return handle;
         }
 
         ILoopHandle log = Start("log", Shared.Wal);
-        ILoopHandle segments = Start("segments", Shared.Wal.Preparation, givesWay: true);
+        ILoopHandle segments = Start("segments", Shared.Wal.Preparation, lowPriority: true);
         Shared.Wal.Attach(Replica, log.Wake, segments.Wake);
-        Pages.Checkpoints.Handle = Start("checkpoint", Pages.Checkpoints, givesWay: true);
+        Pages.Checkpoints.Handle = Start("checkpoint", Pages.Checkpoints, lowPriority: true);
         Pages.Evictions.Handle = Start("eviction", Pages.Evictions);
         Apply.Handle = Start("apply", Apply);
         // Register the peers before listening, because connections from unknown nodes are rejected.
-        Replica.Peers.Follow(Replica.Shards);
-        Shared.Network.Start(new PeerEvents(Shared, Replica, ended));
+        Replica.Peers.UpdatePeers(Replica.Shards);
+        Shared.Network.Start(new PeerEvents(Shared, Replica, onFailure));
         Replica.Handle = Start("replica", Replica);
         Replica.Handle.Wake();
         log.Wake();

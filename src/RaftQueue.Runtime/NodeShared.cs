@@ -80,7 +80,7 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
     /// <summary>
     /// Returns whether a request number was issued by this process rather than by an earlier one on the same directory.
     /// </summary>
-    public bool IsOfThisBoot(ulong requestNumber) => requestNumber >> BootShift == Boot;
+    public bool IsFromCurrentBoot(ulong requestNumber) => requestNumber >> BootShift == Boot;
 
     /// <summary>Request numbers above this value were not used before this start.</summary>
     public ulong FirstNumber => Boot << BootShift;

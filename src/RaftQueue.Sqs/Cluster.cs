@@ -8,7 +8,7 @@ using RaftQueue.Sqs.Queues;
 namespace RaftQueue.Sqs;
 
 /// <summary>The node operations that the SQS actions use.</summary>
-internal sealed class Cluster(Node node, LeaseService leases, IClock clock, CancellationToken stopping) : HeldRequests(node, leases, clock, stopping)
+internal sealed class Cluster(Node node, LeaseService leases, IClock clock, CancellationToken stopping) : RetryingRequests(node, leases, clock, stopping)
 {
     public async Task<QueueState> ReadQueueAsync(byte[] queue, ReadConsistency consistency, CancellationToken callerGone)
     {

@@ -21,7 +21,7 @@ public sealed record SqsError(int Status, string Name, string Message)
         _ => Name,
     };
 
-    public bool IsSenders => Status < 500;
+    public bool IsSenderFault => Status < 500;
 
     public static SqsError Invalid(string message) => new(400, "InvalidParameterValue", message);
 

@@ -21,12 +21,12 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
     private const int RowBytes = 12;
 
     /// <summary>A log has been created. If there is no log now, it was lost.</summary>
-    private const uint LogMadeFlag = 1;
+    private const uint LogCreatedFlag = 1;
 
     /// <summary>Votes have been lost, so this incarnation must never vote again.</summary>
     private const uint LostFlag = 2;
 
-    private const int Places = 2;
+    private const int Slots = 2;
 
     private static readonly string[] Names = ["hardstate-a", "hardstate-b"];
 
@@ -36,7 +36,7 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
     private uint _flags;
 
     /// <summary>Gets a description of the corruption that was found, or null if there was none.</summary>
-    public string? Damage { get; private set; }
+    public string? Corruption { get; private set; }
 
     /// <summary>
     /// Reads all copies. If neither copy of a slot is intact, votes have been lost, unless <paramref name="isNew"/> is set, in
@@ -45,28 +45,28 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
     public static HardStateFile Open(IDisk disk, string directory, int shards, bool isNew)
     {
         var files = new IDiskFile[Names.Length];
-        long bytes = Places * PlaceBytes(shards);
-        bool made = false;
+        long bytes = Slots * SlotBytes(shards);
+        bool created = false;
         for (int copy = 0; copy < Names.Length; copy++)
         {
             string path = Path.Combine(directory, Names[copy]);
-            made |= !disk.FileExists(path);
+            created |= !disk.FileExists(path);
             files[copy] = LatchedFile.Open(disk, path, create: true);
             if (files[copy].Length < bytes) files[copy].Allocate(bytes);
         }
 
-        if (made) disk.SyncDirectory(directory);
+        if (created) disk.SyncDirectory(directory);
         var result = new HardStateFile(files, shards);
         bool isLost = false;
-        for (int place = 0; place < Places; place++) isLost |= !result.TryTake(place);
+        for (int slot = 0; slot < Slots; slot++) isLost |= !result.TryLoad(slot);
         if (isNew)
         {
             // Write both slots before the first segment exists, so that a crash in between never looks like lost votes.
-            for (int place = 0; place < Places; place++) result.Save();
+            for (int slot = 0; slot < Slots; slot++) result.Save();
         }
         else if (isLost)
         {
-            result.Lose("both copies of the hard state are corrupt");
+            result.MarkVotesLost("both copies of the hard state are corrupt");
         }
 
         return result;
@@ -77,11 +77,11 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
     /// bytes are rewritten, first copy first, so whichever copy is durable now stays intact on disk until the other is durable
     /// too. If <paramref name="logIsEmpty"/> is set although a log was created earlier, the log was lost.
     /// </summary>
-    public void Settle(bool logIsEmpty)
+    public void CompleteRecovery(bool logIsEmpty)
     {
         WriteCopies();
-        if (logIsEmpty && (_flags & LogMadeFlag) != 0) Lose("the log is missing: the hard state records that a log existed, but there is no segment");
-        _flags |= LogMadeFlag;
+        if (logIsEmpty && (_flags & LogCreatedFlag) != 0) MarkVotesLost("the log is missing: the hard state records that a log existed, but there is no segment");
+        _flags |= LogCreatedFlag;
         // Also write the other slot, which may be corrupt or stale.
         Save();
     }
@@ -112,7 +112,7 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
     /// </summary>
     public static int Check(IDisk disk, string directory, ICollection<string> problems, Action<string> progress)
     {
-        WholeCopy? newest = null;
+        IntactCopy? newest = null;
         foreach (string name in Names)
         {
             string path = Path.Combine(directory, name);
@@ -124,10 +124,10 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
             }
 
             using IDiskFile file = disk.Open(path, create: false);
-            for (int place = 0; place < Places; place++)
+            for (int slot = 0; slot < Slots; slot++)
             {
-                long offset = place * (file.Length / Places);
-                WholeCopy? copy = ReadCopy(file, offset);
+                long offset = slot * (file.Length / Slots);
+                IntactCopy? copy = ReadCopy(file, offset);
                 if (copy is null) problems.Add($"'{path}' offset {offset}: the copy is corrupt");
                 else if (newest is null || copy.Generation > newest.Generation) newest = copy;
             }
@@ -139,10 +139,10 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
 
     private static int SizeOf(int shards) => HeaderBytes + (shards * RowBytes) + sizeof(uint);
 
-    private static long PlaceBytes(int shards) => WalFormat.RoundUp(SizeOf(shards));
+    private static long SlotBytes(int shards) => WalFormat.RoundUp(SizeOf(shards));
 
     /// <summary>Returns the copy at the offset, or null if it is not intact.</summary>
-    private static WholeCopy? ReadCopy(IDiskFile file, long offset)
+    private static IntactCopy? ReadCopy(IDiskFile file, long offset)
     {
         Span<byte> header = stackalloc byte[HeaderBytes];
         if (file.ReadAt(offset, header) < HeaderBytes || BinaryPrimitives.ReadUInt64LittleEndian(header) != Magic) return null;
@@ -161,31 +161,31 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
                 new Term(BinaryPrimitives.ReadInt64LittleEndian(row)), new NodeId(BinaryPrimitives.ReadInt32LittleEndian(row[8..])));
         }
 
-        return new WholeCopy(
+        return new IntactCopy(
             BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(8)), BinaryPrimitives.ReadUInt32LittleEndian(content.AsSpan(16)), states);
     }
 
     /// <summary>Loads the newest intact copy of a slot. Returns false if there is none.</summary>
-    private bool TryTake(int place)
+    private bool TryLoad(int slot)
     {
-        bool whole = false;
+        bool intact = false;
         foreach (IDiskFile file in _files)
         {
-            WholeCopy? copy = ReadCopy(file, place * PlaceBytes(_states.Length));
+            IntactCopy? copy = ReadCopy(file, slot * SlotBytes(_states.Length));
             if (copy is null) continue;
-            Take(copy);
-            whole = true;
+            Load(copy);
+            intact = true;
         }
 
-        return whole;
+        return intact;
     }
 
-    private void Take(WholeCopy copy)
+    private void Load(IntactCopy copy)
     {
         if (copy.Generation <= _generation) return;
         _generation = copy.Generation;
         _flags = copy.Flags;
-        if (copy.IsLost) Damage = "votes were lost; this incarnation will never vote";
+        if (copy.IsLost) Corruption = "votes were lost; this incarnation will never vote";
         copy.States.AsSpan(0, Math.Min(copy.States.Length, _states.Length)).CopyTo(_states);
     }
 
@@ -211,7 +211,7 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
     private void WriteCopies()
     {
         byte[] content = Encode();
-        long offset = _generation % Places * PlaceBytes(_states.Length);
+        long offset = _generation % Slots * SlotBytes(_states.Length);
         foreach (IDiskFile file in _files)
         {
             file.WriteAt(offset, content);
@@ -219,15 +219,15 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
         }
     }
 
-    private void Lose(string damage)
+    private void MarkVotesLost(string corruption)
     {
         // Readers ignore generation 0, so make sure that the flag is stored in a later one.
         _generation = Math.Max(_generation, 1);
         _flags |= LostFlag;
-        Damage = damage;
+        Corruption = corruption;
     }
 
-    private sealed record WholeCopy(long Generation, uint Flags, HardState[] States)
+    private sealed record IntactCopy(long Generation, uint Flags, HardState[] States)
     {
         public bool IsLost => (Flags & LostFlag) != 0;
     }

@@ -33,11 +33,11 @@ public static class NodeIdentityFile
     /// <exception cref="NodeIdentityMismatchException">
     /// <paramref name="configured"/> has a different cluster, node or shard count, or the files have a different format.
     /// </exception>
-    /// <exception cref="StorageDamagedException">Both copies are corrupt, or they are missing although a log exists.</exception>
+    /// <exception cref="StorageCorruptedException">Both copies are corrupt, or they are missing although a log exists.</exception>
     public static NodeIdentity Open(IDisk disk, string directory, NodeIdentity configured, IRandomSource random)
     {
         disk.CreateDirectory(directory);
-        NodeIdentity stored = Read(disk, directory) ?? Make(disk, directory, configured, random);
+        NodeIdentity stored = Read(disk, directory) ?? Create(disk, directory, configured, random);
         RequireSame("ClusterId", stored.ClusterId, configured.ClusterId, directory);
         RequireSame("NodeId", stored.NodeId, configured.NodeId, directory);
         RequireSame("Shards", stored.Shards, configured.Shards, directory);
@@ -48,7 +48,7 @@ public static class NodeIdentityFile
 
     /// <summary>Returns the identity in the newest intact copy, or null if neither file exists.</summary>
     /// <param name="problems">If not null, receives a message for each copy that is missing or corrupt.</param>
-    /// <exception cref="StorageDamagedException">No copy is intact.</exception>
+    /// <exception cref="StorageCorruptedException">No copy is intact.</exception>
     /// <exception cref="NodeIdentityMismatchException">The directory's files have a different format.</exception>
     public static NodeIdentity? Read(IDisk disk, string directory, ICollection<string>? problems = null)
     {
@@ -62,27 +62,27 @@ public static class NodeIdentityFile
             else if (newest is null || stored.BootCounter > newest.BootCounter) newest = stored;
         }
 
-        return newest ?? throw new StorageDamagedException($"'{Path.Combine(directory, Name)}' and its copy are both missing or corrupt");
+        return newest ?? throw new StorageCorruptedException($"'{Path.Combine(directory, Name)}' and its copy are both missing or corrupt");
     }
 
-    private static NodeIdentity Make(IDisk disk, string directory, NodeIdentity configured, IRandomSource random)
+    private static NodeIdentity Create(IDisk disk, string directory, NodeIdentity configured, IRandomSource random)
     {
         if (disk.ListFiles(WalFormat.WalDirectory(directory)).Any(name => SegmentHeader.SequenceOf(name) is not null))
         {
-            throw new StorageDamagedException($"'{directory}' contains a log but no identity file, so the node that cast its votes is unknown");
+            throw new StorageCorruptedException($"'{directory}' contains a log but no identity file, so the node that cast its votes is unknown");
         }
 
         Invariant.That(
             !configured.ClusterId.AsSpan().ContainsAny('\n', '\r') && configured.ClusterId.Length <= 256, "a ClusterId is a single line of at most 256 characters");
         HardStateFile.Open(disk, directory, configured.Shards, isNew: true).Dispose();
-        ulong drawn;
+        ulong incarnation;
         do
         {
-            drawn = random.NextUInt64();
+            incarnation = random.NextUInt64();
         }
-        while (drawn == 0);
+        while (incarnation == 0);
 
-        return configured with { Incarnation = new Incarnation(drawn), BootCounter = 0 };
+        return configured with { Incarnation = new Incarnation(incarnation), BootCounter = 0 };
     }
 
     private static void RequireSame<T>(string setting, T stored, T configured, string directory)
@@ -107,15 +107,15 @@ public static class NodeIdentityFile
     {
         byte[] content = Encode(identity);
         string first = Path.Combine(directory, Name);
-        if (!disk.FileExists(first)) Make(disk, directory, content);
+        if (!disk.FileExists(first)) Create(disk, directory, content);
 
         // Overwrite the possibly corrupt copy first, because the other may be the only good one.
-        bool firstIsWhole = ReadCopy(disk, first) is not null;
-        Overwrite(disk, directory, firstIsWhole ? CopyName : Name, content);
-        Overwrite(disk, directory, firstIsWhole ? Name : CopyName, content);
+        bool firstIsIntact = ReadCopy(disk, first) is not null;
+        Overwrite(disk, directory, firstIsIntact ? CopyName : Name, content);
+        Overwrite(disk, directory, firstIsIntact ? Name : CopyName, content);
     }
 
-    private static void Make(IDisk disk, string directory, byte[] content)
+    private static void Create(IDisk disk, string directory, byte[] content)
     {
         string fresh = Path.Combine(directory, NewName);
         using (IDiskFile file = disk.Open(fresh, create: true))
@@ -132,14 +132,14 @@ public static class NodeIdentityFile
     private static void Overwrite(IDisk disk, string directory, string name, byte[] content)
     {
         string path = Path.Combine(directory, name);
-        bool made = !disk.FileExists(path);
+        bool created = !disk.FileExists(path);
         using (IDiskFile file = disk.Open(path, create: true))
         {
             file.WriteAt(0, content);
             file.DataSync();
         }
 
-        if (made) disk.SyncDirectory(directory);
+        if (created) disk.SyncDirectory(directory);
     }
 
     private static byte[] Encode(NodeIdentity identity)

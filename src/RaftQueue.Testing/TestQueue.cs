@@ -24,7 +24,7 @@ public sealed class TestQueue : IDisposable
         {
             Servers = [new Uri("http://test-queue.invalid/")],
             Handler = _server,
-            AroundEnqueues = JobHandlers.AroundEnqueues(services),
+            EnqueueFilter = JobHandlers.CreateEnqueueFilter(services),
         });
     }
 
@@ -63,16 +63,16 @@ public sealed class TestQueue : IDisposable
     /// </summary>
     /// <returns>The number of attempts that ran.</returns>
     /// <exception cref="InvalidOperationException">No handler is registered for a due job.</exception>
-    public async Task<int> RunDueJobsAsync(CancellationToken cancel = default)
+    public async Task<int> RunDueJobsAsync(CancellationToken cancellationToken = default)
     {
         int runs = 0;
         for (; _server.Lease() is { } run; runs++)
         {
             JobHandlers.Registration handler = _queues.FirstOrDefault(queue => queue.Queue == run.Job.Queue)?.Find(run.Job.Type)
                 ?? throw new InvalidOperationException($"No handler is registered for jobs of type {run.Job.Type ?? "null"} in queue {run.Job.Queue}.");
-            JobOutcome outcome = await HandleAsync(handler, run, cancel).ConfigureAwait(false);
+            JobOutcome outcome = await HandleAsync(handler, run, cancellationToken).ConfigureAwait(false);
             while (_server.TryFinish(run, outcome) is { } refusal)
-                outcome = await Client.WithRefusedFollowUpsAsync(run, outcome, refusal).ConfigureAwait(false);
+                outcome = await Client.WithRejectedFollowUpsAsync(run, outcome, refusal).ConfigureAwait(false);
         }
 
         return runs;
@@ -81,13 +81,13 @@ public sealed class TestQueue : IDisposable
     private static bool HasType(Job job, Type type) =>
         job.Type is null || job.Type == JobTypes.NameOf(type) || JobTypes.DerivedTypesOf(type).ContainsKey(job.Type);
 
-    private async Task<JobOutcome> HandleAsync(JobHandlers.Registration handler, JobRun run, CancellationToken cancel)
+    private async Task<JobOutcome> HandleAsync(JobHandlers.Registration handler, JobRun run, CancellationToken cancellationToken)
     {
         try
         {
-            return await Client.WithFollowUpsAsync(run, await JobHandlers.HandleAsync(handler, _services, run, cancel).ConfigureAwait(false)).ConfigureAwait(false);
+            return await Client.WithFollowUpsAsync(run, await JobHandlers.HandleAsync(handler, _services, run, cancellationToken).ConfigureAwait(false)).ConfigureAwait(false);
         }
-        catch (Exception exception) when (!cancel.IsCancellationRequested)
+        catch (Exception exception) when (!cancellationToken.IsCancellationRequested)
         {
             return await Client.WithFollowUpsAsync(run, JobOutcome.Failed(exception.ToString())).ConfigureAwait(false);
         }

@@ -21,7 +21,7 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
     private readonly List<Entry> _entries = [];
     private readonly Dictionary<string, NewSchedule> _schedules = new(StringComparer.Ordinal);
 
-    private sealed class Entry(Job job, NewJob asked)
+    private sealed class Entry(Job job, NewJob requested)
     {
         private Job _job = job;
 
@@ -39,7 +39,7 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
         /// </summary>
         public bool HoldsGroup { get; set; }
 
-        public NewJob Asked => asked;
+        public NewJob Requested => requested;
 
         /// <summary>Gets the jobs that this job depends on.</summary>
         public IReadOnlyList<Entry> DependsOn { get; init; } = [];
@@ -116,7 +116,7 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
                 JobOutcome.Failure failure when failure.Final || job.Attempt >= job.MaxAttempts =>
                     job with { State = JobState.Dead, FinishedAt = now, Error = failure.Error },
                 JobOutcome.Failure failure =>
-                    job with { State = JobState.Scheduled, Error = failure.Error, RunAt = now + (failure.Delay ?? Backoff(entry.Asked.Retry, job.Attempt)) },
+                    job with { State = JobState.Scheduled, Error = failure.Error, RunAt = now + (failure.Delay ?? Backoff(entry.Requested.Retry, job.Attempt)) },
                 _ => throw new InvalidOperationException($"Unknown outcome: {outcome}."),
             };
             if (entry.Job.IsFinished) entry.HoldsGroup = false;
@@ -126,19 +126,19 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
             }
 
             // A job is always enqueued after its dependencies, so a single pass also propagates failures transitively.
-            foreach (Entry waiting in _entries.Where(entry => entry.Job.State == JobState.Blocked)) LookAtDependencies(waiting);
+            foreach (Entry waiting in _entries.Where(entry => entry.Job.State == JobState.Blocked)) EvaluateDependencies(waiting);
         }
 
         return null;
     }
 
     /// <summary>Unblocks a job when all its dependencies have finished, or fails it when one of them has failed.</summary>
-    private void LookAtDependencies(Entry entry)
+    private void EvaluateDependencies(Entry entry)
     {
         DateTimeOffset now = time.GetUtcNow();
         Job[] others = [.. entry.DependsOn.Select(other => other.Job)];
-        Job job = entry.Job with { Dependencies = [.. others.Select(other => new JobDependency(other.Id, other.Result) { State = other.State, IsOpen = !other.IsFinished })] };
-        Job? failed = entry.Asked.OnDependencyFailure == DependencyFailure.Run
+        Job job = entry.Job with { Dependencies = [.. others.Select(other => new JobDependency(other.Id, other.Result) { State = other.State, IsPending = !other.IsFinished })] };
+        Job? failed = entry.Requested.OnDependencyFailure == DependencyFailureBehavior.Run
             ? null
             : others.FirstOrDefault(other => other.State is JobState.Dead or JobState.Cancelled);
         entry.Job = failed is not null ? job with { State = failed.State, Reason = "dependency", FinishedAt = now }
@@ -170,7 +170,7 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
                     : Problem(HttpStatusCode.NotFound, "job_not_found"),
                 ("PUT", ["v1", "schedules", var name]) => PutSchedule(name, JsonSerializer.Deserialize(body, ClientJson.Default.NewSchedule)!),
                 ("POST", ["v1", "schedules", var name, "run"]) => _schedules.TryGetValue(name, out NewSchedule? schedule)
-                    ? Json(HttpStatusCode.Created, Told(Add(schedule.Queue, schedule.Job ?? new NewJob(), name).Job), ClientJson.Relaxed.EnqueuedJob)
+                    ? Json(HttpStatusCode.Created, ToEnqueuedJob(Add(schedule.Queue, schedule.Job ?? new NewJob(), name).Job), ClientJson.Relaxed.EnqueuedJob)
                     : Problem(HttpStatusCode.NotFound, "schedule_not_found"),
                 _ => throw new NotSupportedException($"The test queue does not support {request.Method} {request.RequestUri.AbsolutePath}. It can only enqueue and read jobs, and create and run schedules."),
             };
@@ -185,11 +185,11 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
             ? JsonSerializer.Deserialize(body, ClientJson.Default.EnqueueBatchRequest)!.Jobs
             : [JsonSerializer.Deserialize(body, ClientJson.Default.NewJob)!];
         int before = _entries.Count;
-        var answers = new List<EnqueuedJob>();
+        var results = new List<EnqueuedJob>();
         var named = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (NewJob asked in jobs)
+        foreach (NewJob requested in jobs)
         {
-            NewJob job = asked with { DependsOn = asked.DependsOn?.Select(id => named.GetValueOrDefault(id, id)).ToArray() };
+            NewJob job = requested with { DependsOn = requested.DependsOn?.Select(id => named.GetValueOrDefault(id, id)).ToArray() };
             Job? holder = Holder(queue, job.Unique);
             string? refusal = holder is null ? (AreDependenciesKnown(job) ? null : "job_not_found") : job.Unique!.OnConflict == UniqueConflict.Reject ? "unique_conflict" : null;
             if (refusal is not null)
@@ -198,13 +198,13 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
                 return Problem(holder is null ? HttpStatusCode.NotFound : HttpStatusCode.Conflict, refusal);
             }
 
-            answers.Add(holder is null ? Told(Add(queue, job).Job) : Told(holder) with { Duplicate = true });
-            if (job.Ref is not null) named["#" + job.Ref] = answers[^1].Id;
+            results.Add(holder is null ? ToEnqueuedJob(Add(queue, job).Job) : ToEnqueuedJob(holder) with { Duplicate = true });
+            if (job.Ref is not null) named["#" + job.Ref] = results[^1].Id;
         }
 
         return isBatch
-            ? Json(HttpStatusCode.Created, new EnqueueBatchReply(answers), ClientJson.Relaxed.EnqueueBatchReply)
-            : Json(HttpStatusCode.Created, answers[0], ClientJson.Relaxed.EnqueuedJob);
+            ? Json(HttpStatusCode.Created, new EnqueueBatchReply(results), ClientJson.Relaxed.EnqueueBatchReply)
+            : Json(HttpStatusCode.Created, results[0], ClientJson.Relaxed.EnqueuedJob);
     }
 
     private HttpResponseMessage PutSchedule(string name, NewSchedule schedule)
@@ -214,7 +214,7 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
         return Json(HttpStatusCode.OK, new ScheduleInfo { Name = name, Queue = schedule.Queue, Cron = schedule.Cron, Every = schedule.Every }, ClientJson.Relaxed.ScheduleInfo);
     }
 
-    private static EnqueuedJob Told(Job job) => new() { Id = job.Id, State = job.State };
+    private static EnqueuedJob ToEnqueuedJob(Job job) => new() { Id = job.Id, State = job.State };
 
     private Job? Holder(string queue, UniqueOptions? unique)
     {
@@ -224,30 +224,30 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
         return _entries.Find(entry => entry.Job.Queue == queue && entry.Job.UniqueKey == unique.Key && !entry.Job.IsFinished)?.Job;
     }
 
-    private Entry Add(string queue, NewJob asked, string? schedule = null)
+    private Entry Add(string queue, NewJob requested, string? schedule = null)
     {
         DateTimeOffset now = time.GetUtcNow();
-        DateTimeOffset due = asked.RunAt ?? now + (asked.Delay ?? TimeSpan.Zero);
+        DateTimeOffset due = requested.RunAt ?? now + (requested.Delay ?? TimeSpan.Zero);
 
         // NewJob and Job use the same JSON field names, so convert through JSON. The payload is copied separately to keep it
         // unchanged.
-        JsonObject json = JsonSerializer.SerializeToNode(asked with { Payload = null }, ClientJson.Default.NewJob)!.AsObject();
+        JsonObject json = JsonSerializer.SerializeToNode(requested with { Payload = null }, ClientJson.Default.NewJob)!.AsObject();
         json["id"] = $"test-{_entries.Count + 1}";
         json["queue"] = queue;
         var entry = new Entry(json.Deserialize(ClientJson.Default.Job)! with
         {
             State = due > now ? JobState.Scheduled : JobState.Ready,
-            MaxAttempts = asked.MaxAttempts ?? DefaultMaxAttempts,
+            MaxAttempts = requested.MaxAttempts ?? DefaultMaxAttempts,
             CreatedAt = now,
             RunAt = due,
-            UniqueKey = asked.Unique?.Key,
-            Payload = asked.Payload,
+            UniqueKey = requested.Unique?.Key,
+            Payload = requested.Payload,
             Schedule = schedule,
-        }, asked)
+        }, requested)
         {
-            DependsOn = [.. (asked.DependsOn ?? []).Select(id => _entries.First(entry => entry.Job.Id == id))],
+            DependsOn = [.. (requested.DependsOn ?? []).Select(id => _entries.First(entry => entry.Job.Id == id))],
         };
-        if (entry.DependsOn.Count > 0) LookAtDependencies(entry);
+        if (entry.DependsOn.Count > 0) EvaluateDependencies(entry);
         _entries.Add(entry);
         return entry;
     }
@@ -256,14 +256,14 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
     private static TimeSpan Backoff(RetryOptions? retry, int attempt)
     {
         TimeSpan first = retry?.Base ?? DefaultRetryBase;
-        TimeSpan most = retry?.Max ?? DefaultRetryMax;
+        TimeSpan max = retry?.Max ?? DefaultRetryMax;
         double factor = retry?.Backoff switch
         {
             Client.Backoff.Fixed => 1,
             Client.Backoff.Linear => attempt,
             _ => Math.Pow(2, attempt - 1),
         };
-        return first * factor < most ? first * factor : most;
+        return first * factor < max ? first * factor : max;
     }
 
     private static HttpResponseMessage Json<T>(HttpStatusCode status, T value, JsonTypeInfo<T> type) =>

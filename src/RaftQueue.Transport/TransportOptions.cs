@@ -33,7 +33,7 @@ public sealed record TransportOptions
     /// Gets how long to wait for a ping response when another process dials in as an already connected node. After that, the
     /// existing connection is considered dead.
     /// </summary>
-    public int AnswerTimeoutMs { get; init; } = 2_000;
+    public int PingTimeoutMs { get; init; } = 2_000;
 
     /// <summary>Gets how long sent data may remain unacknowledged by the remote kernel before the connection is closed.</summary>
     public int UnacknowledgedMs { get; init; } = 2_000;

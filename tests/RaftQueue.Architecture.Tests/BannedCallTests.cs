@@ -8,16 +8,16 @@ namespace RaftQueue.Architecture.Tests;
 /// </summary>
 public sealed partial class BannedCallTests
 {
-    internal static readonly string[] PureRooms =
+    internal static readonly string[] PureProjects =
         ["RaftQueue.Consensus", "RaftQueue.Jobs", "RaftQueue.MessagePack", "RaftQueue.Pages", "RaftQueue.Runtime", "RaftQueue.Storage"];
 
     [Fact]
-    public void PureRoomsTouchNoClockRandomnessOrThread() =>
-        Assert.Empty(Find(PureRooms, AmbientWorld()));
+    public void PureProjectsUseNoClockRandomnessOrThreads() =>
+        Assert.Empty(Find(PureProjects, AmbientCalls()));
 
     [Fact]
-    public void PureRoomsDoNotSwitchTheAnalyzerOff() =>
-        Assert.Empty(Find(PureRooms, SwitchedOff()));
+    public void PureProjectsDoNotSuppressTheAnalyzer() =>
+        Assert.Empty(Find(PureProjects, AnalyzerSuppression()));
 
     [Fact]
     public void ApplyUsesNoFloatingPoint() =>
@@ -25,12 +25,12 @@ public sealed partial class BannedCallTests
 
     [Fact]
     public void NothingInSourceUsesTheSyncCallsThatHideErrors() =>
-        Assert.Empty(Find([.. Repository.Rooms], HiddenSyncErrors()));
+        Assert.Empty(Find([.. Repository.Projects], HiddenSyncErrors()));
 
     /// <summary>An empty catch block is allowed only with an exception filter and a comment that gives the reason.</summary>
     [Fact]
     public void NothingInSourceSwallowsAnException() =>
-        Assert.Empty(Find([.. Repository.Rooms], EmptyCatch(), (code, text) => !code.Contains("when", StringComparison.Ordinal) || !text.Contains("//", StringComparison.Ordinal)));
+        Assert.Empty(Find([.. Repository.Projects], EmptyCatch(), (code, text) => !code.Contains("when", StringComparison.Ordinal) || !text.Contains("//", StringComparison.Ordinal)));
 
     [Theory]
     [InlineData("var now = DateTime.UtcNow;")]
@@ -47,7 +47,7 @@ public sealed partial class BannedCallTests
     [InlineData("var r = new Random(1);")]
     [InlineData("source.CancelAfter(10);")]
     [InlineData("using var source = new CancellationTokenSource(patience);")]
-    public void TheScanSeesABannedCall(string code) => Assert.Matches(AmbientWorld(), CodeText.WithoutComments(code));
+    public void TheScanDetectsABannedCall(string code) => Assert.Matches(AmbientCalls(), CodeText.WithoutComments(code));
 
     [Theory]
     [InlineData("// DateTime.UtcNow would be wrong here")]
@@ -56,24 +56,24 @@ public sealed partial class BannedCallTests
     [InlineData("var x = myDateTime.UtcNowish;")]
     [InlineData("var source = new CancellationTokenSource();")]
     [InlineData("IClock clock = given; long t = clock.MonotonicNanoseconds;")]
-    public void TheScanReadsCodeOnly(string code) => Assert.DoesNotMatch(AmbientWorld(), CodeText.WithoutComments(code));
+    public void TheScanReadsCodeOnly(string code) => Assert.DoesNotMatch(AmbientCalls(), CodeText.WithoutComments(code));
 
     [Theory]
     [InlineData("try { a(); } catch { }")]
     [InlineData("try { a(); } catch (IOException)\n{\n}")]
     [InlineData("try { a(); } catch (Exception e) when (e is X) { /* ignored */ }")]
-    public void TheScanSeesAnEmptyCatch(string code) => Assert.Matches(EmptyCatch(), CodeText.WithoutComments(code));
+    public void TheScanDetectsAnEmptyCatch(string code) => Assert.Matches(EmptyCatch(), CodeText.WithoutComments(code));
 
-    private static List<string> Find(string[] rooms, Regex banned, Func<string, string, bool>? isWrong = null)
+    private static List<string> Find(string[] projects, Regex banned, Func<string, string, bool>? isViolation = null)
     {
         var found = new List<string>();
-        foreach (string file in Repository.CSharpFiles([.. rooms.Select(room => Path.Combine("src", room))]))
+        foreach (string file in Repository.CSharpFiles([.. projects.Select(project => Path.Combine("src", project))]))
         {
             string text = File.ReadAllText(file);
             string code = CodeText.WithoutComments(text);
             foreach (Match match in banned.Matches(code))
             {
-                if (isWrong is not null && !isWrong(match.Value, text.Substring(match.Index, match.Length))) continue;
+                if (isViolation is not null && !isViolation(match.Value, text.Substring(match.Index, match.Length))) continue;
                 int line = 1 + code.AsSpan(0, match.Index).Count('\n');
                 found.Add($"{Repository.Relative(file)}:{line}: {match.Value}");
             }
@@ -87,10 +87,10 @@ public sealed partial class BannedCallTests
         + @"|\bTask\.(Run|Delay|Factory)\b|\bnew\s+(System\.)?(Threading\.|Timers\.)?(Timer|PeriodicTimer|Thread)\b"
         + @"|\bThreadPool\b|\bThread\.Sleep\b|\bParallel\.|\.CancelAfter\b|\.AsParallel\b"
         + @"|\bnew\s+(System\.Threading\.)?CancellationTokenSource\(\s*[^)\s]")]
-    private static partial Regex AmbientWorld();
+    private static partial Regex AmbientCalls();
 
     [GeneratedRegex(@"#pragma\s+warning\s+disable[^\n]*RS0030|SuppressMessage[^\n]*RS0030")]
-    private static partial Regex SwitchedOff();
+    private static partial Regex AnalyzerSuppression();
 
     [GeneratedRegex(@"\b(double|float|decimal|Half|Math\.(Pow|Exp|Log|Sqrt|Round))\b")]
     private static partial Regex FloatingPoint();

@@ -6,10 +6,10 @@ namespace RaftQueue.Architecture.Tests;
 public sealed class MutantTests
 {
     [Theory]
-    [MemberData(nameof(ReferenceTests.Rooms), MemberType = typeof(ReferenceTests))]
-    public void NothingThatIsShippedNamesThem(string room)
+    [MemberData(nameof(ReferenceTests.Projects), MemberType = typeof(ReferenceTests))]
+    public void NoShippedAssemblyMentionsMutants(string project)
     {
-        byte[] assembly = File.ReadAllBytes(Repository.AssemblyOf(room));
+        byte[] assembly = File.ReadAllBytes(Repository.AssemblyOf(project));
         Assert.Equal(-1, assembly.AsSpan().IndexOf("Mutant"u8));
     }
 
@@ -17,7 +17,7 @@ public sealed class MutantTests
     /// Editing code near a mutant fails this test immediately, rather than later in the scripts that use the mutants.
     /// </summary>
     [Fact]
-    public void TheirPatchesFit()
+    public void MutantPatchesApply()
     {
         string[] patches = Directory.GetFiles(Path.Combine(Repository.Root, "jepsen-style-tests/mutants/patches"), "*.patch");
         using Process git = Process.Start(new ProcessStartInfo("git", ["apply", "--check", .. patches])
@@ -26,8 +26,8 @@ public sealed class MutantTests
             UseShellExecute = false,
             RedirectStandardError = true,
         })!;
-        string misfits = git.StandardError.ReadToEnd();
+        string errors = git.StandardError.ReadToEnd();
         git.WaitForExit();
-        Assert.True(git.ExitCode == 0, $"{misfits}jepsen-style-tests/mutants/apply.sh explains how to update the mutant patches");
+        Assert.True(git.ExitCode == 0, $"{errors}jepsen-style-tests/mutants/apply.sh explains how to update the mutant patches");
     }
 }

@@ -23,54 +23,54 @@ public sealed class ReferenceTests
         ["RaftQueue.Transport"] = ["MessagePack"],
     };
 
-    public static TheoryData<string> Rooms()
+    public static TheoryData<string> Projects()
     {
-        var rooms = new TheoryData<string>();
-        foreach (string room in Arrows.Direct.Keys) rooms.Add(room);
-        return rooms;
+        var projects = new TheoryData<string>();
+        foreach (string projectName in ProjectGraph.Direct.Keys) projects.Add(projectName);
+        return projects;
     }
 
     [Fact]
-    public void EveryRoomIsInThePlan() =>
-        Assert.Equal(Arrows.Direct.Keys.Order(StringComparer.Ordinal).ToList(), Repository.Rooms.ToList());
+    public void EveryProjectIsInTheGraph() =>
+        Assert.Equal(ProjectGraph.Direct.Keys.Order(StringComparer.Ordinal).ToList(), Repository.Projects.ToList());
 
     [Theory]
-    [MemberData(nameof(Rooms))]
-    public void ProjectFileNamesExactlyItsArrows(string room)
+    [MemberData(nameof(Projects))]
+    public void ProjectFileHasExactlyTheAllowedReferences(string projectName)
     {
-        XDocument project = Load(room);
+        XDocument project = Load(projectName);
         IEnumerable<string> named = project.Descendants("ProjectReference")
             .Select(reference => Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value.Replace('\\', '/')));
-        Assert.Equal(Arrows.Direct[room].Order(StringComparer.Ordinal), named.Order(StringComparer.Ordinal));
+        Assert.Equal(ProjectGraph.Direct[projectName].Order(StringComparer.Ordinal), named.Order(StringComparer.Ordinal));
     }
 
     [Theory]
-    [MemberData(nameof(Rooms))]
-    public void ProjectFileUsesOnlyAllowedPackages(string room)
+    [MemberData(nameof(Projects))]
+    public void ProjectFileUsesOnlyAllowedPackages(string projectName)
     {
-        IEnumerable<string> packages = Load(room).Descendants("PackageReference").Select(reference => reference.Attribute("Include")!.Value);
-        Assert.Empty(packages.Except(AllowedPackages.GetValueOrDefault(room, []), StringComparer.Ordinal));
+        IEnumerable<string> packages = Load(projectName).Descendants("PackageReference").Select(reference => reference.Attribute("Include")!.Value);
+        Assert.Empty(packages.Except(AllowedPackages.GetValueOrDefault(projectName, []), StringComparer.Ordinal));
     }
 
     [Theory]
-    [MemberData(nameof(Rooms))]
-    public void AssemblySeesOnlyWhatTheArrowsReach(string room)
+    [MemberData(nameof(Projects))]
+    public void AssemblyReferencesOnlyReachableProjects(string projectName)
     {
-        IReadOnlyList<string> references = AssemblyReferences(room);
+        IReadOnlyList<string> references = AssemblyReferences(projectName);
         Assert.Contains("System.Runtime", references, StringComparer.Ordinal);
-        HashSet<string> reachable = Arrows.Reachable(room);
+        HashSet<string> reachable = ProjectGraph.Reachable(projectName);
         IEnumerable<string> ours = references.Where(name => name.StartsWith("RaftQueue", StringComparison.OrdinalIgnoreCase));
         Assert.DoesNotContain(ours, name => !reachable.Contains(name));
     }
 
     [Theory]
-    [MemberData(nameof(Rooms))]
-    public void OnlyTheServerAndTheCommandMayTouchAspNetCore(string room)
+    [MemberData(nameof(Projects))]
+    public void OnlyTheServerAndTheCommandMayTouchAspNetCore(string projectName)
     {
-        if (room is "RaftQueue.Server" or "RaftQueue") return;
-        bool mayUseExtensions = room is "RaftQueue.Extensions.Hosting" or "RaftQueue.Testing" or "RaftQueue.Outbox" or "RaftQueue.JobService" or "RaftQueue.Faktory";
+        if (projectName is "RaftQueue.Server" or "RaftQueue") return;
+        bool mayUseExtensions = projectName is "RaftQueue.Extensions.Hosting" or "RaftQueue.Testing" or "RaftQueue.Outbox" or "RaftQueue.JobService" or "RaftQueue.Faktory";
         Assert.DoesNotContain(
-            AssemblyReferences(room),
+            AssemblyReferences(projectName),
             name => name.StartsWith("Microsoft.AspNetCore", StringComparison.Ordinal)
                 || (!mayUseExtensions && name.StartsWith("Microsoft.Extensions", StringComparison.Ordinal)));
     }
@@ -87,16 +87,16 @@ public sealed class ReferenceTests
     [Fact]
     public void JobsAndConsensusDoNotSeeEachOther()
     {
-        Assert.DoesNotContain("RaftQueue.Consensus", Arrows.Reachable("RaftQueue.Jobs"));
-        Assert.DoesNotContain("RaftQueue.Jobs", Arrows.Reachable("RaftQueue.Consensus"));
+        Assert.DoesNotContain("RaftQueue.Consensus", ProjectGraph.Reachable("RaftQueue.Jobs"));
+        Assert.DoesNotContain("RaftQueue.Jobs", ProjectGraph.Reachable("RaftQueue.Consensus"));
     }
 
     [Fact]
-    public void RoomsThatMustBePureBanTheAmbientWorld()
+    public void PureProjectsBanAmbientCalls()
     {
-        foreach (string room in BannedCallTests.PureRooms)
+        foreach (string projectName in BannedCallTests.PureProjects)
         {
-            Assert.Equal("true", Load(room).Descendants("BanAmbientWorld").Single().Value);
+            Assert.Equal("true", Load(projectName).Descendants("BanAmbientWorld").Single().Value);
         }
     }
 
@@ -105,7 +105,7 @@ public sealed class ReferenceTests
     /// templates do.
     /// </summary>
     [Fact]
-    public void LibrariesForProgramsNeedNoPatchOfAPackage()
+    public void ClientLibrariesRequireNoPatchVersionOfAPackage()
     {
         Dictionary<string, string> versions = XDocument.Load(Path.Combine(Repository.Root, "Directory.Packages.props")).Descendants("PackageVersion")
             .ToDictionary(package => package.Attribute("Include")!.Value, package => package.Attribute("Version")!.Value, StringComparer.Ordinal);
@@ -113,11 +113,11 @@ public sealed class ReferenceTests
         Assert.All(packages, package => Assert.EndsWith(".0.0", versions[package], StringComparison.Ordinal));
     }
 
-    private static XDocument Load(string room) => XDocument.Load(Path.Combine(Repository.Source, room, room + ".csproj"));
+    private static XDocument Load(string projectName) => XDocument.Load(Path.Combine(Repository.Source, projectName, projectName + ".csproj"));
 
-    private static IReadOnlyList<string> AssemblyReferences(string room)
+    private static IReadOnlyList<string> AssemblyReferences(string projectName)
     {
-        using FileStream file = File.OpenRead(Repository.AssemblyOf(room));
+        using FileStream file = File.OpenRead(Repository.AssemblyOf(projectName));
         using var image = new PEReader(file);
         MetadataReader metadata = image.GetMetadataReader();
         return [.. metadata.AssemblyReferences.Select(handle => metadata.GetString(metadata.GetAssemblyReference(handle).Name))];

@@ -8,7 +8,7 @@ internal static class Repository
     public static string Source => Path.Combine(Root, "src");
 
     /// <summary>The sorted names of the projects under src.</summary>
-    public static IReadOnlyList<string> Rooms { get; } =
+    public static IReadOnlyList<string> Projects { get; } =
         [.. Directory.GetDirectories(Source).Select(directory => Path.GetFileName(directory)!).Order(StringComparer.Ordinal)];
 
     /// <summary>The C# files under a directory of the repository, without build output.</summary>
@@ -21,8 +21,8 @@ internal static class Repository
             .Order(StringComparer.Ordinal)];
 
     /// <summary>Returns the path of a project's assembly. Executables are named after their commands.</summary>
-    public static string AssemblyOf(string room) =>
-        Path.Combine(AppContext.BaseDirectory, room switch { "RaftQueue" => "raftqueue", "RaftQueue.Kafka" => "raftqueue-kafka", _ => room } + ".dll");
+    public static string AssemblyOf(string project) =>
+        Path.Combine(AppContext.BaseDirectory, project switch { "RaftQueue" => "raftqueue", "RaftQueue.Kafka" => "raftqueue-kafka", _ => project } + ".dll");
 
     public static string Relative(string file) => Path.GetRelativePath(Root, file);
 

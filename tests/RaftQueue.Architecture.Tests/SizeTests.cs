@@ -7,23 +7,23 @@ namespace RaftQueue.Architecture.Tests;
 /// <summary>Checks that files and methods stay short enough to read easily.</summary>
 public sealed class SizeTests
 {
-    private const int MostLinesOfAFile = 600;
-    private const int MostLinesOfAMethod = 70;
-    private static readonly string[] Everywhere = ["src", "tests", "jepsen-style-tests"];
+    private const int MaxFileLines = 600;
+    private const int MaxMethodLines = 70;
+    private static readonly string[] SourceDirectories = ["src", "tests", "jepsen-style-tests"];
 
     [Fact]
     public void FilesAreShort() =>
-        Assert.Empty(Repository.CSharpFiles(Everywhere)
+        Assert.Empty(Repository.CSharpFiles(SourceDirectories)
             .Select(file => (File: Repository.Relative(file), Lines: File.ReadLines(file).Count()))
-            .Where(found => found.Lines > MostLinesOfAFile)
+            .Where(found => found.Lines > MaxFileLines)
             .Select(found => $"{found.File}: {found.Lines} lines"));
 
     [Fact]
     public void MethodsAreShort() =>
-        Assert.Empty(Repository.CSharpFiles(Everywhere)
+        Assert.Empty(Repository.CSharpFiles(SourceDirectories)
             .SelectMany(file => CodeText.Parse(File.ReadAllText(file)).DescendantNodes().OfType<BaseMethodDeclarationSyntax>().Select(method => (File: Repository.Relative(file), Method: method)))
             .Select(found => (found.File, Line: found.Method.GetLocation().GetLineSpan().StartLinePosition.Line + 1, Lines: CodeText.LinesOf(found.Method)))
-            .Where(found => found.Lines > MostLinesOfAMethod)
+            .Where(found => found.Lines > MaxMethodLines)
             .Select(found => $"{found.File}:{found.Line}: {found.Lines} lines"));
 
     [Fact]

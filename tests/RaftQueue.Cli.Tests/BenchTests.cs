@@ -24,7 +24,7 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
     }
 
     [Fact]
-    public async Task DelaysAreDrawnAndJobsScheduledAgainStayScheduled()
+    public async Task DelayedAndRescheduledJobsStayScheduled()
     {
         await cluster.JsonAsync("bench", "enqueue", "--queue", "later", "--jobs", "200", "--batch", "50", "--delay-over", "30d");
         Assert.Equal(200, await cluster.CountAsync("later", "scheduled"));
@@ -37,7 +37,7 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
     }
 
     [Fact]
-    public async Task WithoutJobsARescheduleRunEndsAndSaysSo()
+    public async Task ARescheduleRunWithoutJobsEndsWithAMessage()
     {
         Run.Result result = await cluster.CommandAsync("bench", "reschedule", "--queue", "nothing", "--seconds", "60");
         Assert.Equal(1, result.Code);
@@ -45,9 +45,9 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
     }
 
     [Fact]
-    public async Task ARunEndsWhenItsTimeIsUpThoughEverythingIsRefused()
+    public async Task ARunEndsOnTimeEvenIfEveryRequestIsRejected()
     {
-        using var server = new RefusingServer();
+        using var server = new RejectingServer();
         Run.Result result = await Run.ToEndAsync("bench", "enqueue", "--server", server.Address, "--seconds", "0.3", "--connections", "2", "--json");
         Assert.Equal(1, result.Code); // no job was processed
         JsonElement report = JsonDocument.Parse(result.Output).RootElement;
@@ -58,7 +58,7 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
     }
 
     [Fact]
-    public async Task ADiskIsTimedByItselfAndLeftAsItWas()
+    public async Task TheDiskBenchmarkLeavesNoFiles()
     {
         using var scratch = new Scratch();
         Run.Result result = await Run.ToEndAsync("bench", "disk", scratch.Directory, "--seconds", "0.1", "--json");
@@ -73,7 +73,7 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
     [InlineData("--rate", "0")]
     [InlineData("--delay-over", "soon")]
     [InlineData("--pull-ahead", "-1")]
-    public async Task WrongOptionsAreNamed(string option, string value)
+    public async Task InvalidOptionValuesAreReported(string option, string value)
     {
         Run.Result result = await cluster.CommandAsync("bench", "enqueue", option, value);
         Assert.Equal(2, result.Code);

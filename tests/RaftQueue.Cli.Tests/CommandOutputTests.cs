@@ -10,15 +10,15 @@ public sealed class CommandOutputTests
     private const int Period = 251;
 
     [Fact]
-    public async Task TheBeginningIsWhole()
+    public async Task TheHeadStaysIntactDuringWrites()
     {
         var head = new ByteHead(1 << 22);
         await WhileWritingAsync(head.Add, head.ToArray, 20_000);
-        Assert.True(head.IsCut);
+        Assert.True(head.IsTruncated);
     }
 
     [Fact]
-    public async Task TheEndIsWhole()
+    public async Task TheTailStaysIntactDuringWrites()
     {
         var tail = new ByteTail(4096);
         await WhileWritingAsync(tail.Add, tail.ToArray, 500_000);

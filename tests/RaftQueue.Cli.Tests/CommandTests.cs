@@ -10,7 +10,7 @@ namespace RaftQueue.Cli.Tests;
 public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalCluster>
 {
     [Fact]
-    public async Task AJobGoesAllTheWay()
+    public async Task AJobIsEnqueuedProcessedAndShown()
     {
         string id = (await cluster.CommandAsync("enqueue", "way", """{"n":12345678901234567890,"f":1.0}""", "--priority", "3", "--type", "t", "--tag", "a", "--tag", "b")).Ok();
         JsonElement job = await cluster.JsonAsync("job", id);
@@ -26,7 +26,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
 
     [Fact]
     [Trait("Category", "Long")]
-    public async Task AJobIsEnqueuedBehindOthersAndSaysSo()
+    public async Task DependenciesOfAJobAreShown()
     {
         string[] parts = [(await cluster.CommandAsync("enqueue", "parts", "1")).Ok(), (await cluster.CommandAsync("enqueue", "parts", "2")).Ok()];
         string whole = (await cluster.CommandAsync("enqueue", "whole", "--depends-on", parts[0], "--depends-on", parts[1])).Ok();
@@ -42,7 +42,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     /// <summary>Uses a payload of the maximum depth, which responses nest more deeply than the request did.</summary>
     [Fact]
     [Trait("Category", "Long")]
-    public async Task WhatIsAcceptedCanBeReadByEveryCommand()
+    public async Task EveryCommandReadsAPayloadOfMaximumDepth()
     {
         string deep = new string('[', 64) + new string(']', 64);
         string id = (await cluster.CommandAsync("enqueue", "deep", deep)).Ok();
@@ -60,15 +60,15 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task AnyNodeIsMadeLeader(int node)
+    public async Task LeadershipCanBeTransferredToAnyNode(int node)
     {
         // On a busy machine a transfer may time out, and an election may follow it.
         await Run.UntilAsync($"node {node} leads", async () =>
             (await cluster.CommandAsync("cluster", "leader", $"{node}")) is { Code: 0 } transfer
             && transfer.Ok() == $"node {node} leads" && await cluster.LeaderAsync() == node);
-        Run.Result wrong = await cluster.CommandAsync("cluster", "leader", "4");
-        Assert.Equal(2, wrong.Code);
-        Assert.Contains("The members are 1, 2, 3", wrong.Error, StringComparison.Ordinal);
+        Run.Result invalid = await cluster.CommandAsync("cluster", "leader", "4");
+        Assert.Equal(2, invalid.Code);
+        Assert.Contains("The members are 1, 2, 3", invalid.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -98,7 +98,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    public async Task WorkGivesTheCommandTheJobAndTakesItsResult()
+    public async Task WorkPassesTheJobToTheCommandAndStoresItsResult()
     {
         string id = (await cluster.CommandAsync("enqueue", "text", "two words", "--text")).Ok();
         const string script = """printf '%s|%s|%s|%s|' "$(cat)" "$1" "$RAFTQUEUE_JOB_ID" "$RAFTQUEUE_ATTEMPT"; test "$RAFTQUEUE_FENCE" -gt 0 && printf fenced""";
@@ -107,7 +107,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    public async Task AFailedCommandFailsTheAttemptWithTheEndOfItsErrors()
+    public async Task AFailedCommandFailsTheAttemptWithTheTailOfStderr()
     {
         string id = (await cluster.CommandAsync("enqueue", "bad", "1", "--max-attempts", "1")).Ok();
         const string script = """head -c 10000 /dev/zero | tr '\0' x >&2; echo the end >&2; exit 3""";
@@ -122,7 +122,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
 
     [Fact]
     [Trait("Category", "Long")]
-    public async Task WorkOutlivesTheLeaseThatItExtends()
+    public async Task WorkExtendsTheLeaseOfALongJob()
     {
         string id = (await cluster.CommandAsync("enqueue", "slow", "1")).Ok();
         (await cluster.CommandAsync("work", "slow", "--once", "--lease-ms", "1500", "--", "sleep", "4")).Ok();
@@ -137,7 +137,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     {
         using var scratch = new Scratch();
         using var client = new RaftQueueClient(cluster.Http(1), cluster.Http(2));
-        SavedWork work = await SavedWork.MakeAsync(client);
+        SavedWork work = await SavedWork.CreateAsync(client);
         string file = scratch.Path("monday.rq");
         Task<Run.Result> backup = cluster.CommandAsync("backup", file);
         while (!backup.IsCompleted) await client.EnqueueAsync("busy", new NewJob());
@@ -150,22 +150,22 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         string config = UsageTests.Config(scratch, "copy", port);
         string cut = scratch.Path("cut.rq");
         await File.WriteAllBytesAsync(cut, (await File.ReadAllBytesAsync(file))[..^5]);
-        Run.Result refused = await Run.ToEndAsync("restore", cut, "--config", config);
-        Assert.Equal(1, refused.Code);
-        Assert.StartsWith($"raftqueue: '{cut}' is incomplete", Assert.Single(refused.ErrorLines), StringComparison.Ordinal);
+        Run.Result rejected = await Run.ToEndAsync("restore", cut, "--config", config);
+        Assert.Equal(1, rejected.Code);
+        Assert.StartsWith($"raftqueue: '{cut}' is incomplete", Assert.Single(rejected.ErrorLines), StringComparison.Ordinal);
 
         // Restoring must not need the cluster secret, which may be available only to the service.
         UsageTests.Config(scratch, "copy", port, settings => settings["Peer"] = $"0.0.0.0:{port + 1}");
-        string said = (await Run.ToEndAsync("restore", file, "--config", config)).Ok();
+        string output = (await Run.ToEndAsync("restore", file, "--config", config)).Ok();
         UsageTests.Config(scratch, "copy", port);
-        Assert.Matches("^restored [0-9]+ jobs of cluster 'dev' as of .* ago, for node 1 into [^ ]+ Start it.$", said);
-        refused = await Run.ToEndAsync("restore", file, "--config", config);
-        Assert.Equal(2, refused.Code);
-        Assert.Contains("is not empty", Assert.Single(refused.ErrorLines), StringComparison.Ordinal);
+        Assert.Matches("^restored [0-9]+ jobs of cluster 'dev' as of .* ago, for node 1 into [^ ]+ Start it.$", output);
+        rejected = await Run.ToEndAsync("restore", file, "--config", config);
+        Assert.Equal(2, rejected.Code);
+        Assert.Contains("is not empty", Assert.Single(rejected.ErrorLines), StringComparison.Ordinal);
 
         using Process node = Run.Start(environment: null, "serve", "--config", config);
         await UsageTests.ReadyAsync(port);
-        using (var copy = new RaftQueueClient(new Uri($"http://127.0.0.1:{port}"))) await work.AssertIsInAsync(copy);
+        using (var copy = new RaftQueueClient(new Uri($"http://127.0.0.1:{port}"))) await work.AssertRestoredAsync(copy);
         Run.Signal(node.Id, Run.SigTerm);
         Assert.Equal(0, await Run.ExitAsync(node));
         Assert.Contains("result: sound", (await Run.ToEndAsync("check", scratch.Path("node"))).Ok(), StringComparison.Ordinal);
@@ -185,7 +185,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    public async Task AWrongLineStopsThereAndSaysWhatIsConfirmed()
+    public async Task AnInvalidLineStopsTheImportAndReportsConfirmedJobs()
     {
         Run.Result result = await cluster.CommandWithInputAsync("1\n2\nnot json\n4\n", "enqueue", "wrong-line", "-");
         Assert.Equal(1, result.Code);
@@ -197,7 +197,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    public async Task ARepeatUnderTheSameKeyEnqueuesNothing()
+    public async Task ARetryWithTheSameIdempotencyKeyEnqueuesNothing()
     {
         string lines = string.Concat(Enumerable.Range(1, 250).Select(i => $"{i}\n"));
         (await cluster.CommandWithInputAsync(lines, "enqueue", "keyed", "-", "--idempotency-key", "import-7")).Ok();
@@ -206,7 +206,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    public async Task AUniqueKeyMakesOneJob()
+    public async Task AUniqueKeyCreatesOneJob()
     {
         string first = (await cluster.CommandAsync("enqueue", "unique", "1", "--unique-key", "k")).Ok();
         Assert.Equal($"{first} duplicate", (await cluster.CommandAsync("enqueue", "unique", "2", "--unique-key", "k")).Ok());
@@ -249,7 +249,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
 
     [Fact]
     [Trait("Category", "Long")]
-    public async Task JobsThatWaitAndDeadOnesAreMoved()
+    public async Task WaitingAndDeadJobsAreMoved()
     {
         string dead = (await cluster.CommandAsync("enqueue", "crowded", "1", "--max-attempts", "1")).Ok();
         await cluster.CommandAsync("work", "crowded", "--once", "--", "false");
@@ -266,7 +266,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
 
     [Fact]
     [Trait("Category", "Long")]
-    public async Task ANamedLimitHoldsOverSeveralQueues()
+    public async Task ANamedLimitAppliesAcrossQueues()
     {
         Assert.Equal("provider: 1 at once, 100/s, across all shards", (await cluster.CommandAsync("limits", "set", "provider", "--concurrency", "1", "--rate", "100/s", "--burst", "2", "--scope", "cluster")).Ok());
         (await cluster.CommandAsync("enqueue", "charges", "1", "--limit", "provider", "--limit", "anything")).Ok();
@@ -295,7 +295,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
 
     [Fact]
     [Trait("Category", "Long")]
-    public async Task WhatFailsAtTheMomentIsListedCountedAndCancelledAlone()
+    public async Task RetryingJobsCanBeListedCountedAndCancelled()
     {
         using var client = new RaftQueueClient(cluster.Http(1));
         foreach (string payload in new[] { "1", "2", "3" }) (await cluster.CommandAsync("enqueue", "flaky", payload)).Ok();
@@ -309,7 +309,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         List<string> payloads = [];
         await foreach (Job listed in client.ListJobsAsync(new JobFilter { Queue = "flaky", Retrying = false }, newestFirst: true)) payloads.Add(listed.Payload!.Value.Text);
         Assert.Equal(["4", "3", "2"], payloads);
-        await foreach (Job listed in client.ListJobsAsync(new JobFilter { Queue = "flaky" }, withContent: false))
+        await foreach (Job listed in client.ListJobsAsync(new JobFilter { Queue = "flaky" }, includeContent: false))
             Assert.Equal((null, "flaky"), (listed.Payload?.Text, listed.Queue));
         Assert.Equal("1 job", (await cluster.CommandAsync("jobs", "cancel", "flaky", "--retrying")).Ok());
         (await cluster.CommandAsync("jobs", "cancel", "--retrying")).Ok();
@@ -317,7 +317,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    public async Task ADeadJobIsShownWithWhereItWentAndCameFrom()
+    public async Task ADeadLetteredJobShowsItsDestinationAndOrigin()
     {
         using var http = new HttpClient { BaseAddress = cluster.Http(1) };
         using var settings = new StringContent("""{"deadLetterQueue":"letters"}""", System.Text.Encoding.UTF8, "application/json");
@@ -335,7 +335,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
 
     /// <summary>This happens in a script with an empty variable: <c>--type="$TYPE"</c>.</summary>
     [Fact]
-    public async Task AnOptionWithAnEmptyValueDoesNotTakeTheNextWord()
+    public async Task AnOptionWithAnEmptyValueDoesNotConsumeTheNextArgument()
     {
         string id = (await cluster.CommandAsync("enqueue", "elsewhere", "1", "--type", "named")).Ok();
         foreach (string empty in new[] { "--type=", "--type:" }) Assert.Equal(2, (await cluster.CommandAsync("jobs", "cancel", empty, "named")).Code);
@@ -358,7 +358,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    public async Task ACommandThatIsNotThereIsSaidBeforeTheFirstJob()
+    public async Task AMissingCommandIsReportedBeforeTheFirstJob()
     {
         Run.Result work = await cluster.CommandAsync("work", "idle", "--", "no-such-command");
         Assert.Equal(1, work.Code);
@@ -366,7 +366,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    public async Task ACommandThatIsNotThereAnyMoreEndsTheWorkerAndHandsTheJobBack()
+    public async Task ACommandThatDisappearsStopsTheWorkerAndReleasesTheJob()
     {
         using var scratch = new Scratch();
         string shell = scratch.Path("shell");
@@ -385,11 +385,11 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     [InlineData("/priority", "enqueue", "refused", "1", "--priority", "12")]
     [InlineData("A queue's name", "enqueue", "a b", "1")]
     [InlineData("A queue's name", "work", "a b", "--", "true")]
-    public async Task WhatTheClusterRefusesAsInvalidIsWrongUsageAndSaidOnce(string what, params string[] arguments)
+    public async Task AnInvalidRequestIsAUsageErrorReportedOnce(string what, params string[] arguments)
     {
-        Run.Result refused = await cluster.CommandAsync(arguments);
-        Assert.Equal(2, refused.Code);
-        Assert.Equal(2, refused.Error.Split(what).Length); // a slow node causes an additional line
+        Run.Result rejected = await cluster.CommandAsync(arguments);
+        Assert.Equal(2, rejected.Code);
+        Assert.Equal(2, rejected.Error.Split(what).Length); // a slow node causes an additional line
     }
 
     [Fact]
@@ -405,12 +405,12 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
             int follower = (await cluster.LeaderAsync() % 3) + 1;
             string shown = (await cluster.CommandAsync("cluster", "--server", cluster.Http(follower).ToString())).Ok();
             return shown.Contains("leader node", StringComparison.Ordinal) && Enumerable.Range(1, 3).All(node =>
-                Regex.IsMatch(shown, $"\n  {node} +voter +[^ ]+ +[0-9]+ +[0-9]+ ms ", RegexOptions.None, Run.Patience));
+                Regex.IsMatch(shown, $"\n  {node} +voter +[^ ]+ +[0-9]+ +[0-9]+ ms ", RegexOptions.None, Run.DefaultTimeout));
         });
     }
 
     [Fact]
-    public async Task CheckRefusesARunningNodesDirectory()
+    public async Task CheckRejectsARunningNodesDirectory()
     {
         Run.Result check = await cluster.CommandAsync("check", Path.Combine(cluster.Data, "node1"));
         Assert.Equal(1, check.Code);

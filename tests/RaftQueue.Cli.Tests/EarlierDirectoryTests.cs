@@ -27,27 +27,27 @@ public sealed class EarlierDirectoryTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Days))]
-    public async Task AnEarlierVersionsDirectoryIsServedAndSound(string day)
+    public async Task AnEarlierVersionsDirectoryIsServedAndPassesTheCheck(string day)
     {
-        string data = await UnpackedAsync(Path.Combine("Earlier", day));
+        string data = await UnpackAsync(Path.Combine("Earlier", day));
         (await Run.ToEndAsync("check", data)).Ok();
-        await ServedAsync(data);
+        await AssertServedAsync(data);
         (await Run.ToEndAsync("check", data)).Ok();
-        await ServedAsync(data);
+        await AssertServedAsync(data);
     }
 
     /// <summary>If the files were mistaken for corrupt ones, they would be discarded one after the other.</summary>
     [Theory]
     [MemberData(nameof(RefusedDays))]
-    public async Task ADirectoryOfAnotherFormatIsRefusedAndLeftAsItIs(string day)
+    public async Task ADirectoryOfAnotherFormatIsRejectedAndLeftUnchanged(string day)
     {
-        string data = await UnpackedAsync(Path.Combine("Earlier", "Refused", day));
+        string data = await UnpackAsync(Path.Combine("Earlier", "Refused", day));
         Dictionary<string, string> before = Contents(data);
         foreach (string[] command in new[] { new[] { "check", data }, ["serve", "--config", await ConfigAsync(data)] })
         {
-            Run.Result refused = await Run.ToEndAsync(command);
-            Assert.NotEqual(0, refused.Code);
-            Assert.Contains("the data directory was created by a version of this program that uses the format", refused.Output + refused.Error, StringComparison.Ordinal);
+            Run.Result rejected = await Run.ToEndAsync(command);
+            Assert.NotEqual(0, rejected.Code);
+            Assert.Contains("the data directory was created by a version of this program that uses the format", rejected.Output + rejected.Error, StringComparison.Ordinal);
         }
 
         Assert.Equal(before, Contents(data));
@@ -59,7 +59,7 @@ public sealed class EarlierDirectoryTests : IDisposable
     private static Dictionary<string, string> Contents(string directory) =>
         Directory.GetFiles(directory, "*", SearchOption.AllDirectories).ToDictionary(path => path, path => Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path))));
 
-    private async Task<string> UnpackedAsync(string day)
+    private async Task<string> UnpackAsync(string day)
     {
         string data = _scratch.Path("data");
         Directory.CreateDirectory(data);
@@ -81,12 +81,12 @@ public sealed class EarlierDirectoryTests : IDisposable
         return config;
     }
 
-    private async Task ServedAsync(string data)
+    private async Task AssertServedAsync(string data)
     {
         string address = $"http://127.0.0.1:{_port}";
         string config = await ConfigAsync(data);
         using Process node = Run.Start(environment: null, "serve", "--config", config, "--stop-with-input");
-        Task<string> said = node.StandardOutput.ReadToEndAsync();
+        Task<string> output = node.StandardOutput.ReadToEndAsync();
         await Run.UntilAsync("the node is ready", async () =>
         {
             Assert.False(node.HasExited, "the node exited");
@@ -97,7 +97,7 @@ public sealed class EarlierDirectoryTests : IDisposable
         JsonElement holder = await JobAsync("enqueue", "kept", "null", "--unique-key", "one");
         Assert.Equal(WithKey, holder.GetProperty("id").GetString());
         node.StandardInput.Close();
-        Assert.True(await Run.ExitAsync(node) == 0, await said);
+        Assert.True(await Run.ExitAsync(node) == 0, await output);
 
         async Task<JsonElement> JobAsync(params string[] command) =>
             JsonDocument.Parse((await Run.ToEndAsync([.. command, "--server", address, "--json"])).Ok()).RootElement;

@@ -33,7 +33,7 @@ public sealed class FaultTests
             foreach (int node in new[] { 1, 2, 3 }) (await cluster.CommandAsync("check", Path.Combine(cluster.Data, $"node{node}"))).Ok();
             await cluster.StartAsync();
             Assert.Equal(jobs, await cluster.CountAsync("kept", "ready"));
-            await FindsDamageAsync(cluster);
+            await AssertCorruptionIsDetectedAsync(cluster);
         }
         finally
         {
@@ -42,7 +42,7 @@ public sealed class FaultTests
     }
 
     [Fact]
-    public async Task ALoadGoesOnAtTheNextLeader()
+    public async Task ALoadContinuesOnTheNextLeader()
     {
         var cluster = new LocalCluster { Restarts = false };
         await cluster.InitializeAsync();
@@ -65,7 +65,7 @@ public sealed class FaultTests
     [Theory]
     [InlineData(Run.SigTerm)]
     [InlineData(Run.SigKill)]
-    public async Task DevStartsANodeAgainHoweverItEnded(int signal)
+    public async Task DevRestartsANodeHoweverItExited(int signal)
     {
         var cluster = new LocalCluster();
         await cluster.InitializeAsync();
@@ -105,7 +105,7 @@ public sealed class FaultTests
     /// supervisor.
     /// </summary>
     [Fact]
-    public async Task ADamagedPageIsMendedThoughNobodyStartsTheNode()
+    public async Task ACorruptedPageIsRepairedWithoutASupervisor()
     {
         const long Jobs = 40_000;
         var cluster = new LocalCluster { Restarts = false, Settings = new Dictionary<string, string> { ["RaftQueue__MemoryBudgetMiB"] = "16" } };
@@ -116,13 +116,13 @@ public sealed class FaultTests
             int node = (await cluster.LeaderAsync() % 3) + 1;
             int process = cluster.ProcessOf(node);
             string shard = Path.Combine(cluster.Data, $"node{node}", "shard-0");
-            DamagePages(Path.Combine(shard, "checkpoint"));
+            CorruptPages(Path.Combine(shard, "checkpoint"));
             long jobs = Jobs;
             await Run.UntilAsync("the node has restarted itself", async () =>
             {
                 (await cluster.CommandAsync("bench", "enqueue", "--queue", "load", "--jobs", "2000", "--batch", "500", "--payload-bytes", "1000", "--delay-over", "30d")).Ok();
                 jobs += 2000;
-                return HasBegunAnew(process);
+                return HasRestartedItself(process);
             });
             using var http = new HttpClient { BaseAddress = cluster.Http(node) };
             await Run.UntilAsync("the node has the complete state", async () =>
@@ -154,7 +154,7 @@ public sealed class FaultTests
 
     /// <summary>A copy that is started as a backup has the identity of a node that has kept running since.</summary>
     [Fact]
-    public async Task ACopyOfADataDirectoryIsRefusedWhileTheOriginalRuns()
+    public async Task ACopyOfADataDirectoryIsRejectedWhileTheOriginalRuns()
     {
         var cluster = new LocalCluster { Restarts = false };
         using var scratch = new Scratch();
@@ -186,9 +186,9 @@ public sealed class FaultTests
     /// <summary>
     /// Copies all files at a single point in time. It uses cp because the framework's copy respects the directory lock.
     /// </summary>
-    private static async Task CopyAsync(string directory, string to, int ofProcess)
+    private static async Task CopyAsync(string directory, string to, int owningProcess)
     {
-        Run.Signal(ofProcess, Run.SigStop);
+        Run.Signal(owningProcess, Run.SigStop);
         try
         {
             using var copying = Process.Start("cp", ["-r", directory, to]);
@@ -196,11 +196,11 @@ public sealed class FaultTests
         }
         finally
         {
-            Run.Signal(ofProcess, Run.SigCont);
+            Run.Signal(owningProcess, Run.SigCont);
         }
     }
 
-    private static bool HasBegunAnew(int process)
+    private static bool HasRestartedItself(int process)
     {
         try
         {
@@ -213,7 +213,7 @@ public sealed class FaultTests
     }
 
     /// <summary>Corrupts one byte of every page in the file.</summary>
-    private static void DamagePages(string path)
+    private static void CorruptPages(string path)
     {
         using FileStream file = File.Open(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
         for (long at = 2 * 4096 + 2000; at < file.Length; at += 4096)
@@ -240,7 +240,7 @@ public sealed class FaultTests
     }
 
     /// <summary>Checks that one flipped bit in the middle of the log is detected and its location reported.</summary>
-    private static async Task FindsDamageAsync(LocalCluster cluster)
+    private static async Task AssertCorruptionIsDetectedAsync(LocalCluster cluster)
     {
         await cluster.StopAsync();
         string directory = Path.Combine(cluster.Data, "node1");

@@ -7,17 +7,17 @@ namespace RaftQueue.Cli.Tests;
 [Trait("Category", "Long")]
 public sealed class FullQueueTests(LocalCluster cluster) : IClassFixture<LocalCluster>
 {
-    private static readonly HttpClient Client = new() { Timeout = Run.Patience };
+    private static readonly HttpClient Client = new() { Timeout = Run.DefaultTimeout };
 
     [Fact]
-    public async Task TheCommandWaitsAsLongAsItIsTold()
+    public async Task TheCommandWaitsForTheRequestedTime()
     {
         await FillAsync("told");
-        Run.Result refused = await cluster.CommandAsync("enqueue", "told", "2", "--wait", "100ms");
-        Assert.Equal(1, refused.Code);
-        Assert.Contains("queue_full", refused.Error, StringComparison.Ordinal);
+        Run.Result rejected = await cluster.CommandAsync("enqueue", "told", "2", "--wait", "100ms");
+        Assert.Equal(1, rejected.Code);
+        Assert.Contains("queue_full", rejected.Error, StringComparison.Ordinal);
         Task<Run.Result> waiting = cluster.CommandAsync("enqueue", "told", "3", "--wait", "1m");
-        await WorkOffAsync("told");
+        await DrainAsync("told");
         (await waiting).Ok();
     }
 
@@ -30,13 +30,13 @@ public sealed class FullQueueTests(LocalCluster cluster) : IClassFixture<LocalCl
         Task<HttpStatusCode>[] waiting = [.. new[] { 1, 2 }.Select(next => PostAsync(((leader - 1 + next) % 3) + 1, "outlived"))];
         Run.Signal(cluster.ProcessOf(leader), Run.SigKill);
         await Run.UntilAsync("another node leads", async () => await cluster.LeaderAsync() != leader);
-        Assert.DoesNotContain(waiting, answer => answer.IsCompleted);
+        Assert.DoesNotContain(waiting, response => response.IsCompleted);
         await Run.UntilAsync("all waiting enqueues are admitted", async () =>
         {
-            await WorkOffAsync("outlived");
-            return waiting.All(answer => answer.IsCompleted);
+            await DrainAsync("outlived");
+            return waiting.All(response => response.IsCompleted);
         });
-        foreach (Task<HttpStatusCode> answer in waiting) Assert.Equal(HttpStatusCode.Created, await answer);
+        foreach (Task<HttpStatusCode> response in waiting) Assert.Equal(HttpStatusCode.Created, await response);
         await Run.UntilAsync("the dead node is back", async () => (await cluster.CommandAsync("health", cluster.Http(leader).ToString())).Code == 0);
     }
 
@@ -55,5 +55,5 @@ public sealed class FullQueueTests(LocalCluster cluster) : IClassFixture<LocalCl
         return reply.StatusCode;
     }
 
-    private async Task WorkOffAsync(string queue) => (await cluster.CommandAsync("work", queue, "--drain", "--", "true")).Ok();
+    private async Task DrainAsync(string queue) => (await cluster.CommandAsync("work", queue, "--drain", "--", "true")).Ok();
 }

@@ -24,7 +24,7 @@ public sealed partial class HelpTests
     /// <summary>The examples must parse; the jobs and files that they mention need not exist.</summary>
     [Theory]
     [MemberData(nameof(Commands))]
-    public void EveryCommandHasTwoExamplesThatAreRight(string command)
+    public void EveryCommandHasAtLeastTwoValidExamples(string command)
     {
         IReadOnlyList<string> examples = Examples.Of(command);
         Assert.InRange(examples.Count, 2, 3);
@@ -57,11 +57,11 @@ public sealed partial class HelpTests
     [InlineData("unknown command or option '--sate' for 'raftqueue jobs'. Did you mean '--state'?", "jobs q --sate dead")]
     [InlineData("unknown option --onec.", "work q --onec")]
     [InlineData("unknown command or option 'nonsense' for 'raftqueue'.", "nonsense")]
-    public async Task AWrongWordIsNamedWithTheRightOne(string said, string arguments)
+    public async Task AMisspelledWordIsReportedWithASuggestion(string expected, string arguments)
     {
         Run.Result result = await Run.ToEndAsync(arguments.Split(' '));
         Assert.Equal(2, result.Code);
-        Assert.Equal($"raftqueue: {said}", result.ErrorLines[0]);
+        Assert.Equal($"raftqueue: {expected}", result.ErrorLines[0]);
     }
 
     [Fact]

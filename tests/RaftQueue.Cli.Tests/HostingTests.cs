@@ -21,22 +21,22 @@ public sealed class HostingTests(LocalCluster cluster) : IClassFixture<LocalClus
 
         public ConcurrentDictionary<Scoped, bool> Scopes { get; } = new();
 
-        public TaskCompletionSource Begun { get; } = new();
+        public TaskCompletionSource Started { get; } = new();
     }
 
     public sealed class Scoped;
 
     public sealed class MailHandler(Seen seen, Scoped scoped) : IJobHandler<Mail>
     {
-        public async Task HandleAsync(Mail job, JobContext context, CancellationToken cancel)
+        public async Task HandleAsync(Mail job, JobContext context, CancellationToken cancellationToken)
         {
             seen.Scopes[scoped] = true;
             if (context.Attempt <= job.Fails) throw new InvalidOperationException("mailbox full");
             if (job.To == "nobody") context.Outcome = JobOutcome.Dead("no such address");
             if (job.To == "slow")
             {
-                seen.Begun.SetResult();
-                await Task.Delay(Timeout.InfiniteTimeSpan, cancel);
+                seen.Started.SetResult();
+                await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
             }
 
             seen.Jobs.Enqueue($"{job.To} {context.Attempt}");
@@ -45,7 +45,7 @@ public sealed class HostingTests(LocalCluster cluster) : IClassFixture<LocalClus
 
     public sealed class InvoiceHandler(Seen seen) : IJobHandler<Invoice>
     {
-        public Task HandleAsync(Invoice job, JobContext context, CancellationToken cancel)
+        public Task HandleAsync(Invoice job, JobContext context, CancellationToken cancellationToken)
         {
             seen.Jobs.Enqueue($"invoice {job.Amount}");
             context.Outcome = JobOutcome.Done(JsonText.From(new { paid = job.Amount }));
@@ -54,7 +54,7 @@ public sealed class HostingTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    public async Task ObjectsGoToTheirHandlersEachInAScopeOfItsOwn()
+    public async Task EachJobReachesItsHandlerInItsOwnScope()
     {
         using IHost host = Build("objects", TimeSpan.FromSeconds(30));
         await host.StartAsync();
@@ -78,13 +78,13 @@ public sealed class HostingTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    public async Task AJobThatRunsWhenTheProgramEndsIsHandedBack()
+    public async Task ARunningJobIsReleasedWhenTheHostStops()
     {
         using IHost host = Build("ends", TimeSpan.FromSeconds(8));
         await host.StartAsync();
         RaftQueueClient client = host.Services.GetRequiredService<RaftQueueClient>();
         EnqueuedJob job = await client.EnqueueAsync("ends", new Mail("slow"));
-        await host.Services.GetRequiredService<Seen>().Begun.Task.WaitAsync(Run.Patience);
+        await host.Services.GetRequiredService<Seen>().Started.Task.WaitAsync(Run.DefaultTimeout);
         await host.StopAsync();
         using var after = new RaftQueueClient(cluster.Http(2));
         Job? found = await after.GetJobAsync(job.Id);
@@ -92,7 +92,7 @@ public sealed class HostingTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    public async Task TheHealthCheckTellsWhetherTheClusterCanBeReached()
+    public async Task TheHealthCheckReportsWhetherTheClusterIsReachable()
     {
         using IHost host = Build("health", TimeSpan.FromSeconds(30));
         HealthReport report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
@@ -102,11 +102,11 @@ public sealed class HostingTests(LocalCluster cluster) : IClassFixture<LocalClus
         Assert.Equal(HealthStatus.Unhealthy, report.Status);
     }
 
-    private IHost Build(string queue, TimeSpan timeToEnd, Uri? server = null)
+    private IHost Build(string queue, TimeSpan shutdownTimeout, Uri? server = null)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings());
         builder.Services.AddSingleton<Seen>().AddScoped<Scoped>();
-        builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = timeToEnd);
+        builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = shutdownTimeout);
         builder.Services.AddRaftQueue(_ => new RaftQueueClientOptions { Servers = [server ?? cluster.Http(1)], RetryFor = TimeSpan.FromSeconds(server is null ? 30 : 0) });
         builder.Services.AddJobHandler<Mail, MailHandler>(queue, worker => worker with { Concurrency = 4 });
         builder.Services.AddJobHandler<Invoice, InvoiceHandler>(queue);

@@ -8,7 +8,7 @@ namespace RaftQueue.Cli.Tests;
 public class LocalCluster : IAsyncLifetime
 {
     private readonly Scratch _scratch = new();
-    private readonly ConcurrentQueue<string> _said = new();
+    private readonly ConcurrentQueue<string> _output = new();
     private readonly int _port = Scratch.FreePorts(6);
     private Process? _dev;
     private Task _reading = Task.CompletedTask;
@@ -49,14 +49,14 @@ public class LocalCluster : IAsyncLifetime
 
     public async Task StartAsync()
     {
-        _said.Clear();
+        _output.Clear();
         _dev = Run.Start(Settings, DevArguments.Split(' '));
         _reading = ReadAsync(_dev.StandardOutput);
         _ = ReadAsync(_dev.StandardError);
         await Run.UntilAsync("all nodes are ready", () =>
         {
-            Assert.False(_dev.HasExited, string.Join('\n', _said));
-            return Task.FromResult(_said.Contains("3 nodes ready"));
+            Assert.False(_dev.HasExited, string.Join('\n', _output));
+            return Task.FromResult(_output.Contains("3 nodes ready"));
         });
     }
 
@@ -76,7 +76,7 @@ public class LocalCluster : IAsyncLifetime
         JsonDocument.Parse((await CommandAsync([.. arguments, "--json"])).Ok(), new JsonDocumentOptions { MaxDepth = 100 }).RootElement;
 
     /// <summary>Returns the id of the node's most recently started process.</summary>
-    public int ProcessOf(int node) => _said
+    public int ProcessOf(int node) => _output
         .Select(line => line.Split("  process "))
         .Where(parts => parts.Length == 2 && parts[0] == $"node {node}")
         .Select(parts => int.TryParse(parts[1], out int process) ? process : 0)
@@ -107,6 +107,6 @@ public class LocalCluster : IAsyncLifetime
 
     private async Task ReadAsync(StreamReader reader)
     {
-        while (await reader.ReadLineAsync() is { } line) _said.Enqueue(line);
+        while (await reader.ReadLineAsync() is { } line) _output.Enqueue(line);
     }
 }

@@ -6,7 +6,7 @@ namespace RaftQueue.Cli.Tests;
 public sealed class NodeLogTests
 {
     [Fact]
-    public void AFullDiskCostsLinesAndTheNextOneSaysHowMany()
+    public void LinesLostToAFullDiskAreCountedInTheNextLine()
     {
         using var disk = new FullStream();
         using var log = new NodeLog(disk);

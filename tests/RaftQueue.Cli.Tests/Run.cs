@@ -13,7 +13,7 @@ internal static partial class Run
     public const int SigStop = 19;
 
     /// <summary>Far longer than any step takes. It only keeps a broken build from hanging forever.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(90);
 
     /// <summary>CI provides the published program, which is what users run and starts faster because it is precompiled.</summary>
     private static readonly string ProgramDirectory = Environment.GetEnvironmentVariable("RAFTQUEUE_PUBLISHED") ?? AppContext.BaseDirectory;
@@ -76,10 +76,10 @@ internal static partial class Run
     /// <summary>Waits for the process to exit. If it does not, kills it and fails the test.</summary>
     public static async Task<int> ExitAsync(Process process)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(DefaultTimeout);
         try
         {
-            await process.WaitForExitAsync(patience.Token);
+            await process.WaitForExitAsync(timeout.Token);
             return process.ExitCode;
         }
         catch (OperationCanceledException exception)
@@ -96,7 +96,7 @@ internal static partial class Run
     /// <summary>Polls until the condition is true.</summary>
     public static async Task UntilAsync(string what, Func<Task<bool>> condition)
     {
-        long end = Environment.TickCount64 + (long)Patience.TotalMilliseconds;
+        long end = Environment.TickCount64 + (long)DefaultTimeout.TotalMilliseconds;
         while (!await condition())
         {
             if (Environment.TickCount64 > end) throw new TimeoutException($"Timed out waiting until {what}.");

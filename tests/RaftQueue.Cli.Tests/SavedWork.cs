@@ -19,7 +19,7 @@ internal sealed class SavedWork
     private Job _held = null!;
     private string _lastEvent = "";
 
-    public static async Task<SavedWork> MakeAsync(RaftQueueClient client)
+    public static async Task<SavedWork> CreateAsync(RaftQueueClient client)
     {
         var work = new SavedWork();
         await client.ChangeQueueAsync(Queue, new QueueSettings { MaxJobs = 1000, Defaults = new JobDefaults { Lease = TimeSpan.FromMinutes(1) } });
@@ -50,7 +50,7 @@ internal sealed class SavedWork
     /// <summary>
     /// Asserts that everything was restored unchanged, except that the lease has expired, and that no version or fence is reused.
     /// </summary>
-    public async Task AssertIsInAsync(RaftQueueClient copy)
+    public async Task AssertRestoredAsync(RaftQueueClient copy)
     {
         await using IAsyncEnumerator<JobEvent> events = copy.WatchAsync("watched", _lastEvent).GetAsyncEnumerator();
         Assert.True(await events.MoveNextAsync() && events.Current.IsGap);
@@ -72,8 +72,8 @@ internal sealed class SavedWork
     /// <summary>Returns the resource without the fields that change over time.</summary>
     private static async Task<string> ShowAsync(RaftQueueClient client, string path)
     {
-        using JsonDocument answer = await client.GetJsonAsync(path);
-        JsonObject shown = JsonObject.Create(answer.RootElement)!;
+        using JsonDocument response = await client.GetJsonAsync(path);
+        JsonObject shown = JsonObject.Create(response.RootElement)!;
         shown.Remove("oldestReadyAgeMs");
         foreach (JsonNode? job in shown["jobs"]?.AsArray() ?? []) job!.AsObject().Remove("version");
         return shown.ToJsonString();

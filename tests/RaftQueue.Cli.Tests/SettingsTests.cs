@@ -6,7 +6,7 @@ namespace RaftQueue.Cli.Tests;
 public sealed class SettingsTests(LocalCluster cluster) : IClassFixture<LocalCluster>
 {
     [Fact]
-    public async Task OnlyWhatIsGivenChangesInAQueue()
+    public async Task OnlySpecifiedQueueSettingsChange()
     {
         string all = (await cluster.CommandAsync(
             "queues", "set", "limited", "--concurrency", "5", "--rate", "10/s", "--burst", "2", "--max-jobs", "1000", "--timeout", "1m", "--max-attempts", "3")).Ok();
@@ -25,7 +25,7 @@ public sealed class SettingsTests(LocalCluster cluster) : IClassFixture<LocalClu
     [InlineData("limited --concurrency 0")]
     [InlineData("limited --rate 10")]
     [InlineData("limited --rate none --burst 2")]
-    public async Task WhatIsNoSettingIsWrongUsage(string arguments) =>
+    public async Task AMissingOrInvalidSettingIsAUsageError(string arguments) =>
         Assert.Equal(2, (await cluster.CommandAsync(["queues", "set", .. arguments.Split(' ')])).Code);
 
     [Fact]
@@ -51,7 +51,7 @@ public sealed class SettingsTests(LocalCluster cluster) : IClassFixture<LocalClu
 
     [Fact]
     [Trait("Category", "Long")]
-    public async Task OnlyWhatIsGivenChangesInASchedule()
+    public async Task OnlySpecifiedScheduleSettingsChange()
     {
         Assert.Equal(2, (await cluster.CommandAsync("schedules", "set", "report", "--every", "1h")).Code);
         (await cluster.CommandAsync(

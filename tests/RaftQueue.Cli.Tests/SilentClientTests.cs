@@ -14,7 +14,7 @@ public sealed class SilentClientTests : IDisposable
     public void Dispose() => _scratch.Dispose();
 
     [Fact]
-    public async Task ABodyThatStopsIsNoErrorOfTheNode()
+    public async Task AStalledRequestBodyIsNotLoggedAsAnError()
     {
         string config = _scratch.Path("node.json");
         await File.WriteAllTextAsync(config, $$"""
@@ -24,8 +24,8 @@ public sealed class SilentClientTests : IDisposable
                 "Members": [ { "Id": 1, "Peer": "127.0.0.1:{{_port + 1}}", "Http": "http://127.0.0.1:{{_port}}" } ] } }
             """);
         using Process node = Run.Start(environment: null, "serve", "--config", config, "--stop-with-input");
-        Task<string> said = node.StandardOutput.ReadToEndAsync();
-        Task<string> complained = node.StandardError.ReadToEndAsync();
+        Task<string> output = node.StandardOutput.ReadToEndAsync();
+        Task<string> errors = node.StandardError.ReadToEndAsync();
         await Run.UntilAsync("the node is ready", async () =>
         {
             Assert.False(node.HasExited, "the node exited");
@@ -44,7 +44,7 @@ public sealed class SilentClientTests : IDisposable
 
         node.StandardInput.Close();
         Assert.Equal(0, await Run.ExitAsync(node));
-        string log = await said + await complained;
+        string log = await output + await errors;
         Assert.Contains("Stopped", log, StringComparison.Ordinal);
         Assert.DoesNotContain("fail:", log, StringComparison.Ordinal);
     }

@@ -29,48 +29,48 @@ public sealed class StopTests : IDisposable
     /// That must not count as a second Ctrl-C.
     /// </summary>
     [Fact]
-    public async Task ASignalToWhoStopsAlreadyIsNotTheSecondOne()
+    public async Task AFirstSignalDuringShutdownDoesNotForceAnExit()
     {
         using Process node = Run.Start(environment: null, "serve", "--config", _config, "--stop-with-input");
-        await SaysAsync(node, "Listening");
-        using (TcpClient client = await HalfARequestAsync())
+        await WaitForOutputAsync(node, "Listening");
+        using (TcpClient client = await SendPartialRequestAsync())
         {
             node.StandardInput.Close();
-            await SaysAsync(node, "Stopping");
+            await WaitForOutputAsync(node, "Stopping");
             Run.Signal(node.Id, Run.SigInt);
         }
 
-        await SaysAsync(node, "Stopped");
+        await WaitForOutputAsync(node, "Stopped");
         Assert.Equal(0, await Run.ExitAsync(node));
     }
 
     [Fact]
-    public async Task TheSecondSignalEndsItAtOnce()
+    public async Task ASecondSignalExitsImmediately()
     {
         using Process node = Run.Start(environment: null, "serve", "--config", _config);
-        await SaysAsync(node, "Listening");
-        using TcpClient client = await HalfARequestAsync();
+        await WaitForOutputAsync(node, "Listening");
+        using TcpClient client = await SendPartialRequestAsync();
         // Use SIGTERM, because a shell makes its background processes ignore SIGINT.
         Run.Signal(node.Id, Run.SigTerm);
-        await SaysAsync(node, "Stopping");
+        await WaitForOutputAsync(node, "Stopping");
         Run.Signal(node.Id, Run.SigTerm);
         Assert.Equal(128 + Run.SigTerm, await Run.ExitAsync(node));
     }
 
     [Fact]
-    public async Task ASignalWhileItStartsStopsItInOrder()
+    public async Task ASignalDuringStartupStopsTheNodeGracefully()
     {
         using Process node = Run.Start(environment: null, "serve", "--config", _config);
-        await SaysAsync(node, "node 1 of cluster stop");
+        await WaitForOutputAsync(node, "node 1 of cluster stop");
         Run.Signal(node.Id, Run.SigTerm);
-        await SaysAsync(node, "Stopped");
+        await WaitForOutputAsync(node, "Stopped");
         Assert.Equal(0, await Run.ExitAsync(node));
     }
 
     /// <summary>
     /// Sends an incomplete request, which delays a graceful shutdown for as long as the client stays connected.
     /// </summary>
-    private async Task<TcpClient> HalfARequestAsync()
+    private async Task<TcpClient> SendPartialRequestAsync()
     {
         var client = new TcpClient();
         await client.ConnectAsync("127.0.0.1", _port);
@@ -79,10 +79,10 @@ public sealed class StopTests : IDisposable
         return client;
     }
 
-    private static async Task SaysAsync(Process process, string text)
+    private static async Task WaitForOutputAsync(Process process, string text)
     {
-        using var patience = new CancellationTokenSource(Run.Patience);
-        while (await process.StandardOutput.ReadLineAsync(patience.Token) is { } line)
+        using var timeout = new CancellationTokenSource(Run.DefaultTimeout);
+        while (await process.StandardOutput.ReadLineAsync(timeout.Token) is { } line)
         {
             if (line.Contains(text, StringComparison.Ordinal)) return;
         }

@@ -7,7 +7,7 @@ public sealed class TerminalTests(LocalCluster cluster) : IClassFixture<LocalClu
     private const string Escape = "\e[3";
 
     [Fact]
-    public async Task StatesHaveColoursUnlessNobodyWantsThem()
+    public async Task StatesAreColouredOnATerminalUnlessDisabled()
     {
         (await cluster.CommandAsync("enqueue", "colours", "1", "--max-attempts", "1")).Ok();
         await cluster.CommandAsync("work", "colours", "--drain", "--", "false");
@@ -18,7 +18,7 @@ public sealed class TerminalTests(LocalCluster cluster) : IClassFixture<LocalClu
     }
 
     [Fact]
-    public async Task TextOfAJobDoesNotSteerTheTerminal()
+    public async Task JobTextCannotInjectTerminalControlCodes()
     {
         string id = (await cluster.CommandAsync("enqueue", "steering", "1", "--max-attempts", "1")).Ok();
         Run.Result work = await cluster.CommandAsync("work", "steering", "--once", "--", "sh", "-c", """printf 'a\033]0;owned\007b\rc\302\2331mé\n' >&2; exit 1""");
@@ -31,12 +31,12 @@ public sealed class TerminalTests(LocalCluster cluster) : IClassFixture<LocalClu
     }
 
     [Fact]
-    public async Task WorkSaysWhatItWaitsForAndWhatCameOfIt()
+    public async Task WorkPrintsItsQueuesAndASummary()
     {
         for (int i = 0; i < 2; i++) (await cluster.CommandAsync("enqueue", "told", $"{i}", "--max-attempts", "1")).Ok();
-        string said = await OnTerminalAsync("work told --drain -- grep 1");
-        Assert.Contains("waiting for jobs in told", said, StringComparison.Ordinal);
-        Assert.Contains("1 succeeded, 1 failed, 0 handed back", said, StringComparison.Ordinal);
+        string output = await OnTerminalAsync("work told --drain -- grep 1");
+        Assert.Contains("waiting for jobs in told", output, StringComparison.Ordinal);
+        Assert.Contains("1 succeeded, 1 failed, 0 handed back", output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -50,17 +50,17 @@ public sealed class TerminalTests(LocalCluster cluster) : IClassFixture<LocalClu
     }
 
     [Fact]
-    public async Task TopShowsQueuesNodesAndWhoWorksOnWhat()
+    public async Task TopShowsQueuesNodesAndRunningJobs()
     {
         string id = (await cluster.CommandAsync("enqueue", "seen", "1")).Ok();
         using var scratch = new Scratch();
         string go = scratch.Path("go");
         Task<Run.Result> work = cluster.CommandAsync("work", "seen", "--worker", "ada", "--once", "--", "sh", "-c", $"until test -e {go}; do sleep 0.05; done");
         await Run.UntilAsync("a job runs", async () => await cluster.CountAsync("seen", "leased") == 1);
-        string picture = (await cluster.CommandAsync("top")).Ok();
-        Assert.Matches($"ada +seen +{id} +1 ", picture);
-        Assert.Matches("seen +0 +1 ", picture);
-        Assert.Matches("[123] +leader +http://127.0.0.1:", picture);
+        string screen = (await cluster.CommandAsync("top")).Ok();
+        Assert.Matches($"ada +seen +{id} +1 ", screen);
+        Assert.Matches("seen +0 +1 ", screen);
+        Assert.Matches("[123] +leader +http://127.0.0.1:", screen);
         Assert.Equal(id, (await cluster.JsonAsync("top")).GetProperty("running")[0].GetProperty("id").GetString());
 
         // The command must leave the alternate screen when it exits.

@@ -9,7 +9,7 @@ public sealed class TextTableTests
     [InlineData(1000, "ID          ERROR\n0123456789  a long story\nab\n")]
     [InlineData(22, "ID          ERROR\n0123456789  a long st…\nab\n")]
     [InlineData(5, "ID          ERROR\n0123456789  a long …\nab\n")]
-    public void TheFirstColumnStaysAndTheWidestIsCut(int width, string expected)
+    public void TheWidestColumnIsTruncatedButNeverTheFirst(int width, string expected)
     {
         var table = new TextTable("ID", "NEVER", "ERROR");
         table.Add("0123456789", "", "a long story");

@@ -43,7 +43,7 @@ public sealed class UsageTests
     [InlineData("serve --config /no/such/file")]
     [InlineData("serve nonsense")]
     [Trait("Category", "Long")]
-    public async Task WrongUsageIsExitCodeTwo(string arguments)
+    public async Task AUsageErrorExitsWithCodeTwo(string arguments)
     {
         Run.Result result = await Run.ToEndAsync(arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries));
         Assert.Equal(2, result.Code);
@@ -60,7 +60,7 @@ public sealed class UsageTests
     [InlineData("relay mysql://shop:s3cret@host/name?sslmode=nonsense")]
     [InlineData("relay postgres://host/name postgres://shop:s3cret@host/name")]
     [InlineData("relay --print-schema postgres://shop:s3cret@host/name")]
-    public async Task AWrongAddressOfADatabaseIsNotRepeated(string arguments)
+    public async Task AnInvalidDatabaseAddressIsNotEchoed(string arguments)
     {
         Run.Result result = await Run.ToEndAsync(arguments.Split(' '));
         Assert.Equal(2, result.Code);
@@ -75,7 +75,7 @@ public sealed class UsageTests
     [InlineData("Durability", "\"hope\"")]
     [InlineData("Shards", "0")]
     [InlineData("Nonsense", "1")]
-    public async Task AWrongSettingIsOneLineThatNamesIt(string setting, string value)
+    public async Task AnInvalidSettingIsNamedInOneLine(string setting, string value)
     {
         using var scratch = new Scratch();
         string config = Config(scratch, "cluster", Scratch.FreePorts(2), settings => settings[setting] = JsonNode.Parse(value));
@@ -86,7 +86,7 @@ public sealed class UsageTests
 
     /// <summary>Uses an address reserved for documentation, which no machine has.</summary>
     [Fact]
-    public async Task AnHttpAddressThatCannotBeHadIsOneLineThatNamesIt()
+    public async Task AnUnavailableHttpAddressIsNamedInOneLine()
     {
         using var scratch = new Scratch();
         int port = Scratch.FreePorts(2);
@@ -101,7 +101,7 @@ public sealed class UsageTests
     }
 
     [Fact]
-    public async Task ADirectoryOfAnotherClusterIsRefused()
+    public async Task ADirectoryOfAnotherClusterIsRejected()
     {
         using var scratch = new Scratch();
         int port = Scratch.FreePorts(2);
@@ -131,7 +131,7 @@ public sealed class UsageTests
     }
 
     [Fact]
-    public async Task TheHelpPageNamesTheCommandsAndHealthSaysNoToNobody()
+    public async Task HelpListsTheCommandsAndHealthFailsWithoutANode()
     {
         Run.Result help = await Run.ToEndAsync("--help");
         Assert.Equal(0, help.Code);
@@ -144,7 +144,7 @@ public sealed class UsageTests
     }
 
     [Fact]
-    public async Task ATakenPortIsSaidBeforeAnythingStarts()
+    public async Task APortInUseIsReportedBeforeAnythingStarts()
     {
         using var scratch = new Scratch();
         int port = Scratch.FreePorts(6);
@@ -160,25 +160,25 @@ public sealed class UsageTests
     }
 
     [Fact]
-    public async Task WhereNoClusterAnswersIsSaidWhileItTries()
+    public async Task UnreachableServersAreReportedWhileRetrying()
     {
         int port = Scratch.FreePorts(2);
         string[] servers = [$"http://127.0.0.1:{port}/", $"http://127.0.0.1:{port + 1}/"];
         using Process enqueue = Run.Start(environment: null, "enqueue", "q", "1", "--server", string.Join(',', servers));
-        string? said = await enqueue.StandardError.ReadLineAsync().WaitAsync(Run.Patience);
-        Assert.All(servers, server => Assert.Contains(server, said, StringComparison.Ordinal));
-        Assert.Contains("raftqueue dev", await enqueue.StandardError.ReadLineAsync().WaitAsync(Run.Patience), StringComparison.Ordinal);
+        string? message = await enqueue.StandardError.ReadLineAsync().WaitAsync(Run.DefaultTimeout);
+        Assert.All(servers, server => Assert.Contains(server, message, StringComparison.Ordinal));
+        Assert.Contains("raftqueue dev", await enqueue.StandardError.ReadLineAsync().WaitAsync(Run.DefaultTimeout), StringComparison.Ordinal);
         Assert.False(enqueue.HasExited);
         enqueue.Kill();
     }
 
     [Fact]
-    public async Task ANodeLogsAsItsSettingsSay()
+    public async Task ANodeUsesTheConfiguredLogFormat()
     {
         using var scratch = new Scratch();
         string config = Config(scratch, "json", Scratch.FreePorts(2));
         using Process node = Run.Start(environment: null, "serve", "--config", config, "--Logging:Console:FormatterName=json");
-        string line = await node.StandardOutput.ReadLineAsync().WaitAsync(Run.Patience) ?? "";
+        string line = await node.StandardOutput.ReadLineAsync().WaitAsync(Run.DefaultTimeout) ?? "";
         node.Kill();
         await node.WaitForExitAsync();
         Assert.Equal("RaftQueue", JsonNode.Parse(line)!["Category"]!.GetValue<string>());

@@ -17,7 +17,7 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
 
     [Fact]
     [Trait("Category", "Long")]
-    public async Task ACommandThatPrintsTooMuchHasSucceeded()
+    public async Task ACommandThatPrintsTooMuchStillSucceeds()
     {
         string id = await EnqueueAsync("much");
         Run.Result work = await cluster.CommandAsync("work", "much", "--once", "--", "sh", "-c", "yes | head -c 3000000");
@@ -31,7 +31,7 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     /// <summary>Each newline takes two bytes in JSON.</summary>
     [Fact]
     [Trait("Category", "Long")]
-    public async Task AResultThatIsTooLongAsJsonIsCutToo()
+    public async Task AResultThatIsTooLongAsJsonIsTruncated()
     {
         string id = await EnqueueAsync("lines");
         (await cluster.CommandAsync("work", "lines", "--once", "--", "sh", "-c", "yes | head -c 1000000")).Ok();
@@ -43,32 +43,32 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     [InlineData(false)]
     [InlineData(true)]
     [Trait("Category", "Long")]
-    public async Task WhatACommandStartedEndsWithIt(bool isPortable)
+    public async Task ChildProcessesAreKilledWithTheCommand(bool isPortable)
     {
         string id = await EnqueueAsync("stopped");
         var environment = new Dictionary<string, string>(cluster.Environment);
         if (isPortable) environment[Platform.PortableVariable] = "1";
-        using Process work = Run.Start(environment, "work", "stopped", "--", "sh", "-c", Leaving("wait"));
-        int left = await LeftAsync();
+        using Process work = Run.Start(environment, "work", "stopped", "--", "sh", "-c", ScriptWithChild("wait"));
+        int left = await ChildProcessIdAsync();
         await StopAsync(work);
         Run.Signal(work.Id, Run.SigTerm);
         Assert.Equal(0, await Run.ExitAsync(work));
         Assert.False(Run.IsAlive(left));
-        await IsHandedBackAsync(id);
+        await AssertReleasedAsync(id);
     }
 
     /// <summary>The job will run again, and the leftover process must not run concurrently with it.</summary>
     [Fact]
     [Trait("Category", "Long")]
-    public async Task WhatAFailedCommandStartedEndsToo()
+    public async Task ChildProcessesOfAFailedCommandAreKilled()
     {
         await EnqueueAsync("failed");
-        Assert.Equal(1, (await cluster.CommandAsync("work", "failed", "--once", "--", "sh", "-c", Leaving("exit 1"))).Code);
-        Assert.False(Run.IsAlive(await LeftAsync()));
+        Assert.Equal(1, (await cluster.CommandAsync("work", "failed", "--once", "--", "sh", "-c", ScriptWithChild("exit 1"))).Code);
+        Assert.False(Run.IsAlive(await ChildProcessIdAsync()));
     }
 
     [Fact]
-    public async Task ACommandWritesWhatIsToFollow()
+    public async Task ACommandCanWriteFollowUpJobs()
     {
         await EnqueueAsync("paid");
         const string Script = """printf '{"queue":"packed",\n "payload":{"order" : 7},"delayMs":60000}' >> "$RAFTQUEUE_THEN"; exit """;
@@ -106,14 +106,14 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     {
         string first = await EnqueueAsync("deployed");
         using Process work = Run.Start(cluster.Environment, "work", "deployed", "--concurrency", "50", "--", "true");
-        Assert.Equal($"{first} succeeded", await work.StandardOutput.ReadLineAsync().WaitAsync(Run.Patience));
-        Task<string> said = work.StandardOutput.ReadToEndAsync();
+        Assert.Equal($"{first} succeeded", await work.StandardOutput.ReadLineAsync().WaitAsync(Run.DefaultTimeout));
+        Task<string> output = work.StandardOutput.ReadToEndAsync();
         string lines = string.Concat(Enumerable.Range(1, 50).Select(i => $"{i}\n"));
         Task<Run.Result> enqueuing = cluster.CommandWithInputAsync(lines, "enqueue", "deployed", "-", "--max-attempts", "1");
         Run.Signal(work.Id, Run.SigTerm);
         Assert.Equal(0, await Run.ExitAsync(work));
         (await enqueuing).Ok();
-        int succeeded = (await said).Split('\n').Count(line => line.EndsWith("succeeded", StringComparison.Ordinal));
+        int succeeded = (await output).Split('\n').Count(line => line.EndsWith("succeeded", StringComparison.Ordinal));
         Assert.Equal(50 - succeeded, await cluster.CountAsync("deployed", "ready"));
     }
 
@@ -130,7 +130,7 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
         await File.WriteAllTextAsync(_scratch.Path("go"), "");
         Assert.Equal(0, await Run.ExitAsync(work));
         Assert.Equal("succeeded", (await cluster.JsonAsync("job", done)).GetProperty("state").GetString());
-        await IsHandedBackAsync(slow);
+        await AssertReleasedAsync(slow);
     }
 
     [Fact]
@@ -141,7 +141,7 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
         Run.Result work = await Run.ToEndAsync(environment, input: null, "work", "nothing", "--once", "--", "/bin/true");
         Assert.Equal(1, work.Code);
         Assert.Contains("setsid", Assert.Single(work.ErrorLines), StringComparison.Ordinal);
-        await IsHandedBackAsync(id);
+        await AssertReleasedAsync(id);
     }
 
     /// <summary>The token grants access to the whole cluster, and the command is not trusted.</summary>
@@ -156,7 +156,7 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     }
 
     [Fact]
-    public async Task WhatACommandSaysToItsStandardErrorIsSeen()
+    public async Task ACommandsStandardErrorIsPassedThrough()
     {
         await EnqueueAsync("talks");
         Run.Result work = await cluster.CommandAsync("work", "talks", "--once", "--", "sh", "-c", "echo from the command >&2");
@@ -168,9 +168,9 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     /// Returns a script that starts a background process and records its id. <c>timeout</c> gives that process its own process
     /// group.
     /// </summary>
-    private string Leaving(string end) => $"timeout 1000 sleep 1000 >/dev/null 2>&1 & echo $! > {_scratch.Path("left")}; {end}";
+    private string ScriptWithChild(string end) => $"timeout 1000 sleep 1000 >/dev/null 2>&1 & echo $! > {_scratch.Path("left")}; {end}";
 
-    private async Task<int> LeftAsync()
+    private async Task<int> ChildProcessIdAsync()
     {
         string text = "";
         await Run.UntilAsync("the command is running", async () =>
@@ -182,12 +182,12 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     private static async Task StopAsync(Process work)
     {
         Run.Signal(work.Id, Run.SigTerm);
-        Assert.Contains("stopping", await work.StandardError.ReadLineAsync().WaitAsync(Run.Patience), StringComparison.Ordinal);
+        Assert.Contains("stopping", await work.StandardError.ReadLineAsync().WaitAsync(Run.DefaultTimeout), StringComparison.Ordinal);
     }
 
     private async Task<string> EnqueueAsync(string queue) => (await cluster.CommandAsync("enqueue", queue, "1")).Ok();
 
-    private async Task IsHandedBackAsync(string id)
+    private async Task AssertReleasedAsync(string id)
     {
         JsonElement job = await cluster.JsonAsync("job", id);
         Assert.Equal("ready", job.GetProperty("state").GetString());

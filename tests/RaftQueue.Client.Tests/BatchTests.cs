@@ -7,11 +7,11 @@ public sealed class BatchTests
 {
     private readonly FakeServers _servers;
     private int _jobs;
-    private int _refusedRequest = -1;
+    private int _rejectedRequest = -1;
 
     public BatchTests() => _servers = new FakeServers(request =>
     {
-        if (_servers!.Requests.Count - 1 == _refusedRequest) return FakeServers.Problem(429, "queue_full");
+        if (_servers!.Requests.Count - 1 == _rejectedRequest) return FakeServers.Problem(429, "queue_full");
         JsonElement body = JsonDocument.Parse(request.Body).RootElement;
         if (!body.TryGetProperty("jobs", out JsonElement jobs)) return FakeServers.Json(201, """{"id":"last","state":"blocked"}""");
         return FakeServers.Json(201, $$"""{"jobs":[{{string.Join(',', jobs.EnumerateArray().Select(_ => $$"""{"id":"job{{_jobs++}}","state":"ready"}"""))}}]}""");
@@ -20,10 +20,10 @@ public sealed class BatchTests
     private static NewJob[] Jobs(int count, string payload = "1") => [.. Enumerable.Repeat(new NewJob { Payload = new JsonText(payload) }, count)];
 
     [Fact]
-    public async Task WhatFitsInOneRequestIsAllOrNothing()
+    public async Task ABatchThatFitsInOneRequestIsAtomic()
     {
         using RaftQueueClient client = _servers.Client();
-        EnqueuedJob last = await client.BatchAsync("q", Jobs(2), new NewJob { DependsOn = ["a"], OnDependencyFailure = DependencyFailure.Run }, "key");
+        EnqueuedJob last = await client.BatchAsync("q", Jobs(2), new NewJob { DependsOn = ["a"], OnDependencyFailure = DependencyFailureBehavior.Run }, "key");
         Assert.Equal("job2", last.Id);
         FakeRequest request = _servers.Requests.Single();
         Assert.Equal("key", request.Key);
@@ -32,7 +32,7 @@ public sealed class BatchTests
     }
 
     [Fact]
-    public async Task NothingToWaitForMeansAtOnce()
+    public async Task AnEmptyBatchEnqueuesTheFinalJobDirectly()
     {
         using RaftQueueClient client = _servers.Client();
         await client.BatchAsync("q", [], new NewJob());
@@ -40,7 +40,7 @@ public sealed class BatchTests
     }
 
     [Fact]
-    public async Task MoreGoesInPartsWhoseKeysARepeatHasAsWell()
+    public async Task ALargeBatchIsSplitIntoPartsWithDerivedKeys()
     {
         using RaftQueueClient client = _servers.Client();
         Assert.Equal("last", (await client.BatchAsync("q", Jobs(1500), new NewJob(), "key")).Id);
@@ -52,7 +52,7 @@ public sealed class BatchTests
 
     /// <summary>Non-ASCII text has more bytes than characters.</summary>
     [Fact]
-    public async Task NoPartIsLongerThanARequestMayBe()
+    public async Task NoPartExceedsTheRequestSizeLimit()
     {
         using RaftQueueClient client = _servers.Client();
         await client.BatchAsync("q", Jobs(10, $"\"{new string('ä', 1 << 19)}\""), new NewJob { Queue = "other" });
@@ -66,16 +66,16 @@ public sealed class BatchTests
     [InlineData(0, false)]
     [InlineData(1, true)]
     [InlineData(2, true)]
-    public async Task ARefusalInTheMiddleIsNotADefiniteOne(int refusedRequest, bool isOpen)
+    public async Task ARejectionAfterTheFirstPartLeavesTheOutcomeUnknown(int rejectedRequest, bool isUnknown)
     {
-        _refusedRequest = refusedRequest;
+        _rejectedRequest = rejectedRequest;
         using RaftQueueClient client = _servers.Client(retryFor: TimeSpan.Zero);
-        RaftQueueException refused = await Assert.ThrowsAsync<RaftQueueException>(() => client.BatchAsync("q", Jobs(1500), new NewJob()));
-        Assert.Equal(("queue_full", 429, isOpen), (refused.Code, refused.Status, refused.IsOutcomeUnknown));
+        RaftQueueException rejected = await Assert.ThrowsAsync<RaftQueueException>(() => client.BatchAsync("q", Jobs(1500), new NewJob()));
+        Assert.Equal(("queue_full", 429, isUnknown), (rejected.Code, rejected.Status, rejected.IsOutcomeUnknown));
     }
 
     [Fact]
-    public async Task MoreThanAJobCanWaitForIsRefusedBeforeAnythingIsEnqueued()
+    public async Task TooManyDependenciesAreRejectedBeforeAnythingIsEnqueued()
     {
         using RaftQueueClient client = _servers.Client();
         await Assert.ThrowsAsync<ArgumentException>(() => client.BatchAsync("q", Jobs(10_000), new NewJob { DependsOn = ["a"] }));
@@ -83,13 +83,13 @@ public sealed class BatchTests
     }
 
     [Fact]
-    public async Task AJobTellsWhatItWaitsForAndWhatWaitsForIt()
+    public async Task AJobExposesItsDependenciesAndDependents()
     {
         const string Shown = """{"id":"a","queue":"q","state":"blocked","dependencies":[{"id":"b","open":true},{"id":"c","result":{"n":1.0}}],"dependents":["d"]}""";
         var servers = new FakeServers(_ => FakeServers.Json(200, Shown));
         using RaftQueueClient client = servers.Client();
         Job job = (await client.GetJobAsync("a"))!;
-        Assert.Equal([new JobDependency("b") { IsOpen = true }, new JobDependency("c", new JsonText("""{"n":1.0}"""))], job.Dependencies);
+        Assert.Equal([new JobDependency("b") { IsPending = true }, new JobDependency("c", new JsonText("""{"n":1.0}"""))], job.Dependencies);
         Assert.Equal(["d"], job.Dependents);
     }
 

@@ -3,7 +3,7 @@ namespace RaftQueue.Client.Tests;
 /// <summary>A worker without a free slot reports a finished job as part of its next lease request.</summary>
 public sealed class BusyWorkerTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
     public async Task OneRequestFinishesAJobAndLeasesTheNext()
@@ -20,7 +20,7 @@ public sealed class BusyWorkerTests
 
     /// <summary>An overloaded node may reject leases while it still admits requests that finish jobs.</summary>
     [Fact]
-    public async Task WhereThatIsRefusedTheJobIsFinishedByItself()
+    public async Task IfTheCombinedRequestIsRejectedTheJobIsAckedSeparately()
     {
         var queue = new FakeQueue("1", "2");
         queue.Before = request => IsFinishing(request) ? FakeServers.Problem(503, "overloaded") : null;
@@ -33,34 +33,34 @@ public sealed class BusyWorkerTests
     /// The next job completes while the first is still being reported, because the server rejected the first job's result.
     /// </summary>
     [Fact]
-    public async Task AJobThatIsDoneBesideOneThatShouldBeGoneIsFinishedToo()
+    public async Task AJobThatCompletesWhileAnotherIsBeingReportedIsFinishedToo()
     {
-        var queue = new FakeQueue("1", "2", "3") { RefusesResults = true };
-        int refusals = 30;
-        queue.Before = request => request.Path == "/v1/leases/ack" && Interlocked.Decrement(ref refusals) >= 0 ? FakeServers.Problem(503, "overloaded") : null;
+        var queue = new FakeQueue("1", "2", "3") { RejectsResults = true };
+        int rejections = 30;
+        queue.Before = request => request.Path == "/v1/leases/ack" && Interlocked.Decrement(ref rejections) >= 0 ? FakeServers.Problem(503, "overloaded") : null;
         using RaftQueueClient client = queue.Servers.Client();
         var options = new WorkerOptions { Queues = ["q"], StopWhenEmpty = true };
         await new Worker(client, options, (run, _) => Task.FromResult(run.Job.Payload?.Text == "1" ? JobOutcome.Done(JsonText.Parse("1")) : JobOutcome.Done()))
-            .RunAsync(CancellationToken.None).WaitAsync(Patience);
+            .RunAsync(CancellationToken.None).WaitAsync(TestTimeout);
         Assert.Equal(3, queue.Calls("ack").Count);
     }
 
     /// <summary>The request may have been granted a job, which only a retry reveals.</summary>
     [Fact]
-    public async Task ALostReplyIsAskedForAgain()
+    public async Task ARequestWithALostResponseIsRetried()
     {
         var queue = new FakeQueue("1", "2");
         int lost = 0;
         queue.Before = request => IsFinishing(request) && Interlocked.Increment(ref lost) == 1 ? throw new IOException("cut off") : null;
         await RunAsync(queue, []);
-        FakeRequest[] asked = [.. queue.Servers.Requests.Where(IsFinishing).Take(2)];
-        Assert.NotNull(asked[0].Key);
-        Assert.Equal((asked[0].Key, asked[0].Body), (asked[1].Key, asked[1].Body));
+        FakeRequest[] requests = [.. queue.Servers.Requests.Where(IsFinishing).Take(2)];
+        Assert.NotNull(requests[0].Key);
+        Assert.Equal((requests[0].Key, requests[0].Body), (requests[1].Key, requests[1].Body));
         Assert.DoesNotContain(queue.Servers.Requests, request => request.Path == "/v1/leases/ack" && request.Body.Contains("\"t1\"", StringComparison.Ordinal));
     }
 
     [Fact]
-    public async Task AWorkerThatWaitsForJobsFinishesThoseItHasAtOnce()
+    public async Task AWorkerThatWaitsForJobsAcksImmediately()
     {
         var queue = new FakeQueue("1");
         using var stop = new CancellationTokenSource();
@@ -68,11 +68,11 @@ public sealed class BusyWorkerTests
         queue.Before = request => request.Path == "/v1/leases" && Interlocked.Increment(ref leases) == 2 ? FakeServers.Silence : null;
         using RaftQueueClient client = queue.Servers.Client();
         var options = new WorkerOptions { Queues = ["q"], Concurrency = 2, OnFinished = (_, _, _) => stop.Cancel() };
-        await new Worker(client, options, async (_, cancel) =>
+        await new Worker(client, options, async (_, cancellationToken) =>
         {
-            while (Volatile.Read(ref leases) < 2) await Task.Delay(5, cancel);
+            while (Volatile.Read(ref leases) < 2) await Task.Delay(5, cancellationToken);
             return JobOutcome.Done();
-        }).RunAsync(stop.Token).WaitAsync(Patience);
+        }).RunAsync(stop.Token).WaitAsync(TestTimeout);
         Assert.Single(queue.Servers.Requests, request => request.Path == "/v1/leases/ack");
     }
 
@@ -86,6 +86,6 @@ public sealed class BusyWorkerTests
         {
             steps.Add($"begin {run.Job.Payload}");
             return Task.FromResult(JobOutcome.Done());
-        }).RunAsync(CancellationToken.None).WaitAsync(Patience);
+        }).RunAsync(CancellationToken.None).WaitAsync(TestTimeout);
     }
 }

@@ -17,7 +17,7 @@ internal sealed class FakeQueue
     public FakeQueue(params string[] payloads)
     {
         foreach (string payload in payloads) _ready.Enqueue(payload);
-        Servers = new FakeServers(Answer);
+        Servers = new FakeServers(Respond);
     }
 
     public FakeServers Servers { get; }
@@ -43,7 +43,7 @@ internal sealed class FakeQueue
     public int HeldBack { get; set; }
 
     /// <summary>Whether acks with a result are rejected as invalid.</summary>
-    public bool RefusesResults { get; init; }
+    public bool RejectsResults { get; init; }
 
     /// <summary>Called before each request is handled. A non-null return value replaces the response.</summary>
     public Func<FakeRequest, HttpResponseMessage?>? Before { get; set; }
@@ -53,7 +53,7 @@ internal sealed class FakeQueue
         lock (_lock) return [.. _calls.Where(call => call.Verb == verb).Select(call => call.Item)];
     }
 
-    private HttpResponseMessage Answer(FakeRequest request)
+    private HttpResponseMessage Respond(FakeRequest request)
     {
         if (Before?.Invoke(request) is { } other) return other;
         lock (_lock)
@@ -75,7 +75,7 @@ internal sealed class FakeQueue
             foreach (JsonElement item in list.Value.EnumerateArray())
             {
                 string token = item.GetProperty("token").GetString()!;
-                if (RefusesResults && item.TryGetProperty("result", out _))
+                if (RejectsResults && item.TryGetProperty("result", out _))
                 {
                     results.Add($$"""{"token":"{{token}}","status":"invalid","code":"payload_too_large","detail":"too long"}""");
                     continue;

@@ -5,7 +5,7 @@ using System.Text;
 namespace RaftQueue.Client.Tests;
 
 /// <summary>Replaces the network: records every request and passes it to a function.</summary>
-internal sealed class FakeServers(Func<FakeRequest, HttpResponseMessage> answer) : HttpMessageHandler
+internal sealed class FakeServers(Func<FakeRequest, HttpResponseMessage> respond) : HttpMessageHandler
 {
     public ConcurrentQueue<FakeRequest> Requests { get; } = new();
 
@@ -40,7 +40,7 @@ internal sealed class FakeServers(Func<FakeRequest, HttpResponseMessage> answer)
         var seen = new FakeRequest(request.Method.Method, request.RequestUri!, body, key, request.Headers.IfMatch.SingleOrDefault()?.Tag,
             request.Headers.TryGetValues("Last-Event-ID", out IEnumerable<string>? after) ? after.Single() : null);
         Requests.Enqueue(seen);
-        HttpResponseMessage response = answer(seen);
+        HttpResponseMessage response = respond(seen);
         if (ReferenceEquals(response, Silence)) await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
         return response;
     }

@@ -10,7 +10,7 @@ namespace RaftQueue.Client.Tests;
 /// <summary>Tests handlers in a .NET generic host, against an in-memory queue.</summary>
 public sealed class HostedWorkerTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
     private const string Cluster = """{"clusterId":"c","nodeId":1,"version":"1","shards":[]}""";
     private readonly LogLines _log = new();
 
@@ -20,12 +20,12 @@ public sealed class HostedWorkerTests
 
     public sealed class ReminderHandler(Seen seen, ILogger<ReminderHandler> logger) : IJobHandler<Reminder>
     {
-        public async Task HandleAsync(Reminder job, JobContext context, CancellationToken cancel)
+        public async Task HandleAsync(Reminder job, JobContext context, CancellationToken cancellationToken)
         {
             logger.LogInformation("reminds");
             if (job.Text == "fail") throw new InvalidOperationException("mailbox full");
-            if (job.Text == "join") seen.Enqueue($"{context.DependencyResults<int?>().Count} results");
-            if (job.Text == "wait") await Task.Delay(Timeout.InfiniteTimeSpan, cancel);
+            if (job.Text == "join") seen.Enqueue($"{context.GetDependencyResults<int?>().Count} results");
+            if (job.Text == "wait") await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
             seen.Enqueue($"reminder to {job.Customer}");
         }
     }
@@ -34,7 +34,7 @@ public sealed class HostedWorkerTests
     /// This happens in a rolling deployment, when the new version enqueues a type that the old version does not know.
     /// </summary>
     [Fact]
-    public async Task AJobOfATypeThatNoHandlerTakesIsHandedBack()
+    public async Task AJobWithoutAMatchingHandlerIsReleased()
     {
         const string Charge = """{"customer":7,"amount":99.50},"type":"ChargeCard" """;
         var queue = new FakeQueue(Charge, Charge) { MaxAttempts = 1 };
@@ -65,7 +65,7 @@ public sealed class HostedWorkerTests
     }
 
     [Fact]
-    public async Task APayloadThatMissesWhatItsTypeRequiresIsAFailedAttempt()
+    public async Task APayloadWithoutARequiredMemberFailsTheAttempt()
     {
         var queue = new FakeQueue("""{"text":"hello"}""", """{"customer":7}""");
         using IHost host = await RunAsync(queue);
@@ -75,27 +75,27 @@ public sealed class HostedWorkerTests
 
     /// <summary>Rotating a token must not stop a web application.</summary>
     [Fact]
-    public async Task ARefusedLeaseRequestIsRepeatedAndTheHostGoesOn()
+    public async Task ARejectedLeaseRequestIsRetriedAndTheHostKeepsRunning()
     {
-        int refusals = 0;
-        var refused = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        int rejections = 0;
+        var rejected = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var accepted = new TaskCompletionSource();
         var queue = new FakeQueue("""{"customer":7}""");
         queue.Before = request =>
         {
             if (request.Path == "/v1/cluster") return FakeServers.Json(200, Cluster);
             if (request.Path != "/v1/leases" || accepted.Task.IsCompleted) return null;
-            if (Interlocked.Increment(ref refusals) == 2) refused.SetResult();
+            if (Interlocked.Increment(ref rejections) == 2) rejected.SetResult();
             return FakeServers.Problem(401, "unauthorized");
         };
         using IHost host = Build(queue);
         await host.StartAsync();
-        await refused.Task.WaitAsync(Patience);
+        await rejected.Task.WaitAsync(TestTimeout);
         HealthCheckService health = host.Services.GetRequiredService<HealthCheckService>();
-        using var patience = new CancellationTokenSource(Patience);
-        while ((await health.CheckHealthAsync()).Status != HealthStatus.Unhealthy) await Task.Delay(5, patience.Token);
+        using var timeout = new CancellationTokenSource(TestTimeout);
+        while ((await health.CheckHealthAsync()).Status != HealthStatus.Unhealthy) await Task.Delay(5, timeout.Token);
         accepted.SetResult();
-        while (queue.Calls("ack").Count == 0) await Task.Delay(5, patience.Token);
+        while (queue.Calls("ack").Count == 0) await Task.Delay(5, timeout.Token);
         Assert.Equal(HealthStatus.Healthy, (await health.CheckHealthAsync()).Status);
         Assert.False(host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested);
         Assert.Single(_log.From(LogLevel.Warning), line => line.Text.Contains("still trying", StringComparison.Ordinal));
@@ -103,31 +103,31 @@ public sealed class HostedWorkerTests
     }
 
     [Fact]
-    public async Task AWorkerThatCannotBeginDoesNotEndTheHostEither()
+    public async Task AWorkerThatCannotStartDoesNotStopTheHost()
     {
         var queue = new FakeQueue { Before = _ => FakeServers.Json(200, Cluster) };
         using IHost host = Build(queue, concurrency: 0);
         await host.StartAsync();
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(TestTimeout);
         HealthCheckService health = host.Services.GetRequiredService<HealthCheckService>();
-        while ((await health.CheckHealthAsync()).Status != HealthStatus.Unhealthy) await Task.Delay(5, patience.Token);
+        while ((await health.CheckHealthAsync()).Status != HealthStatus.Unhealthy) await Task.Delay(5, timeout.Token);
         await host.StopAsync();
     }
 
     [Fact]
-    public void WhatGoesOnBeingWrongIsNotLoggedEachTime()
+    public void ARepeatedErrorIsNotLoggedEveryTime()
     {
         var recent = new RecentMessages();
-        Assert.Equal([true, false, true], new[] { "refused", "refused", "other" }.Select(recent.IsNews));
+        Assert.Equal([true, false, true], new[] { "refused", "refused", "other" }.Select(recent.ShouldLog));
     }
 
     /// <summary>The work is already done, so it is reported once the token is valid again.</summary>
     [Fact]
-    public async Task AJobThatIsDoneWhileTheTokenIsRefusedIsToldOfLater()
+    public async Task AJobCompletedWhileTheTokenIsRejectedIsReportedLater()
     {
-        int refusals = 2;
+        int rejections = 2;
         var queue = new FakeQueue("""{"customer":7}""");
-        queue.Before = request => request.Body.Contains("\"acks\":[{", StringComparison.Ordinal) && Interlocked.Decrement(ref refusals) >= 0
+        queue.Before = request => request.Body.Contains("\"acks\":[{", StringComparison.Ordinal) && Interlocked.Decrement(ref rejections) >= 0
             ? FakeServers.Problem(401, "unauthorized")
             : null;
         using IHost host = await RunAsync(queue);
@@ -138,7 +138,7 @@ public sealed class HostedWorkerTests
     [InlineData(0, 1)]
     [InlineData(60, 30)]
     [InlineData(100_000, 300)]
-    public void AJobOfAnUnknownTypeRestsHalfAsLongAsItIsHandedBack(int knownSeconds, int restSeconds)
+    public void TheReleaseDelayOfAnUnknownTypeIsHalfTheTimeSinceItsFirstRelease(int knownSeconds, int delaySeconds)
     {
         DateTimeOffset first = DateTimeOffset.UnixEpoch.AddDays(1);
         Attempt[] attempts =
@@ -147,28 +147,28 @@ public sealed class HostedWorkerTests
             new() { StartedAt = first, Outcome = "released" },
             new() { StartedAt = first.AddSeconds(knownSeconds), Outcome = "running" },
         ];
-        Assert.Equal(TimeSpan.FromSeconds(restSeconds), QueueWorker.HandBackFor(new Job { Id = "1", Queue = "q", Attempts = attempts }));
+        Assert.Equal(TimeSpan.FromSeconds(delaySeconds), QueueWorker.GetReleaseDelay(new Job { Id = "1", Queue = "q", Attempts = attempts }));
     }
 
     [Theory]
     [InlineData("Mail", "Mail")]
     [InlineData(null, "any")]
     [InlineData("Other", null)]
-    public void OfSeveralHandlersOneTakesAJob(string? type, string? taker)
+    public void TheHandlerIsSelectedByJobType(string? type, string? expectedHandler)
     {
         JobHandlers.Registration Of(string name, params string[] types) => new(name, types, null, (_, _) => Task.CompletedTask);
-        Assert.Equal(taker, new JobHandlers("q", [Of("Mail", "Mail"), Of("any")]).Find(type)?.Queue);
+        Assert.Equal(expectedHandler, new JobHandlers("q", [Of("Mail", "Mail"), Of("any")]).Find(type)?.Queue);
         Assert.Equal("any", new JobHandlers("q", [Of("any")]).Find(type)?.Queue);
     }
 
     [Theory]
     [InlineData("")]
     [InlineData("a b")]
-    public void AQueueNameThatCannotBeIsRefusedWhereTheHandlerIsRegistered(string queue) =>
+    public void AnInvalidQueueNameIsRejectedAtRegistration(string queue) =>
         Assert.Throws<ArgumentException>(() => new ServiceCollection().AddJobHandler<Reminder, ReminderHandler>(queue));
 
     [Fact]
-    public async Task AJobThatDiesIsAnErrorAndOneThatIsTriedAgainAWarning()
+    public async Task ADeadJobIsLoggedAsAnErrorAndARetryAsAWarning()
     {
         foreach (int maxAttempts in new[] { 1, 25 })
         {
@@ -180,7 +180,7 @@ public sealed class HostedWorkerTests
     }
 
     [Fact]
-    public async Task WhatAHandlerLogsNamesItsJob()
+    public async Task AHandlersLogScopeIdentifiesItsJob()
     {
         using IHost host = await RunAsync(new FakeQueue("""{"customer":7}"""));
         LogLines.Line line = Assert.Single(_log.Lines, line => line.Text == "reminds");
@@ -206,8 +206,8 @@ public sealed class HostedWorkerTests
         int jobs = queue.Ready;
         IHost host = Build(queue);
         await host.StartAsync();
-        using var patience = new CancellationTokenSource(Patience);
-        while (queue.Calls("ack").Count + queue.Calls("nack").Count + queue.Calls("release").Count < jobs) await Task.Delay(5, patience.Token);
+        using var timeout = new CancellationTokenSource(TestTimeout);
+        while (queue.Calls("ack").Count + queue.Calls("nack").Count + queue.Calls("release").Count < jobs) await Task.Delay(5, timeout.Token);
         await host.StopAsync();
         return host;
     }

@@ -39,7 +39,7 @@ public sealed class ReplyReaderTests
     }
 
     [Fact]
-    public void SoIsOneThatLacksAMember() => AssertSame([.. Usual.Select(lacking => JobOf("q", Usual.Where(usual => usual != lacking)))]);
+    public void AJobWithAMissingMemberIsTheSameEitherWay() => AssertSame([.. Usual.Select(missing => JobOf("q", Usual.Where(usual => usual != missing)))]);
 
     /// <summary>Only the fast reader shares the string, so this proves that it was used.</summary>
     [Fact]
@@ -76,7 +76,7 @@ public sealed class ReplyReaderTests
     [InlineData("""{"jobs":[{"id":"a"}""")]
     [InlineData("""{"jobs":[{"id":1}]}""")]
     [InlineData("""{"jobs":[{"state":"ready"}]}""")]
-    public async Task WhatIsNoReplyLeavesTheOutcomeOpen(string body)
+    public async Task AMalformedResponseLeavesTheOutcomeUnknown(string body)
     {
         using RaftQueueClient client = new FakeServers(_ => FakeServers.Json(201, body)).Client();
         RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.EnqueueBatchAsync("q", [new NewJob()]));
@@ -85,7 +85,7 @@ public sealed class ReplyReaderTests
 
     /// <summary>A proxy or a decompressing handler may deliver a response without a length.</summary>
     [Fact]
-    public async Task AReplyThatDoesNotTellItsLengthIsRead()
+    public async Task AResponseWithoutContentLengthIsRead()
     {
         var content = new StringContent("""{"jobs":[{"id":"a"}]}""") { Headers = { ContentLength = null } };
         using RaftQueueClient client = new FakeServers(_ => new(HttpStatusCode.Created) { Content = content }).Client();

@@ -15,7 +15,7 @@ public sealed class RetryTests
     /// contain the trace context.
     /// </summary>
     [Fact]
-    public async Task ARepeatUnderAKeyOfTheCallersOwnIsTheSameRequest()
+    public async Task ARetryWithTheCallersKeySendsTheSameBody()
     {
         var servers = new FakeServers(request => FakeServers.Json(201, request.Body == "{}" ? """{"id":"a","state":"ready"}""" : """{"jobs":[{"id":"b","state":"ready"}]}"""));
         using RaftQueueClient client = servers.Client();
@@ -30,7 +30,7 @@ public sealed class RetryTests
     }
 
     [Fact]
-    public async Task GoesOnToTheNextServerWhenOneCannotBeReached()
+    public async Task FailsOverToTheNextServerIfOneIsUnreachable()
     {
         var servers = new FakeServers(request => request.Uri.Host == "first.test" ? throw Refused() : FakeServers.Json(201, Enqueued));
         using RaftQueueClient client = servers.Client();
@@ -39,7 +39,7 @@ public sealed class RetryTests
     }
 
     [Fact]
-    public async Task RepeatsAnEnqueueWhoseOutcomeIsOpenUnderTheSameKey()
+    public async Task RetriesAnEnqueueWithAnUnknownOutcomeWithTheSameKey()
     {
         int calls = 0;
         var servers = new FakeServers(_ => ++calls switch
@@ -75,7 +75,7 @@ public sealed class RetryTests
     [InlineData(429, "queue_full")]
     [InlineData(401, "unauthorized")]
     [InlineData(501, "not_implemented")]
-    public async Task ARefusalIsFinalAndDefinite(int status, string code)
+    public async Task ARejectionIsFinalAndDefinite(int status, string code)
     {
         var servers = new FakeServers(_ => FakeServers.Problem(status, code));
         using RaftQueueClient client = servers.Client();
@@ -87,7 +87,7 @@ public sealed class RetryTests
     }
 
     [Fact]
-    public async Task ARefusalAfterALostReplyLeavesTheOutcomeOpen()
+    public async Task ARejectionAfterALostResponseLeavesTheOutcomeUnknown()
     {
         int calls = 0;
         var servers = new FakeServers(_ => ++calls == 1 ? throw new HttpRequestException(HttpRequestError.ResponseEnded, "cut") : FakeServers.Problem(429, "queue_full"));
@@ -108,7 +108,7 @@ public sealed class RetryTests
     }
 
     [Fact]
-    public async Task WithoutALeaderAllServersAreAskedAgain()
+    public async Task WithoutALeaderAllServersAreRetried()
     {
         int calls = 0;
         var servers =
@@ -135,7 +135,7 @@ public sealed class RetryTests
     }
 
     [Fact]
-    public async Task AfterASilentServerAnotherOneIsAskedEvenIfTheTimeIsUp()
+    public async Task AfterASilentServerAnotherIsTriedEvenIfTheTimeIsUp()
     {
         var servers = new FakeServers(_ => FakeServers.Silence);
         using var client = new RaftQueueClient(servers.Options() with { RetryFor = TimeSpan.Zero, RequestTimeout = TimeSpan.FromMilliseconds(50) });
@@ -144,7 +144,7 @@ public sealed class RetryTests
     }
 
     [Fact]
-    public async Task NobodyThereIsDefinite()
+    public async Task UnreachableServersAreADefiniteFailure()
     {
         var servers = new FakeServers(_ => throw Refused());
         using RaftQueueClient client = servers.Client(TimeSpan.FromMilliseconds(20));
@@ -158,12 +158,12 @@ public sealed class RetryTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task WhatMayHaveHappenedIsNotSaidToHaveFailed(bool refuses)
+    public async Task AnUnknownOutcomeIsNotReportedAsAFailure(bool rejects)
     {
         int calls = 0;
         var servers = new FakeServers(_ => ++calls == 1
             ? throw new HttpRequestException(HttpRequestError.ResponseEnded, "cut")
-            : refuses ? FakeServers.Json(503, """{"status":503,"code":"no_leader","detail":"No leader; nothing was applied."}""") : throw Refused());
+            : rejects ? FakeServers.Json(503, """{"status":503,"code":"no_leader","detail":"No leader; nothing was applied."}""") : throw Refused());
         using RaftQueueClient client = servers.Client(TimeSpan.FromMilliseconds(20));
         RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.EnqueueAsync("q", new NewJob()));
         Assert.True(error.IsOutcomeUnknown);
@@ -175,34 +175,34 @@ public sealed class RetryTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task ACallWithoutAnAnswerIsToldAndSoIsItsAnswer(bool waits)
+    public async Task CallbacksReportAMissingResponseAndTheRecovery(bool waits)
     {
-        int answers = 0;
-        var told = new TaskCompletionSource<RaftQueueException?>();
-        var servers = new FakeServers(_ => told.Task.IsCompleted ? FakeServers.Json(200, """{"jobs":[]}""") : throw Refused());
-        using var client = new RaftQueueClient(servers.Options() with { OnNoAnswer = told.SetResult, OnAnswerAtLast = () => answers++ });
+        int recoveries = 0;
+        var reported = new TaskCompletionSource<RaftQueueException?>();
+        var servers = new FakeServers(_ => reported.Task.IsCompleted ? FakeServers.Json(200, """{"jobs":[]}""") : throw Refused());
+        using var client = new RaftQueueClient(servers.Options() with { OnNoResponse = reported.SetResult, OnRecovered = () => recoveries++ });
         await client.LeaseAsync(new LeaseRequest(["q"]) { Wait = waits ? TimeSpan.FromMinutes(1) : TimeSpan.Zero });
-        Assert.Equal("unreachable", (await told.Task)!.Code);
+        Assert.Equal("unreachable", (await reported.Task)!.Code);
         await client.LeaseAsync(new LeaseRequest(["q"]));
-        Assert.Equal(1, answers);
+        Assert.Equal(1, recoveries);
     }
 
     [Fact]
-    public async Task ACallThatWaitedInVainLetsTheNextOneAskAnotherServer()
+    public async Task AfterACancelledUnansweredCallTheNextUsesAnotherServer()
     {
         string? silent = null;
         var servers = new FakeServers(request => (silent ??= request.Uri.Host) == request.Uri.Host ? FakeServers.Silence : FakeServers.Json(200, """{"results":[]}"""));
         using RaftQueueClient client = servers.Client();
-        using var patience = new CancellationTokenSource();
-        Task waiting = client.GetJsonAsync("v1/queues", cancel: patience.Token);
-        await patience.CancelAsync();
+        using var cancellation = new CancellationTokenSource();
+        Task waiting = client.GetJsonAsync("v1/queues", cancellationToken: cancellation.Token);
+        await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
-        using JsonDocument answer = await client.GetJsonAsync("v1/queues");
+        using JsonDocument response = await client.GetJsonAsync("v1/queues");
         Assert.Equal(2, servers.Requests.Count);
     }
 
     [Fact]
-    public async Task ALostReplyAndThenNobodyIsUnknown()
+    public async Task ALostResponseFollowedByUnreachableServersIsUnknown()
     {
         int calls = 0;
         var servers = new FakeServers(_ => throw (++calls == 1 ? new HttpRequestException(HttpRequestError.ResponseEnded, "cut") : Refused()));
@@ -222,7 +222,7 @@ public sealed class RetryTests
     }
 
     [Fact]
-    public async Task AnotherServersPageIsNotTakenForAnAnswer()
+    public async Task AForeignErrorPageIsNotTakenForAResponse()
     {
         var servers = new FakeServers(_ => FakeServers.Json(404, "<html>nothing here</html>"));
         using RaftQueueClient client = servers.Client();
@@ -232,7 +232,7 @@ public sealed class RetryTests
     }
 
     [Fact]
-    public async Task FindsTheLivingServerOverRealSockets()
+    public async Task FindsTheLiveServerOverRealSockets()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();

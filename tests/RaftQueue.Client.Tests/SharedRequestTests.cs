@@ -17,7 +17,7 @@ public sealed class SharedRequestTests
         private readonly TaskCompletionSource _open = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public Gate()
-            : base(new FakeServers(Answer))
+            : base(new FakeServers(Respond))
         {
         }
 
@@ -46,7 +46,7 @@ public sealed class SharedRequestTests
             return await base.SendAsync(request, cancellationToken);
         }
 
-        private static HttpResponseMessage Answer(FakeRequest request)
+        private static HttpResponseMessage Respond(FakeRequest request)
         {
             if (request.Body.Contains("\"bad\"", StringComparison.Ordinal)) return FakeServers.Problem(409, "unique_conflict");
             if (request.Body.Contains("\"later\"", StringComparison.Ordinal)) return FakeServers.Problem(501, "not_implemented");
@@ -59,7 +59,7 @@ public sealed class SharedRequestTests
     }
 
     [Fact]
-    public async Task ManyCallersShareFewRequestsAndEachHasItsOwnAnswer()
+    public async Task ManyCallersShareFewRequestsAndEachGetsItsOwnResult()
     {
         var gate = new Gate();
         using RaftQueueClient client = gate.Client;
@@ -87,14 +87,14 @@ public sealed class SharedRequestTests
     [Theory]
     [InlineData("bad", "unique_conflict")]
     [InlineData("later", "not_implemented")]
-    public async Task OneCallersRefusalIsNobodyElses(string payload, string code)
+    public async Task OneCallersRejectionDoesNotAffectOthers(string payload, string code)
     {
         var gate = new Gate();
         using RaftQueueClient client = gate.Client;
         Task<EnqueuedJob>[] calls = [.. Enumerable.Range(0, 40).Select(i => client.EnqueueAsync("q", i == 17 ? payload : $"job{i}"))];
         gate.Open();
-        RaftQueueException refused = await Assert.ThrowsAsync<RaftQueueException>(() => calls[17]);
-        Assert.Equal(code, refused.Code);
+        RaftQueueException rejected = await Assert.ThrowsAsync<RaftQueueException>(() => calls[17]);
+        Assert.Equal(code, rejected.Code);
         for (int i = 0; i < 40; i++)
         {
             if (i != 17) Assert.Equal($"job{i}", (await calls[i]).Id);
@@ -133,7 +133,7 @@ public sealed class SharedRequestTests
         Task<EnqueuedJob> first = client.EnqueueAsync("q", "first");
         await UntilAsync(() => gate.Count == 1);
         using var cancel = new CancellationTokenSource();
-        Task<EnqueuedJob> cancelled = client.EnqueueAsync("q", "cancelled", cancel: cancel.Token);
+        Task<EnqueuedJob> cancelled = client.EnqueueAsync("q", "cancelled", cancellationToken: cancel.Token);
         Task<EnqueuedJob> last = client.EnqueueAsync("q", "last");
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);
@@ -164,7 +164,7 @@ public sealed class SharedRequestTests
 
     private static async Task UntilAsync(Func<bool> condition)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        while (!condition()) await Task.Delay(5, patience.Token);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        while (!condition()) await Task.Delay(5, timeout.Token);
     }
 }

@@ -9,7 +9,7 @@ namespace RaftQueue.Client.Tests;
 /// </summary>
 public sealed class StoppingTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
 
     private readonly CancellationTokenSource _stop = new();
 
@@ -18,22 +18,22 @@ public sealed class StoppingTests : IDisposable
     [Theory]
     [InlineData("q")]
     [InlineData("q", "other")]
-    public async Task WhatWasGrantedWhileTheRequestWaitedIsReleased(params string[] queues)
+    public async Task JobsGrantedToTheAbandonedRequestAreReleased(params string[] queues)
     {
         var queue = new FakeQueue("1", "2", "3");
         queue.Before = request => IsWaiting(request) ? Stop(FakeServers.Silence) : null;
         await RunAsync(queue, queues);
         Assert.Empty(queue.Calls("ack"));
         Assert.Equal(["t1", "t2", "t3"], queue.Calls("release").Select(release => release.GetProperty("token").GetString()));
-        FakeRequest[] asked = [.. queue.Servers.Requests.Where(request => request.Path == "/v1/leases")];
-        Assert.Equal(2, asked.Length);
-        Assert.NotNull(asked[0].Key);
-        Assert.Equal(asked[0].Key, asked[1].Key);
-        Assert.Equal(asked[0].Body.Replace("\"waitMs\":20000", "\"waitMs\":0", StringComparison.Ordinal), asked[1].Body);
+        FakeRequest[] requests = [.. queue.Servers.Requests.Where(request => request.Path == "/v1/leases")];
+        Assert.Equal(2, requests.Length);
+        Assert.NotNull(requests[0].Key);
+        Assert.Equal(requests[0].Key, requests[1].Key);
+        Assert.Equal(requests[0].Body.Replace("\"waitMs\":20000", "\"waitMs\":0", StringComparison.Ordinal), requests[1].Body);
     }
 
     [Fact]
-    public async Task WhatComesTogetherWithTheStopIsReleased()
+    public async Task JobsThatArriveWithTheStopAreReleased()
     {
         var queue = new FakeQueue("1", "2");
         queue.Before = request => IsWaiting(request) ? Stop(null) : null;
@@ -55,17 +55,17 @@ public sealed class StoppingTests : IDisposable
 
     /// <summary>The lease request never reached a server, so nothing can have been granted.</summary>
     [Fact]
-    public async Task AWorkerWithoutAClusterHasNothingToTellWhenItStops()
+    public async Task AWorkerWithoutAClusterStopsWithoutAnError()
     {
         using var closed = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         closed.Bind(new IPEndPoint(IPAddress.Loopback, 0)); // bound but not listening, so connections are refused
         using var client = new RaftQueueClient(new RaftQueueClientOptions
         {
             Servers = [new Uri($"http://{closed.LocalEndPoint}")],
-            OnNoAnswer = _ => _stop.Cancel(),
+            OnNoResponse = _ => _stop.Cancel(),
         });
         var options = new WorkerOptions { Queues = ["q"], OnError = error => Assert.Fail(error.Message) };
-        await new Worker(client, options, (_, _) => Task.FromResult(JobOutcome.Done())).RunAsync(_stop.Token).WaitAsync(Patience);
+        await new Worker(client, options, (_, _) => Task.FromResult(JobOutcome.Done())).RunAsync(_stop.Token).WaitAsync(TestTimeout);
     }
 
     [Fact]
@@ -74,25 +74,25 @@ public sealed class StoppingTests : IDisposable
         var queue = new FakeQueue("1");
         queue.Before = request => request.Path == "/v1/leases" ? null : FakeServers.Silence;
         using RaftQueueClient client = queue.Servers.Client(TimeSpan.FromDays(1));
-        LeaseResult? told = null;
-        var options = new WorkerOptions { Queues = ["q"], OnFinished = (_, _, result) => told = result };
-        var worker = new Worker(client, options, async (_, cancel) =>
+        LeaseResult? reported = null;
+        var options = new WorkerOptions { Queues = ["q"], OnFinished = (_, _, result) => reported = result };
+        var worker = new Worker(client, options, async (_, cancellationToken) =>
         {
             await _stop.CancelAsync();
-            await Task.Delay(Timeout.InfiniteTimeSpan, cancel);
+            await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
             return JobOutcome.Done();
         });
-        await worker.RunAsync(CancellationToken.None, _stop.Token).WaitAsync(Patience);
-        Assert.Equal(LeaseStatus.Unknown, told!.Status);
+        await worker.RunAsync(CancellationToken.None, _stop.Token).WaitAsync(TestTimeout);
+        Assert.Equal(LeaseStatus.Unknown, reported!.Status);
     }
 
     private static bool IsWaiting(FakeRequest request) =>
         request.Path == "/v1/leases" && JsonDocument.Parse(request.Body).RootElement.GetProperty("waitMs").GetInt32() > 0;
 
-    private HttpResponseMessage? Stop(HttpResponseMessage? answer)
+    private HttpResponseMessage? Stop(HttpResponseMessage? response)
     {
         _stop.Cancel();
-        return answer;
+        return response;
     }
 
     private Task RunAsync(FakeQueue queue, params string[] queues) => RunAsync(queue, queues, error => Assert.Fail(error.Message));
@@ -101,6 +101,6 @@ public sealed class StoppingTests : IDisposable
     {
         using RaftQueueClient client = queue.Servers.Client(TimeSpan.FromDays(1));
         var options = new WorkerOptions { Queues = queues, Concurrency = 5, OnError = failed };
-        await new Worker(client, options, (_, _) => Task.FromResult(JobOutcome.Done())).RunAsync(_stop.Token).WaitAsync(Patience);
+        await new Worker(client, options, (_, _) => Task.FromResult(JobOutcome.Done())).RunAsync(_stop.Token).WaitAsync(TestTimeout);
     }
 }

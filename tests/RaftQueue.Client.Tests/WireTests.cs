@@ -6,7 +6,7 @@ namespace RaftQueue.Client.Tests;
 public sealed class WireTests
 {
     [Fact]
-    public async Task EnqueueSaysOnlyWhatTheCallerSaid()
+    public async Task EnqueueSendsOnlyTheSpecifiedFields()
     {
         var servers = new FakeServers(_ => FakeServers.Json(201, """{"id":"a","state":"ready"}"""));
         using RaftQueueClient client = servers.Client();
@@ -15,7 +15,7 @@ public sealed class WireTests
     }
 
     [Fact]
-    public async Task EnqueueSaysHowLongItWaitsForRoom()
+    public async Task EnqueueSendsItsWaitTime()
     {
         var servers = new FakeServers(_ => FakeServers.Json(201, """{"id":"a","state":"ready"}"""));
         using RaftQueueClient client = servers.Client();
@@ -28,7 +28,7 @@ public sealed class WireTests
     {
         var servers = new FakeServers(_ => FakeServers.Json(201, """{"id":"a","state":"scheduled","duplicate":true,"replaced":true,"more":1}"""));
         using RaftQueueClient client = servers.Client();
-        EnqueuedJob answer = await client.EnqueueAsync("mail.eu", new NewJob
+        EnqueuedJob enqueued = await client.EnqueueAsync("mail.eu", new NewJob
         {
             Payload = JsonText.Parse(" { \"n\": 1.0, \"n\": 123456789012345678901234567890, \"t\": \"\\u00e4<ä\" } "),
             Type = "welcome",
@@ -41,8 +41,8 @@ public sealed class WireTests
             Tags = ["a", "b"],
             Headers = new Dictionary<string, string> { ["traceparent"] = "00" },
         });
-        Assert.Equal(JobState.Scheduled, answer.State);
-        Assert.True(answer.Duplicate && answer.Replaced);
+        Assert.Equal(JobState.Scheduled, enqueued.State);
+        Assert.True(enqueued.Duplicate && enqueued.Replaced);
         FakeRequest request = servers.Requests.Single();
         Assert.Equal("/v1/queues/mail.eu/jobs", request.Path);
         Assert.Equal(
@@ -64,7 +64,7 @@ public sealed class WireTests
             Concurrency = 5,
             Rate = new QueueRate(60, TimeSpan.FromSeconds(6)),
             MaxJobs = 1000,
-            OnFull = FullQueue.Wait,
+            OnFull = QueueFullBehavior.Wait,
             UniqueBy = ["/customerId"],
             Defaults = new JobDefaults { MaxAttempts = 3, Retry = new RetryOptions { Backoff = Backoff.Fixed }, Lease = TimeSpan.FromMinutes(1) },
         };
@@ -86,7 +86,7 @@ public sealed class WireTests
     }
 
     [Fact]
-    public void AnObjectIsReadOnlyFromAllThatItsTypeRequires()
+    public void ReadingAnObjectFailsIfARequiredMemberIsMissing()
     {
         Assert.Equal(new Person(1, null) { Country = "NO" }, JsonText.Parse("""{"id":1,"country":"NO"}""").To<Person>());
         Assert.Equal("Oslo", JsonText.From(new { City = "Oslo" }).To<Address>()!.City);
@@ -96,7 +96,7 @@ public sealed class WireTests
     }
 
     [Fact]
-    public async Task AWatcherGoesOnBehindTheLastEventAtTheNextServer()
+    public async Task AWatcherResumesAfterTheLastEventOnTheNextServer()
     {
         var servers = new FakeServers(request => FakeServers.Json(200, request.After switch
         {
@@ -121,9 +121,9 @@ public sealed class WireTests
         }));
         using RaftQueueClient client = servers.Client();
         var seen = new List<JobEvent>();
-        await foreach (JobEvent happened in client.WatchAsync("q"))
+        await foreach (JobEvent jobEvent in client.WatchAsync("q"))
         {
-            seen.Add(happened);
+            seen.Add(jobEvent);
             if (seen.Count == 3) break;
         }
 
@@ -132,7 +132,7 @@ public sealed class WireTests
     }
 
     [Fact]
-    public async Task ASchedulesFieldsTravelAndARunHasABodyAndAKey()
+    public async Task AScheduleIsSentWithAllFieldsAndARunHasABodyAndAKey()
     {
         const string Shown = """
             {"name":"s","cron":"0 5 * * *","timeZone":"Europe/Berlin","queue":"q","job":{"payload":1},"missed":"all","overlap":"skip","paused":false,
@@ -180,7 +180,7 @@ public sealed class WireTests
     }
 
     [Fact]
-    public async Task AJobNamesItsLimitsAndSaysWhichHoldsItBack()
+    public async Task AJobExposesItsLimitsAndTheOneThatHoldsItBack()
     {
         var servers = new FakeServers(request => FakeServers.Json(200, request.Method == "POST"
             ? """{"id":"a","state":"ready"}"""
@@ -255,7 +255,7 @@ public sealed class WireTests
     }
 
     [Fact]
-    public async Task OpenResultsAreRepeatedAloneAndComeBackInOrder()
+    public async Task OnlyUndecidedItemsAreRetriedAndResultsKeepTheirOrder()
     {
         int calls = 0;
         var servers = new FakeServers(_ => FakeServers.Json(200, ++calls switch
@@ -275,7 +275,7 @@ public sealed class WireTests
     }
 
     [Fact]
-    public async Task WhatIsNotThereIsNull()
+    public async Task AMissingResourceIsNull()
     {
         var servers = new FakeServers(request => FakeServers.Problem(404, request.Path.Contains("queues", StringComparison.Ordinal) ? "queue_not_found" : "job_not_found"));
         using RaftQueueClient client = servers.Client();
@@ -286,7 +286,7 @@ public sealed class WireTests
     }
 
     [Fact]
-    public async Task AChangeSaysOnlyWhatIsToBeDifferent()
+    public async Task AChangeSendsOnlyTheChangedFields()
     {
         var servers = new FakeServers(_ => FakeServers.Json(200, """{"id":"a","queue":"q","state":"ready","version":8}"""));
         using RaftQueueClient client = servers.Client();
@@ -299,7 +299,7 @@ public sealed class WireTests
     }
 
     [Fact]
-    public async Task APurgeIsFollowedByItsId()
+    public async Task APurgeIsTrackedByItsOperationId()
     {
         var servers = new FakeServers(request => request.Method == "POST"
             ? FakeServers.Json(202, """{"operation":"o~1"}""")
@@ -378,7 +378,7 @@ public sealed class WireTests
     [InlineData("1 2")]
     [InlineData("nul")]
     [InlineData("{\"a\":1,}")]
-    public void WhatIsNotOneJsonValueIsRefused(string text)
+    public void TextThatIsNotOneJsonValueIsRejected(string text)
     {
         Assert.False(JsonText.TryParse(text, out _, out string? error));
         Assert.NotEmpty(error!);
@@ -386,7 +386,7 @@ public sealed class WireTests
     }
 
     [Fact]
-    public void TextWithALoneSurrogateIsRefused()
+    public void TextWithALoneSurrogateIsRejected()
     {
         Assert.Throws<System.Text.EncoderFallbackException>(() => JsonText.FromString("\ud800x"));
         Assert.True(JsonText.FromString("\ud83d\ude00 ok").TryGetString(out string? text));

@@ -5,7 +5,7 @@ namespace RaftQueue.Client.Tests;
 /// <summary>Tests which follow-up jobs a worker sends for each way in which a run can end.</summary>
 public sealed class WorkerFollowUpTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
     private static readonly string[] Verbs = ["ack", "nack", "release", "reschedule"];
 
     private JobOutcome? _reported;
@@ -25,8 +25,8 @@ public sealed class WorkerFollowUpTests
         Assert.Equal(sent, await RunAsync(queue, _ => Task.FromResult(ending switch
         {
             "done" => JobOutcome.Done(),
-            "again" => JobOutcome.Again(TimeSpan.FromDays(1)),
-            "hand back" => JobOutcome.HandBack(),
+            "again" => JobOutcome.Reschedule(TimeSpan.FromDays(1)),
+            "hand back" => JobOutcome.Release(),
             "fail" => JobOutcome.Failed("bank down"),
             "dead" => JobOutcome.Dead("card declined"),
             _ => throw new InvalidOperationException("bank down"),
@@ -58,24 +58,24 @@ public sealed class WorkerFollowUpTests
     [Theory]
     [InlineData(2, "nack")]
     [InlineData(1, "nack apologies")]
-    public async Task ARefusedFollowUpFailsASuccessfulAttempt(int maxAttempts, string sent)
+    public async Task ARejectedFollowUpFailsASuccessfulAttempt(int maxAttempts, string sent)
     {
-        var queue = new FakeQueue("1") { MaxAttempts = maxAttempts, Before = request => Refuse(request, "parcels") };
+        var queue = new FakeQueue("1") { MaxAttempts = maxAttempts, Before = request => Reject(request, "parcels") };
         Assert.Equal(sent, await RunAsync(queue, _ => Task.FromResult(JobOutcome.Done())));
-        Assert.Contains("unique_conflict", _reported?.FailureText, StringComparison.Ordinal);
+        Assert.Contains("unique_conflict", _reported?.ErrorMessage, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task ARefusedFollowUpDoesNotReviveADeadJob()
+    public async Task ARejectedFollowUpDoesNotReviveADeadJob()
     {
-        var queue = new FakeQueue("1") { Before = request => Refuse(request, "apologies") };
+        var queue = new FakeQueue("1") { Before = request => Reject(request, "apologies") };
         Assert.Equal("nack", await RunAsync(queue, _ => Task.FromResult(JobOutcome.Dead("card declined"))));
         JsonElement nack = queue.Calls("nack")[0];
         Assert.True(nack.GetProperty("dead").GetBoolean());
         Assert.Matches("(?s)unique_conflict.*card declined", nack.GetProperty("error").GetString());
     }
 
-    private static HttpResponseMessage? Refuse(FakeRequest request, string queue) =>
+    private static HttpResponseMessage? Reject(FakeRequest request, string queue) =>
         request.Body.Contains(queue, StringComparison.Ordinal)
             ? FakeServers.Json(200, """{"jobs":[],"results":[{"token":"t1","status":"invalid","code":"unique_conflict"}]}""")
             : null;
@@ -101,7 +101,7 @@ public sealed class WorkerFollowUpTests
         {
             Queues = ["q"],
             StopWhenEmpty = true,
-            ExtendEvery = TimeSpan.FromMilliseconds(20),
+            ExtendInterval = TimeSpan.FromMilliseconds(20),
             OnFinished = (_, outcome, _) => _reported = outcome,
         };
         var worker = new Worker(client, options, (run, cancellationToken) =>
@@ -110,7 +110,7 @@ public sealed class WorkerFollowUpTests
             run.ThenIfDead("apologies", new NewJob());
             return end(cancellationToken);
         });
-        await worker.RunAsync(CancellationToken.None, abort).WaitAsync(Patience, CancellationToken.None);
+        await worker.RunAsync(CancellationToken.None, abort).WaitAsync(TestTimeout, CancellationToken.None);
         return string.Join(' ', Verbs.SelectMany(verb => queue.Calls(verb).SelectMany(item => QueuesOf(item).Prepend(verb))));
     }
 }

@@ -6,7 +6,7 @@ namespace RaftQueue.Client.Tests;
 /// <summary>Tests the worker against an in-memory queue. Steps wait for events rather than for fixed times.</summary>
 public sealed class WorkerTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
     public async Task FinishesByTheHandlersOutcome()
@@ -17,8 +17,8 @@ public sealed class WorkerTests
             "1" => Task.FromResult(JobOutcome.Done(JsonText.FromString("fine"))),
             "2" => Task.FromResult(JobOutcome.Failed("not fine", TimeSpan.FromSeconds(2))),
             "3" => Task.FromResult(JobOutcome.Dead("never")),
-            "4" => Task.FromResult(JobOutcome.HandBack()),
-            "5" => Task.FromResult(JobOutcome.Again(TimeSpan.FromMinutes(1), JsonText.Parse("[1]"))),
+            "4" => Task.FromResult(JobOutcome.Release()),
+            "5" => Task.FromResult(JobOutcome.Reschedule(TimeSpan.FromMinutes(1), JsonText.Parse("[1]"))),
             _ => throw new InvalidOperationException("thrown"),
         });
         Assert.Equal(["""{"token":"t1","result":"fine"}"""], queue.Calls("ack").Select(Text));
@@ -50,22 +50,22 @@ public sealed class WorkerTests
     }
 
     [Fact]
-    public async Task RunsAsManyAtOnceAsAllowedAndNoMore()
+    public async Task RunsJobsConcurrentlyUpToTheLimit()
     {
         var queue = new FakeQueue([.. Enumerable.Range(0, 20).Select(i => $"{i}")]);
         int running = 0;
-        int most = 0;
+        int max = 0;
         var full = new TaskCompletionSource();
         await RunAsync(queue, 4, async (_, _) =>
         {
             int now = Interlocked.Increment(ref running);
-            InterlockedMax(ref most, now);
+            InterlockedMax(ref max, now);
             if (now == 4) full.TrySetResult();
-            await full.Task.WaitAsync(Patience, CancellationToken.None);
+            await full.Task.WaitAsync(TestTimeout, CancellationToken.None);
             Interlocked.Decrement(ref running);
             return JobOutcome.Done();
         });
-        Assert.Equal(4, most);
+        Assert.Equal(4, max);
         Assert.Equal(20, queue.Calls("ack").Count);
     }
 
@@ -73,10 +73,10 @@ public sealed class WorkerTests
     public async Task ExtendsWhileTheHandlerRuns()
     {
         var queue = new FakeQueue("1");
-        await RunAsync(queue, 1, async (run, cancel) =>
+        await RunAsync(queue, 1, async (run, cancellationToken) =>
         {
             run.Progress = JsonText.Parse("7");
-            await UntilAsync(() => queue.Calls("extend").Count(extend => Text(extend) == """{"token":"t1","leaseMs":30000,"progress":7}""") >= 3, cancel);
+            await UntilAsync(() => queue.Calls("extend").Count(extend => Text(extend) == """{"token":"t1","leaseMs":30000,"progress":7}""") >= 3, cancellationToken);
             return JobOutcome.Done();
         });
         Assert.Single(queue.Calls("ack"));
@@ -88,13 +88,13 @@ public sealed class WorkerTests
     {
         const int Day = 86_400_000;
         var queue = new FakeQueue("1") { RemainingMs = Day, ExtendReply = $$"""{"token":"TOKEN","status":"ok","remainingMs":{{Day}}}""" };
-        await RunAsync(queue, 1, async (run, cancel) =>
+        await RunAsync(queue, 1, async (run, cancellationToken) =>
         {
             run.Progress = JsonText.Parse("1");
-            await UntilAsync(() => queue.Calls("extend").Count > 0, cancel);
-            await Task.Delay(1500, cancel); // long enough for an unwanted resend
+            await UntilAsync(() => queue.Calls("extend").Count > 0, cancellationToken);
+            await Task.Delay(1500, cancellationToken); // long enough for an unwanted resend
             run.Progress = JsonText.Parse("2");
-            await UntilAsync(() => queue.Calls("extend").Count > 1, cancel);
+            await UntilAsync(() => queue.Calls("extend").Count > 1, cancellationToken);
             run.Progress = JsonText.Parse("3");
             return JobOutcome.Done();
         }, extendEvery: null);
@@ -108,12 +108,12 @@ public sealed class WorkerTests
         var queue = new FakeQueue([.. Enumerable.Range(0, 200).Select(i => $"{i}")]) { RemainingMs = 86_400_000 };
         using RaftQueueClient client = queue.Servers.Client();
         var options =
-            new WorkerOptions { Queues = ["q"], Concurrency = 10, StopWhenEmpty = true, ProgressEvery = TimeSpan.FromDays(1) };
+            new WorkerOptions { Queues = ["q"], Concurrency = 10, StopWhenEmpty = true, ProgressInterval = TimeSpan.FromDays(1) };
         await new Worker(client, options, (run, _) =>
         {
             run.Progress = JsonText.Parse("100");
             return Task.FromResult(JobOutcome.Done());
-        }).RunAsync(CancellationToken.None).WaitAsync(Patience);
+        }).RunAsync(CancellationToken.None).WaitAsync(TestTimeout);
         Assert.Equal(200, queue.Calls("ack").Count);
         Assert.Empty(queue.Calls("extend"));
     }
@@ -122,9 +122,9 @@ public sealed class WorkerTests
     public async Task ALostLeaseCancelsTheHandlerAndIsNotFinished()
     {
         var queue = new FakeQueue("1") { ExtendReply = """{"token":"TOKEN","status":"lease_lost"}""" };
-        LeaseResult? told = null;
-        await RunAsync(queue, 1, UntilCancelledAsync, (_, _, result) => told = result);
-        Assert.Equal(LeaseStatus.LeaseLost, told!.Status);
+        LeaseResult? reported = null;
+        await RunAsync(queue, 1, UntilCancelledAsync, (_, _, result) => reported = result);
+        Assert.Equal(LeaseStatus.LeaseLost, reported!.Status);
         Assert.Empty(queue.Calls("ack"));
         Assert.Empty(queue.Calls("nack"));
     }
@@ -136,16 +136,16 @@ public sealed class WorkerTests
         var queue = new FakeQueue("1") { RemainingMs = 100 };
         var outage = new Lazy<Task>(() => Task.Delay(1000)); // starts with the first extension
         queue.Before = request => IsExtend(request) && !outage.Value.IsCompleted ? FakeServers.Problem(503, "no_leader") : null;
-        await RunAsync(queue, 1, async (_, cancel) =>
+        await RunAsync(queue, 1, async (_, cancellationToken) =>
         {
-            await UntilAsync(() => queue.Calls("extend").Count > 0, cancel);
+            await UntilAsync(() => queue.Calls("extend").Count > 0, cancellationToken);
             return JobOutcome.Done();
         });
         Assert.Single(queue.Calls("ack"));
     }
 
     [Fact]
-    public async Task ALeaseIsGivenUpWhenNoNodeAnswersLongAfterItsEnd()
+    public async Task ALeaseIsGivenUpIfNoNodeRespondsLongAfterItExpired()
     {
         var queue = new FakeQueue("1") { RemainingMs = 100 };
         queue.Before = request => IsExtend(request) ? throw new HttpRequestException(HttpRequestError.ConnectionError, "refused") : null;
@@ -161,9 +161,9 @@ public sealed class WorkerTests
         FakeQueue queue = LastAttemptEndedAs("""
             "state":"dead","error":"lease expired"
             """);
-        await RunAsync(queue, 1, async (_, cancel) =>
+        await RunAsync(queue, 1, async (_, cancellationToken) =>
         {
-            await UntilAsync(() => queue.Calls("extend").Count > 1, cancel);
+            await UntilAsync(() => queue.Calls("extend").Count > 1, cancellationToken);
             return JobOutcome.Done();
         });
         Assert.Single(queue.Calls("ack"));
@@ -194,16 +194,16 @@ public sealed class WorkerTests
     };
 
     [Fact]
-    public async Task AProgressThatIsRefusedDoesNotCostTheLease()
+    public async Task RejectedProgressDoesNotLoseTheLease()
     {
         var queue = new FakeQueue("1");
         queue.Before = request => IsExtend(request) && request.Body.Contains("progress", StringComparison.Ordinal)
             ? FakeServers.Json(200, """{"results":[{"token":"t1","status":"invalid","code":"payload_too_large","detail":"too long"}]}""")
             : null;
-        await RunAsync(queue, 1, async (run, cancel) =>
+        await RunAsync(queue, 1, async (run, cancellationToken) =>
         {
             run.Progress = JsonText.Parse("7");
-            await UntilAsync(() => queue.Calls("extend").Count > 0, cancel);
+            await UntilAsync(() => queue.Calls("extend").Count > 0, cancellationToken);
             return JobOutcome.Done();
         });
         Assert.Single(queue.Calls("ack"));
@@ -211,13 +211,13 @@ public sealed class WorkerTests
 
     /// <summary>The work is done and must not be repeated just because its result was rejected.</summary>
     [Fact]
-    public async Task AResultThatIsRefusedIsLeftOut()
+    public async Task ARejectedResultIsOmitted()
     {
-        var queue = new FakeQueue("1") { RefusesResults = true };
-        LeaseResult? told = null;
-        await RunAsync(queue, 1, (_, _) => Task.FromResult(JobOutcome.Done(JsonText.FromString("long"))), (_, _, result) => told = result);
+        var queue = new FakeQueue("1") { RejectsResults = true };
+        LeaseResult? reported = null;
+        await RunAsync(queue, 1, (_, _) => Task.FromResult(JobOutcome.Done(JsonText.FromString("long"))), (_, _, result) => reported = result);
         Assert.Equal(["""{"token":"t1"}"""], queue.Calls("ack").Select(Text));
-        Assert.Equal(LeaseStatus.Ok, told!.Status);
+        Assert.Equal(LeaseStatus.Ok, reported!.Status);
     }
 
     [Fact]
@@ -229,49 +229,49 @@ public sealed class WorkerTests
     }
 
     [Fact]
-    public async Task StopWaitsForWhatRunsAndLeasesNoMore()
+    public async Task StopWaitsForRunningJobsAndLeasesNoMore()
     {
         var queue = new FakeQueue("1", "2");
         using var stop = new CancellationTokenSource();
         using RaftQueueClient client = queue.Servers.Client();
-        var worker = new Worker(client, new WorkerOptions { Queues = ["q"] }, async (_, cancel) =>
+        var worker = new Worker(client, new WorkerOptions { Queues = ["q"] }, async (_, cancellationToken) =>
         {
             await stop.CancelAsync();
-            Assert.False(cancel.IsCancellationRequested);
+            Assert.False(cancellationToken.IsCancellationRequested);
             return JobOutcome.Done();
         });
-        await worker.RunAsync(stop.Token).WaitAsync(Patience);
+        await worker.RunAsync(stop.Token).WaitAsync(TestTimeout);
         Assert.Single(queue.Calls("ack"));
         Assert.Single(queue.Servers.Requests, request => request.Path == "/v1/leases");
     }
 
     [Fact]
-    public async Task AbortHandsTheJobBack()
+    public async Task AbortReleasesTheJob()
     {
         var queue = new FakeQueue("1");
         using var abort = new CancellationTokenSource();
         using RaftQueueClient client = queue.Servers.Client();
-        var worker = new Worker(client, new WorkerOptions { Queues = ["q"] }, async (run, cancel) =>
+        var worker = new Worker(client, new WorkerOptions { Queues = ["q"] }, async (run, cancellationToken) =>
         {
             await abort.CancelAsync();
-            return await UntilCancelledAsync(run, cancel);
+            return await UntilCancelledAsync(run, cancellationToken);
         });
-        await worker.RunAsync(CancellationToken.None, abort.Token).WaitAsync(Patience);
+        await worker.RunAsync(CancellationToken.None, abort.Token).WaitAsync(TestTimeout);
         Assert.Equal(["""{"token":"t1"}"""], queue.Calls("release").Select(Text));
     }
 
     [Fact]
-    public async Task StopsAfterTheNumberOfJobsAskedFor()
+    public async Task StopsAfterTheRequestedNumberOfJobs()
     {
         var queue = new FakeQueue("1", "2", "3");
         using RaftQueueClient client = queue.Servers.Client();
-        var worker = new Worker(client, new WorkerOptions { Queues = ["q"], Concurrency = 5, MostJobs = 2 }, (_, _) => Task.FromResult(JobOutcome.Done()));
-        await worker.RunAsync(CancellationToken.None).WaitAsync(Patience);
+        var worker = new Worker(client, new WorkerOptions { Queues = ["q"], Concurrency = 5, MaxJobs = 2 }, (_, _) => Task.FromResult(JobOutcome.Done()));
+        await worker.RunAsync(CancellationToken.None).WaitAsync(TestTimeout);
         Assert.Equal(2, queue.Calls("ack").Count);
     }
 
     [Fact]
-    public async Task OutlivesAClusterThatIsGoneForAWhile()
+    public async Task SurvivesATemporaryClusterOutage()
     {
         var queue = new FakeQueue("1", "2");
         int left = 30;
@@ -279,7 +279,7 @@ public sealed class WorkerTests
         using RaftQueueClient client = queue.Servers.Client(TimeSpan.FromMilliseconds(5));
         int errors = 0;
         var options = new WorkerOptions { Queues = ["q"], StopWhenEmpty = true, OnError = _ => errors++ };
-        await new Worker(client, options, (_, _) => Task.FromResult(JobOutcome.Done())).RunAsync(CancellationToken.None).WaitAsync(Patience);
+        await new Worker(client, options, (_, _) => Task.FromResult(JobOutcome.Done())).RunAsync(CancellationToken.None).WaitAsync(TestTimeout);
         Assert.Equal(2, queue.Calls("ack").Count);
         Assert.True(errors > 0);
     }
@@ -293,7 +293,7 @@ public sealed class WorkerTests
     }
 
     [Fact]
-    public async Task ARefusedLeaseRequestEndsTheWorker()
+    public async Task ARejectedLeaseRequestStopsTheWorker()
     {
         var queue = new FakeQueue { Before = _ => FakeServers.Problem(400, "invalid_request") };
         RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => RunAsync(queue, 1, UntilCancelledAsync));
@@ -313,30 +313,30 @@ public sealed class WorkerTests
             Concurrency = concurrency,
             StopWhenEmpty = true,
             OnFinished = finished,
-            ExtendEvery = extendEvery,
+            ExtendInterval = extendEvery,
         };
-        await new Worker(client, options, handler).RunAsync(CancellationToken.None).WaitAsync(Patience);
+        await new Worker(client, options, handler).RunAsync(CancellationToken.None).WaitAsync(TestTimeout);
     }
 
     private static bool IsExtend(FakeRequest request) => request.Path.EndsWith("extend", StringComparison.Ordinal);
 
-    private static async Task<JobOutcome> UntilCancelledAsync(JobRun run, CancellationToken cancel)
+    private static async Task<JobOutcome> UntilCancelledAsync(JobRun run, CancellationToken cancellationToken)
     {
-        await Task.Delay(Timeout.InfiniteTimeSpan, cancel);
+        await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
         return JobOutcome.Done();
     }
 
-    private static async Task UntilAsync(Func<bool> condition, CancellationToken cancel)
+    private static async Task UntilAsync(Func<bool> condition, CancellationToken cancellationToken)
     {
-        while (!condition()) await Task.Delay(5, cancel);
+        while (!condition()) await Task.Delay(5, cancellationToken);
     }
 
-    private static void InterlockedMax(ref int most, int value)
+    private static void InterlockedMax(ref int max, int value)
     {
-        int seen = Volatile.Read(ref most);
+        int seen = Volatile.Read(ref max);
         while (value > seen)
         {
-            int before = Interlocked.CompareExchange(ref most, value, seen);
+            int before = Interlocked.CompareExchange(ref max, value, seen);
             if (before == seen) return;
             seen = before;
         }

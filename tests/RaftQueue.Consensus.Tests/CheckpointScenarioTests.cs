@@ -10,7 +10,7 @@ public sealed class CheckpointScenarioTests
     public void AFollowerBehindTheLogIsOfferedACheckpointUntilItHasOne()
     {
         Lab lab = WithCheckpointMissedBy3();
-        lab.Join();
+        lab.HealLinks();
         lab.Advance(160);
         Assert.True(lab.Fetches.Count > 1, "the offer is repeated");
         Assert.Equal(ProgressState.Checkpoint, Assert.Single(lab[1].DescribePeers(), peer => peer.Id.Value == 3).State);
@@ -25,7 +25,7 @@ public sealed class CheckpointScenarioTests
     public void TwoCheckpointsInQuickSuccession()
     {
         Lab lab = WithCheckpointMissedBy3();
-        lab.Join();
+        lab.HealLinks();
         lab.Advance(60);
         (LogIndex index, Term term, MembershipRecord members) = Newest(lab);
         lab.Propose(1, 20);
@@ -44,10 +44,10 @@ public sealed class CheckpointScenarioTests
     }
 
     [Fact]
-    public void ACrashBetweenTheCheckpointAndTheLogBehindIt()
+    public void ACrashBetweenInstallingACheckpointAndRestartingTheLog()
     {
         Lab lab = WithCheckpointMissedBy3();
-        lab.Join();
+        lab.HealLinks();
         lab.Advance(60);
         Receive(lab, crashInside: true);
         lab.Node(3).Start();
@@ -59,10 +59,10 @@ public sealed class CheckpointScenarioTests
     }
 
     [Fact]
-    public void ANodeMayCampaignWhileACheckpointIsOnItsWay()
+    public void ANodeMayCampaignWhileACheckpointIsInFlight()
     {
         Lab lab = WithCheckpointMissedBy3();
-        lab.Join();
+        lab.HealLinks();
         lab.Advance(60);
         (LogIndex index, Term term, MembershipRecord members) = Newest(lab);
         lab[3].ConnectionClosed(new NodeId(1), lab.NowMs);
@@ -71,7 +71,7 @@ public sealed class CheckpointScenarioTests
         Assert.NotEqual(Role.Leader, lab[3].Role);
         lab.Node(3).Receive(index, term, members, crashInside: false);
         Assert.Equal(Role.Follower, lab[3].Role);
-        lab.Join();
+        lab.HealLinks();
         lab.Advance(2_000);
         Assert.Equal(lab[lab.Leader()].CommitIndex, lab[3].CommitIndex);
     }
@@ -118,7 +118,7 @@ public sealed class CheckpointScenarioTests
     [Theory]
     [InlineData(0)]
     [InlineData(6)]
-    public void ALogThatBeginsBehindALostCheckpointAndIsEmptyWasLongerOnce(long older)
+    public void AnEmptyLogAfterALostCheckpointSetsAVoteFloor(long older)
     {
         // The checkpoint at 10 was received and the log restarted after it, and then the checkpoint turned out to be corrupted.
         var lab = new Lab(3, bootstrap: false);

@@ -19,7 +19,7 @@ public sealed class CodecTests
         from voters in Members.ListOf().Resize(8)
         from learners in Members.ListOf().Resize(8)
         from outgoing in Members.ListOf().Resize(8)
-        select TryMake(voters, learners, outgoing);
+        select TryCreate(voters, learners, outgoing);
 
     [Fact]
     public void AMembershipReadsBackAsItWasWritten() =>
@@ -48,7 +48,7 @@ public sealed class CodecTests
     }
 
     [Fact]
-    public void EveryCutMembershipIsRefused()
+    public void EveryTruncatedMembershipIsRejected()
     {
         byte[] valid = Sample().Encode();
         for (int length = 0; length < valid.Length; length++)
@@ -60,7 +60,7 @@ public sealed class CodecTests
     }
 
     [Fact]
-    public void ImpossibleMembershipsAreRefused()
+    public void InvalidMembershipsAreRejected()
     {
         Assert.Throws<ArgumentException>(() => new MembershipRecord([]));
         Assert.Throws<ArgumentException>(() => new MembershipRecord([Entries.Member(1), Entries.Member(1)]));
@@ -92,7 +92,7 @@ public sealed class CodecTests
     }
 
     [Fact]
-    public void AnEntryWithAnyFlippedBitOrOtherLengthIsRefused()
+    public void AnEntryWithAFlippedBitOrAWrongLengthIsRejected()
     {
         byte[] bytes = LogEntry.ForMembership(Entries.Shard, new Term(4), new LogIndex(9), 123, Sample()).Bytes.ToArray();
         for (int bit = 0; bit < bytes.Length * 8; bit++)
@@ -114,7 +114,7 @@ public sealed class CodecTests
         LogEntry valid = LogEntry.ForMembership(Entries.Shard, new Term(4), new LogIndex(9), 123, Sample());
         var random = new SplitMix64(2);
         int parsed = 0;
-        int refused = 0;
+        int rejected = 0;
         for (int round = 0; round < 30_000; round++)
         {
             byte[] commands = Mutate(valid.Commands.ToArray(), random);
@@ -122,14 +122,14 @@ public sealed class CodecTests
             commands.CopyTo(bytes.AsSpan(EntryHeader.Size));
             (valid.Header with { Length = commands.Length }).Seal(bytes);
             if (LogEntry.TryParse(bytes, out _)) parsed++;
-            else refused++;
+            else rejected++;
         }
 
-        Assert.True(parsed > 100 && refused > 100, $"{parsed} parsed, {refused} rejected");
+        Assert.True(parsed > 100 && rejected > 100, $"{parsed} parsed, {rejected} rejected");
     }
 
     [Fact]
-    public void AMembershipStandsAloneInItsEntry()
+    public void AMembershipMustBeTheOnlyCommandInItsEntry()
     {
         byte[] body = Sample().Encode();
         var frame = new CommandFrame(CommandFrame.MembershipType, Incarnation.None, 0, body);
@@ -145,7 +145,7 @@ public sealed class CodecTests
         [Entries.Member(3, 7) with { PromoteWhenCaughtUp = true }],
         [Entries.Member(1), Entries.Member(2), Entries.Member(3)]);
 
-    private static MembershipRecord? TryMake(IEnumerable<MemberInfo> voters, IEnumerable<MemberInfo> learners, IEnumerable<MemberInfo> outgoing)
+    private static MembershipRecord? TryCreate(IEnumerable<MemberInfo> voters, IEnumerable<MemberInfo> learners, IEnumerable<MemberInfo> outgoing)
     {
         MemberInfo[] votersOnce = [.. voters.DistinctBy(member => member.Id).OrderBy(member => member.Id.Value).Take(MembershipRecord.MaxMembers)];
         MemberInfo[] learnersOnce = [.. learners.DistinctBy(member => member.Id).OrderBy(member => member.Id.Value)];

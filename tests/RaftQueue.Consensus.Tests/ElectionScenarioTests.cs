@@ -6,7 +6,7 @@ namespace RaftQueue.Consensus.Tests;
 public sealed class ElectionScenarioTests
 {
     [Fact]
-    public void AVoteIsToldOnlyWhenItIsDurable()
+    public void AVoteIsSentOnlyWhenItIsDurable()
     {
         var lab = new Lab(3);
         lab.Isolate(1);
@@ -62,11 +62,11 @@ public sealed class ElectionScenarioTests
         lab.Node(1).Sync(1);
         lab.Node(1).Drain();
         Assert.Equal(new HardState(new Term(5), NodeId.None), lab.Node(1).Disk.DurableHardState);
-        Assert.Equal((2, true), AnswerOf(lab));
+        Assert.Equal((2, true), ReplyOf(lab));
         lab.Sync(1);
-        Assert.Equal((3, false), AnswerOf(lab));
+        Assert.Equal((3, false), ReplyOf(lab));
 
-        static (int To, bool Reject) AnswerOf(Lab lab)
+        static (int To, bool Reject) ReplyOf(Lab lab)
         {
             Message reply = Assert.Single(lab.InFlight).Message;
             lab.InFlight.Clear();
@@ -75,7 +75,7 @@ public sealed class ElectionScenarioTests
     }
 
     [Fact]
-    public void AVoteStandsWhenTheLeaderStepsDownWithinTheTerm()
+    public void AVoteIsKeptWhenTheLeaderStepsDownWithinTheTerm()
     {
         var lab = new Lab(3);
         lab.Elect(1);
@@ -114,7 +114,7 @@ public sealed class ElectionScenarioTests
     }
 
     [Fact]
-    public void ARefusedCandidateDoesNotMoveTheElectionTimer()
+    public void ARejectedCandidateDoesNotResetTheElectionTimer()
     {
         var lab = new Lab(3, bootstrap: false);
         lab.Prepare(1, 3, 1, 3, 3);
@@ -130,7 +130,7 @@ public sealed class ElectionScenarioTests
     }
 
     [Fact]
-    public void ANodeBehindABridgeNeitherRaisesItsTermNorDisturbsTheLeader()
+    public void ANodeCutOffFromTheLeaderNeitherRaisesItsTermNorDisruptsIt()
     {
         var lab = new Lab(3);
         lab.Elect(1);
@@ -151,7 +151,7 @@ public sealed class ElectionScenarioTests
         lab.Prepare(3, 9, 1);
         lab.Isolate(3);
         lab.Elect(1);
-        lab.Join();
+        lab.HealLinks();
         Assert.True(lab[1].Term < lab[3].Term);
         lab.Advance(2_000);
         Assert.Equal(lab[lab.Leader()].LastIndex, lab[3].CommitIndex);
@@ -186,7 +186,7 @@ public sealed class ElectionScenarioTests
     }
 
     [Fact]
-    public void ANodeWithADamagedLogVotesOnlyWhenItHoldsAgainWhatItOnceHeld()
+    public void ANodeWithACorruptedLogVotesOnlyAfterRecoveringItsEntries()
     {
         var lab = new Lab(3, bootstrap: false);
         lab.Node(3).VoteFloor = (new Term(2), new LogIndex(4));
@@ -208,7 +208,7 @@ public sealed class ElectionScenarioTests
 
     /// <summary>No other node could restore the entries that the two have lost.</summary>
     [Fact]
-    public void TwoDamagedNodesLetTheOneLeadThatHasAllThatTheyHad()
+    public void TwoCorruptedNodesElectTheNodeThatHasAllTheirLostEntries()
     {
         var lab = new Lab(3, bootstrap: false);
         lab.Node(2).VoteFloor = (new Term(2), new LogIndex(5));
@@ -230,7 +230,7 @@ public sealed class ElectionScenarioTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void ALogThatIsWholeAgainMayBecomeShorterAfterwards(bool isLookedAt)
+    public void ARecoveredLogMayBeTruncatedLater(bool isInspected)
     {
         MembershipRecord members = Entries.Voters(1, 2, 3);
         var disk = new SimDisk();
@@ -239,14 +239,14 @@ public sealed class ElectionScenarioTests
         var node = new RaftNode(options, new RaftStart { VoteFloor = (new Term(5), new LogIndex(3)) }, disk, new SplitMix64(1), 0);
         Assert.True(node.LacksLog);
         node.Step(AppendOf(leader: 1, term: 5, Entries.Job(5, 3, 2)), 10);
-        if (isLookedAt) Assert.False(node.LacksLog);
+        if (isInspected) Assert.False(node.LacksLog);
         node.Step(AppendOf(leader: 2, term: 6, Entries.Job(4, 3, 3)), 20);
         Assert.Equal(new Term(4), node.LastTerm);
         Assert.False(node.LacksLog);
     }
 
     [Fact]
-    public void ANodeThatForgotItsPromisesTakesNoPart()
+    public void ANodeThatLostItsHardStateDoesNotParticipate()
     {
         MembershipRecord members = Entries.Voters(1);
         var disk = new SimDisk();
@@ -261,7 +261,7 @@ public sealed class ElectionScenarioTests
     }
 
     [Fact]
-    public void TransferGoesToACaughtUpNodeAndRefusesProposalsMeanwhile()
+    public void TransferGoesToACaughtUpNodeAndRejectsProposalsMeanwhile()
     {
         var lab = new Lab(3);
         lab.Elect(1);
@@ -277,7 +277,7 @@ public sealed class ElectionScenarioTests
         Assert.False(lab[1].IsTransferring);
         lab.Propose(1);
 
-        lab.Join();
+        lab.HealLinks();
         lab.Advance(200);
         Assert.True(lab[1].TransferLeadership(NodeId.None, lab.NowMs));
         lab.Settle();
@@ -299,7 +299,7 @@ public sealed class ElectionScenarioTests
         lab.StuckDisks.Clear();
         lab.Settle();
         Assert.Equal(before.Next, lab[1].CommitIndex);
-        lab.Node(1).AskToRead();
+        lab.Node(1).RequestRead();
         lab.Settle();
         Assert.Empty(lab.Node(1).Reads);
         Assert.Equal(1, lab.Checks.ReadsGranted);
@@ -311,14 +311,14 @@ public sealed class ElectionScenarioTests
     }
 
     [Fact]
-    public void ATransferToldInAnEarlierTermIsIgnored()
+    public void ATransferFromAnEarlierTermIsIgnored()
     {
         var lab = new Lab(3);
         lab.Elect(1);
         Term term = lab[1].Term;
         lab.Isolate(1);
         lab.Elect(2);
-        lab.Join();
+        lab.HealLinks();
         Term now = lab[3].Term;
         lab[3].Step(Of(MessageKind.TimeoutNow, 1, 3, term.Value), lab.NowMs);
         Assert.Equal(Role.Follower, lab[3].Role);

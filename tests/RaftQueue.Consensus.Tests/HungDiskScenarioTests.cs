@@ -9,7 +9,7 @@ public sealed class HungDiskScenarioTests
     private const long LongMs = 5_000;
 
     [Fact]
-    public void AFollowerThatStoresNothingDoesNotKeepALeaderInOfficeThatCannotCommit()
+    public void AHungFollowerDoesNotSustainALeaderThatCannotCommit()
     {
         var lab = new Lab(5);
         lab.Elect(1);
@@ -22,7 +22,7 @@ public sealed class HungDiskScenarioTests
         lab.Advance(LongMs);
         int leader = lab.Leader();
         Assert.Contains(leader, new[] { 2, 4, 5 });
-        Commits(lab, leader);
+        AssertCommits(lab, leader);
     }
 
     [Fact]
@@ -38,20 +38,20 @@ public sealed class HungDiskScenarioTests
         lab.Advance(LongMs);
         Assert.Equal((Role.Leader, term, before), (lab[1].Role, lab[1].Term, lab[1].CommitIndex));
         int granted = lab.Checks.ReadsGranted;
-        lab.Node(1).AskToRead();
+        lab.Node(1).RequestRead();
         lab.Settle();
         Assert.Equal(granted + 1, lab.Checks.ReadsGranted);
 
         // Once one disk recovers, the same leader commits.
         lab.StuckDisks.Remove(2);
-        lab[2].LogHangs = false;
+        lab[2].IsLogStalled = false;
         lab.Advance(1_000);
         Assert.Equal(term, lab[1].Term);
-        Commits(lab, 1);
+        AssertCommits(lab, 1);
     }
 
     [Fact]
-    public void WhereTooManyHangForAnyQuorumTheLeaderStays()
+    public void TheLeaderStaysIfTooManyDisksHangForAnyQuorum()
     {
         var lab = new Lab(5);
         lab.Elect(1);
@@ -62,7 +62,7 @@ public sealed class HungDiskScenarioTests
     }
 
     [Fact]
-    public void WhoStoresNothingDoesNotCampaign()
+    public void ANodeWithAHungDiskDoesNotCampaign()
     {
         var lab = new Lab(3);
         lab.Elect(1);
@@ -82,7 +82,7 @@ public sealed class HungDiskScenarioTests
     }
 
     [Fact]
-    public void WhoStoresNothingGrantsNoPreVote()
+    public void ANodeWithAHungDiskGrantsNoPreVote()
     {
         var lab = new Lab(3);
         lab.Elect(1);
@@ -94,13 +94,13 @@ public sealed class HungDiskScenarioTests
         lab.Advance(LongMs);
         Assert.Equal((Role.PreCandidate, term), (lab[3].Role, lab[3].Term));
         lab.StuckDisks.Remove(2);
-        lab[2].LogHangs = false;
+        lab[2].IsLogStalled = false;
         lab.Advance(LongMs);
         Assert.Contains(lab[3].Role == Role.Leader ? 3 : lab[2].Role == Role.Leader ? 2 : 0, new[] { 2, 3 });
     }
 
     [Fact]
-    public void WhoIsFitSucceeds()
+    public void LeadershipTransferPrefersAFitNode()
     {
         var lab = new Lab(3);
         lab.Elect(1);
@@ -120,10 +120,10 @@ public sealed class HungDiskScenarioTests
     private static void Hang(Lab lab, int id)
     {
         lab.StuckDisks.Add(id);
-        lab[id].LogHangs = true;
+        lab[id].IsLogStalled = true;
     }
 
-    private static void Commits(Lab lab, int leader)
+    private static void AssertCommits(Lab lab, int leader)
     {
         LogIndex before = lab[leader].CommitIndex;
         lab.Propose(leader);

@@ -4,7 +4,7 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus.Tests;
 
 /// <summary>
-/// Tests <see cref="RaftNode.ShouldMakeWay"/>: when a leader whose log writer or apply loop is stalled should step down.
+/// Tests <see cref="RaftNode.ShouldStepDown"/>: when a leader whose log writer or apply loop is stalled should step down.
 /// </summary>
 public sealed class HungLeaderScenarioTests
 {
@@ -19,32 +19,32 @@ public sealed class HungLeaderScenarioTests
     }
 
     [Fact]
-    public void WhereAllStandStillNobodyWouldDoBetterHoweverLongItLasts()
+    public void TheLeaderStaysAsLongAsAllNodesAreStalled()
     {
         for (int id = 1; id <= 3; id++) Hang(id);
         _lab.Advance(20 * TimeoutMs);
-        Assert.False(Goes(20 * TimeoutMs));
+        Assert.False(StepsDownForApply(20 * TimeoutMs));
 
         // One node recovers and reports that in its next response.
         _lab[3].ApplyStuckSinceMs = null;
         _lab.Advance(60);
-        Assert.True(Goes());
+        Assert.True(StepsDownForApply());
     }
 
     [Fact]
-    public void WhoMovesNowAndThenMoves()
+    public void AFollowerThatRecentlyMadeProgressCountsAsWorking()
     {
         Hang(1);
         Hang(2);
         _lab[3].ApplyStuckSinceMs = _lab.NowMs - 10;
         _lab.Advance(60);
-        Assert.True(Goes());
+        Assert.True(StepsDownForApply());
         _lab.Advance(60);
-        Assert.False(Goes());
+        Assert.False(StepsDownForApply());
     }
 
     [Fact]
-    public void WhoHasNotAllThatIsCommittedIsBroughtItFirst()
+    public void ASuccessorMustFirstStoreAllCommittedEntries()
     {
         Hang(1);
         Hang(2);
@@ -52,14 +52,14 @@ public sealed class HungLeaderScenarioTests
         _lab.Propose(1);
         _lab.Advance(100);
         Assert.Equal(_lab[1].LastIndex, _lab[1].CommitIndex);
-        Assert.False(Goes());
+        Assert.False(StepsDownForApply());
         _lab.StuckDisks.Remove(3);
         _lab.Advance(100);
-        Assert.True(Goes());
+        Assert.True(StepsDownForApply());
     }
 
     [Fact]
-    public void WhoStoresNothingCouldNotStoreAVoteEither()
+    public void AFollowerWithAHungDiskIsNoSuccessor()
     {
         Hang(1);
         Hang(2);
@@ -67,14 +67,14 @@ public sealed class HungLeaderScenarioTests
         _lab.StuckDisks.Add(3);
         _lab.Propose(1);
         _lab.Advance(TimeoutMs);
-        Assert.False(Goes());
+        Assert.False(StepsDownForApply());
     }
 
     /// <summary>
     /// A leader with a hung disk still commits through the followers' disks, and a follower that cannot apply would not campaign.
     /// </summary>
     [Fact]
-    public void WhoStoresAndDoesNotApplyWouldDoNoBetter()
+    public void AFollowerThatStoresButDoesNotApplyIsNoSuccessor()
     {
         _lab.StuckDisks.Add(1);
         Hang(2);
@@ -82,11 +82,11 @@ public sealed class HungLeaderScenarioTests
         _lab.Propose(1);
         _lab.Advance(2 * TimeoutMs);
         Assert.Equal(_lab[1].LastIndex, _lab[1].CommitIndex);
-        Assert.False(LogGoes());
+        Assert.False(StepsDownForLog());
         _lab[2].ApplyStuckSinceMs = null;
         _lab.Advance(60);
-        Assert.True(LogGoes());
-        Assert.False(LogGoes(TimeoutMs));
+        Assert.True(StepsDownForLog());
+        Assert.False(StepsDownForLog(TimeoutMs));
     }
 
     /// <summary>
@@ -94,29 +94,29 @@ public sealed class HungLeaderScenarioTests
     /// reads.
     /// </summary>
     [Fact]
-    public void WhereTooFewDisksStoreVotesNobodyIsElected()
+    public void TheLeaderStaysIfTooFewDisksCanStoreVotes()
     {
         _lab.StuckDisks.Add(2);
-        _lab[2].LogHangs = true;
+        _lab[2].IsLogStalled = true;
         _lab.Advance(60);
-        Assert.False(LogGoes());
-        Assert.True(Goes());
+        Assert.False(StepsDownForLog());
+        Assert.True(StepsDownForApply());
         _lab.Isolate(3);
         _lab.Advance(11 * TimeoutMs);
-        Assert.False(LogGoes(11 * TimeoutMs));
-        Assert.True(Goes(11 * TimeoutMs));
+        Assert.False(StepsDownForLog(11 * TimeoutMs));
+        Assert.True(StepsDownForApply(11 * TimeoutMs));
     }
 
     [Fact]
-    public void AboutASilentVoterNothingIsKnownAndAfterALongTimeThatIsTried()
+    public void TheLeaderEventuallyStepsDownForAnUnreachableVoter()
     {
         Hang(1);
         Hang(2);
         _lab.Isolate(3);
         _lab.Advance(9 * TimeoutMs);
-        Assert.Equal((Role.Leader, false), (_lab[1].Role, Goes(9 * TimeoutMs)));
+        Assert.Equal((Role.Leader, false), (_lab[1].Role, StepsDownForApply(9 * TimeoutMs)));
         _lab.Advance(2 * TimeoutMs);
-        Assert.Equal((Role.Leader, true), (_lab[1].Role, Goes(11 * TimeoutMs)));
+        Assert.Equal((Role.Leader, true), (_lab[1].Role, StepsDownForApply(11 * TimeoutMs)));
     }
 
     /// <summary>
@@ -124,45 +124,45 @@ public sealed class HungLeaderScenarioTests
     /// reach that voter.
     /// </summary>
     [Fact]
-    public void WhatASilentVoterSaidOfItsDiskIsForgotten()
+    public void TheDiskStatusOfAnUnreachableVoterExpires()
     {
-        _lab[3].LogHangs = true;
+        _lab[3].IsLogStalled = true;
         _lab.Advance(60);
         _lab.Cut(1, 3);
-        _lab[3].LogHangs = false;
-        Assert.False(LogGoes());
+        _lab[3].IsLogStalled = false;
+        Assert.False(StepsDownForLog());
         _lab.Advance(2 * TimeoutMs);
-        Assert.Equal((Role.Leader, true), (_lab[1].Role, LogGoes()));
+        Assert.Equal((Role.Leader, true), (_lab[1].Role, StepsDownForLog()));
     }
 
     /// <summary>Responses from an older version report only whether the node is unfit to lead.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void WhoDoesNotSayCountsByWhetherItIsFit(bool unfit)
+    public void AFollowerWithoutStallInformationCountsByItsFitness(bool unfit)
     {
         Hang(1);
         Hang(2);
         _lab.Cut(1, 3);
         _lab.Advance(TimeoutMs + 100);
-        Assert.False(Goes());
-        _lab[1].Step(Answer(round: 1_000, stuckMs: null, unfit), _lab.NowMs);
-        Assert.Equal(!unfit, Goes());
+        Assert.False(StepsDownForApply());
+        _lab[1].Step(HeartbeatReply(round: 1_000, stuckMs: null, unfit), _lab.NowMs);
+        Assert.Equal(!unfit, StepsDownForApply());
     }
 
     [Fact]
-    public void AnAnswerThatCameLateIsNoNews()
+    public void AStaleResponseIsIgnored()
     {
         Hang(1);
         Hang(2);
         Hang(3);
         _lab.Advance(TimeoutMs);
-        _lab[1].Step(Answer(round: 1, stuckMs: 0, unfit: false), _lab.NowMs);
-        Assert.False(Goes());
+        _lab[1].Step(HeartbeatReply(round: 1, stuckMs: 0, unfit: false), _lab.NowMs);
+        Assert.False(StepsDownForApply());
     }
 
     [Fact]
-    public void WhoseApplyStandsStillDoesNotCampaignAfterAnElectionTimeout()
+    public void ANodeWithAStalledApplyLoopDoesNotCampaign()
     {
         Hang(2);
         _lab.Isolate(1);
@@ -170,18 +170,18 @@ public sealed class HungLeaderScenarioTests
         Term term = _lab[2].Term;
         _lab.NowMs = Math.Max(_lab.NowMs + TimeoutMs + 1, _lab[2].NextDeadlineMs);
         _lab[2].Tick(_lab.NowMs);
-        Assert.Equal((Role.Follower, term, true), (_lab[2].Role, _lab[2].Term, _lab[2].ApplyHangs));
+        Assert.Equal((Role.Follower, term, true), (_lab[2].Role, _lab[2].Term, _lab[2].IsApplyStalled));
     }
 
     /// <summary>Returns whether the leader should step down if its apply loop has been stalled for the given time.</summary>
-    private bool Goes(long stuckMs = TimeoutMs + 1) => _lab[1].ShouldMakeWay(0, stuckMs, _lab.NowMs);
+    private bool StepsDownForApply(long stuckMs = TimeoutMs + 1) => _lab[1].ShouldStepDown(0, stuckMs, _lab.NowMs);
 
     /// <summary>Returns whether the leader should step down if its log writer has been stalled for the given time.</summary>
-    private bool LogGoes(long stuckMs = TimeoutMs + 1) => _lab[1].ShouldMakeWay(stuckMs, 0, _lab.NowMs);
+    private bool StepsDownForLog(long stuckMs = TimeoutMs + 1) => _lab[1].ShouldStepDown(stuckMs, 0, _lab.NowMs);
 
     private void Hang(int id) => _lab[id].ApplyStuckSinceMs = _lab.NowMs;
 
-    private Message Answer(ulong round, long? stuckMs, bool unfit) => new()
+    private Message HeartbeatReply(ulong round, long? stuckMs, bool unfit) => new()
     {
         Kind = MessageKind.HeartbeatReply,
         Shard = Entries.Shard,

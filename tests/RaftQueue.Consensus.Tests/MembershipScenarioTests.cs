@@ -28,7 +28,7 @@ public sealed class MembershipScenarioTests
     }
 
     [Fact]
-    public void AMembershipCountsFromItsAppendAndGoesWhenItIsTruncated()
+    public void AMembershipTakesEffectOnAppendAndIsRevertedOnTruncation()
     {
         var lab = new Lab(3);
         lab.Elect(1);
@@ -39,7 +39,7 @@ public sealed class MembershipScenarioTests
         Assert.True(lab[1].MembershipIndex > lab[1].CommitIndex);
 
         lab.Elect(2);
-        lab.Join();
+        lab.HealLinks();
         lab.Advance(300);
         Assert.False(lab[1].Membership!.IsJoint);
         Assert.Equal(3, lab[1].Membership!.Voters.Count);
@@ -61,7 +61,7 @@ public sealed class MembershipScenarioTests
         Assert.True(lab[1].Membership!.IsJoint);
         Assert.True(lab[1].MembershipIndex > lab[1].CommitIndex);
         Assert.Equal(MembershipChangeResult.InProgress, lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(5)), lab.NowMs));
-        lab.Join();
+        lab.HealLinks();
         lab.Advance(1_500);
         RaftNode leader = lab[lab.Leader()];
         Assert.False(leader.Membership!.IsJoint);
@@ -126,7 +126,7 @@ public sealed class MembershipScenarioTests
     /// others are not a majority of their membership without its vote, and it votes for no node with a shorter log.
     /// </summary>
     [Fact]
-    public void ARemovedNodeLeadsAgainWhereOnlyItHasItsRemoval()
+    public void ARemovedNodeLeadsAgainIfOnlyItHasItsRemoval()
     {
         var lab = new Lab(4);
         lab.Elect(1);
@@ -182,7 +182,7 @@ public sealed class MembershipScenarioTests
     }
 
     [Fact]
-    public void ALearnerIsFedButCountedNowhereUntilItIsPromoted()
+    public void ALearnerIsReplicatedToButNotCountedUntilItIsPromoted()
     {
         var lab = new Lab(4, bootstrap: false);
         foreach (int id in new[] { 1, 2, 3 }) lab.Node(id).Start();
@@ -194,7 +194,7 @@ public sealed class MembershipScenarioTests
         lab.Isolate(4);
         lab.Advance(60);
         Assert.Equal(MembershipChangeResult.NotCaughtUp, lab[1].ProposeMembershipChange(MembershipChange.Promote(new NodeId(4)), lab.NowMs));
-        lab.Join();
+        lab.HealLinks();
         lab.Cut(1, 2);
         lab.Cut(1, 3);
         LogIndex before = lab[1].CommitIndex;
@@ -202,7 +202,7 @@ public sealed class MembershipScenarioTests
         lab.Advance(100);
         Assert.Equal(lab[1].LastIndex, lab[4].DurableIndex);
         Assert.Equal(before, lab[1].CommitIndex);
-        lab.Join();
+        lab.HealLinks();
         lab.Advance(100);
         Assert.Equal(MembershipChangeResult.Accepted, lab[1].ProposeMembershipChange(MembershipChange.Promote(new NodeId(4)), lab.NowMs));
         lab.Settle();
@@ -212,7 +212,7 @@ public sealed class MembershipScenarioTests
     }
 
     [Fact]
-    public void AWipedNodeIsSwappedInByItselfAndNeverVotesBefore()
+    public void AWipedNodeIsReplacedAutomaticallyAndNeverVotesBefore()
     {
         var lab = new Lab(3);
         lab.Elect(1);
@@ -251,7 +251,7 @@ public sealed class MembershipScenarioTests
     }
 
     [Fact]
-    public void RepliesOfAnotherIncarnationCountForNothing()
+    public void RepliesFromAnotherIncarnationAreIgnored()
     {
         var lab = new Lab(3);
         lab.Isolate(2);
@@ -269,7 +269,7 @@ public sealed class MembershipScenarioTests
     }
 
     [Fact]
-    public void AnotherMembershipThanTheWantedOneIsNotTaken()
+    public void AnUnrequestedMembershipIsRejected()
     {
         var lab = new Lab(3);
         lab.Elect(1);

@@ -50,12 +50,12 @@ public sealed class ProgressTests
     [InlineData(10, 0, true, 1, 1)]
     [InlineData(9, 7, false, 11, 11)]
     [InlineData(11, 7, false, 11, 11)]
-    public void ARefusedProbeGoesBackToWhatMayMatch(long rejected, long possible, bool news, long next, long nextIfReplayed)
+    public void ARejectedProbeFallsBackToTheLastPossibleMatch(long rejected, long possible, bool isCurrent, long next, long nextIfReplayed)
     {
         var peer = new Progress(Entries.Member(2), new LogIndex(11));
-        Assert.Equal(news, peer.Refuse(new LogIndex(rejected), new LogIndex(possible)));
+        Assert.Equal(isCurrent, peer.HandleRejection(new LogIndex(rejected), new LogIndex(possible)));
         Assert.Equal(new LogIndex(next), peer.Next);
-        peer.Refuse(new LogIndex(rejected), new LogIndex(possible));
+        peer.HandleRejection(new LogIndex(rejected), new LogIndex(possible));
         Assert.Equal(new LogIndex(nextIfReplayed), peer.Next);
     }
 
@@ -63,10 +63,10 @@ public sealed class ProgressTests
     public void APeerThatLostWhatItAcknowledgedFallsBack()
     {
         Progress peer = Replicating(match: 0, next: 11, acknowledge: 10);
-        Assert.False(peer.Refuse(new LogIndex(9), new LogIndex(4)));
-        Assert.True(peer.Refuse(new LogIndex(10), new LogIndex(4)));
+        Assert.False(peer.HandleRejection(new LogIndex(9), new LogIndex(4)));
+        Assert.True(peer.HandleRejection(new LogIndex(10), new LogIndex(4)));
         Assert.Equal((ProgressState.Probe, 11L, 10L), (peer.State, peer.Next.Value, peer.Match.Value));
-        Assert.True(peer.Refuse(new LogIndex(10), new LogIndex(4)));
+        Assert.True(peer.HandleRejection(new LogIndex(10), new LogIndex(4)));
         Assert.Equal((ProgressState.Probe, 5L, 4L), (peer.State, peer.Next.Value, peer.Match.Value));
     }
 
@@ -83,17 +83,17 @@ public sealed class ProgressTests
     }
 
     [Fact]
-    public void ASilentBeatIsNoticed()
+    public void AHeartbeatIntervalWithoutProgressMarksThePeerStalled()
     {
         Progress peer = Replicating(match: 0, next: 1, acknowledge: 0);
-        peer.Beat();
+        peer.OnHeartbeat();
         peer.Sent(new LogIndex(1), 10);
-        peer.Beat();
+        peer.OnHeartbeat();
         Assert.False(peer.Stalled);
-        peer.Beat();
+        peer.OnHeartbeat();
         Assert.True(peer.Stalled);
         peer.Acknowledge(new LogIndex(1), new LogIndex(1), nowMs: 0);
-        peer.Beat();
+        peer.OnHeartbeat();
         Assert.False(peer.Stalled);
     }
 

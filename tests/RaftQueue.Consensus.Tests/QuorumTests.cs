@@ -37,7 +37,7 @@ public sealed class QuorumTests
     }
 
     [Fact]
-    public void AnIncarnationThatIsGoneAgreesToNothing()
+    public void AReplacedIncarnationDoesNotCountTowardsAQuorum()
     {
         var members = new MembershipRecord(
             [Entries.Member(1), Entries.Member(2)],
@@ -46,8 +46,8 @@ public sealed class QuorumTests
         long[] values = [9, 0, 9];
         Assert.Equal(0, Quorum.Reached(members, id => values[id.Value - 1]));
         Assert.False(members.IsVoter(new NodeId(3)));
-        Assert.True(members.Names(new NodeId(3), new Incarnation(999)));
-        Assert.False(members.Names(new NodeId(3), Entries.Member(3).Incarnation));
+        Assert.True(members.Contains(new NodeId(3), new Incarnation(999)));
+        Assert.False(members.Contains(new NodeId(3), Entries.Member(3).Incarnation));
         long[] votes = [1, 0, 1];
         Assert.Equal(VoteTally.Open, Quorum.Tally(members, id => votes[id.Value - 1]));
         votes[1] = -1;

@@ -42,7 +42,7 @@ public sealed class ReplicationScenarioTests
         // (d) S1 crashes. S5 is elected by S3 and S4 and overwrites 2/2, which is allowed because that entry was not committed.
         lab.Node(1).Crash();
         lab.InFlight.Clear();
-        lab.Join();
+        lab.HealLinks();
         lab.Isolate(1);
         lab.Isolate(2);
         lab.Advance(3_000);
@@ -51,14 +51,14 @@ public sealed class ReplicationScenarioTests
 
         // All nodes converge on S5's log.
         lab.Node(1).Start();
-        lab.Join();
+        lab.HealLinks();
         lab.Advance(2_000);
         for (int id = 1; id <= 5; id++) Assert.Equal(lab.TermsOf(5), lab.TermsOf(id));
     }
 
     /// <summary>Otherwise a restarted node would report itself ready before it has applied the entries in its log.</summary>
     [Fact]
-    public void WhatIsCommittedIsNotKnownBeforeAnEntryOfTheTermIs()
+    public void TheCommitIndexIsUnknownUntilAnEntryOfTheCurrentTermCommits()
     {
         var lab = new Lab(3);
         lab.Elect(1);
@@ -82,7 +82,7 @@ public sealed class ReplicationScenarioTests
     }
 
     [Fact]
-    public void TheLeaderCountsItselfOnlyByItsOwnDisk()
+    public void TheLeaderCountsItselfOnlyAfterItsOwnWriteIsDurable()
     {
         var lab = new Lab(3);
         lab.Elect(1);
@@ -100,7 +100,7 @@ public sealed class ReplicationScenarioTests
 
     /// <summary>The loop that sends heartbeats never blocks on the disk, regardless of how much is proposed.</summary>
     [Fact]
-    public void WhatTheOwnDiskHasToReadFirstIsSentWithALaterHeartbeat()
+    public void EntriesThatNeedADiskReadAreSentWithALaterHeartbeat()
     {
         var lab = new Lab(3);
         lab.Elect(1);
@@ -108,14 +108,14 @@ public sealed class ReplicationScenarioTests
         for (int i = 0; i < 5; i++) lab.Propose(1);
         lab.Settle();
         lab.Node(1).Disk.IsCold = true;
-        lab.Join();
+        lab.HealLinks();
         lab.Advance(2_000);
         Assert.Equal(lab.TermsOf(1), lab.TermsOf(3));
-        Assert.InRange(lab.Node(1).Disk.Waited, 1, 5);
+        Assert.InRange(lab.Node(1).Disk.CacheMisses, 1, 5);
     }
 
     [Fact]
-    public void NoReadsBeforeAnEntryOfTheOwnTermIsCommitted()
+    public void NoReadIsGrantedBeforeAnEntryOfTheCurrentTermCommits()
     {
         var lab = new Lab(3);
         lab.Elect(1);
@@ -130,7 +130,7 @@ public sealed class ReplicationScenarioTests
         lab.Settle();
         Assert.Equal(Role.Leader, lab[2].Role);
         Assert.False(lab[2].LeaderReady);
-        lab.Node(2).AskToRead();
+        lab.Node(2).RequestRead();
         lab.Settle();
         Assert.Equal(0, lab.Checks.ReadsGranted);
         Assert.Empty(lab.Node(2).Reads);
@@ -138,7 +138,7 @@ public sealed class ReplicationScenarioTests
         lab.StuckDisks.Clear();
         lab.Settle();
         Assert.True(lab[2].LeaderReady);
-        lab.Node(2).AskToRead();
+        lab.Node(2).RequestRead();
         lab.Settle();
         Assert.Equal(1, lab.Checks.ReadsGranted);
     }
@@ -148,7 +148,7 @@ public sealed class ReplicationScenarioTests
     {
         var lab = new Lab(3);
         lab.Elect(1);
-        lab.Node(1).AskToRead();
+        lab.Node(1).RequestRead();
         lab.Node(1).Drain();
         lab.Deliver(message => message.Kind == MessageKind.Heartbeat);
         List<Message> old = [.. lab.InFlight.Select(packet => packet.Message)];
@@ -156,7 +156,7 @@ public sealed class ReplicationScenarioTests
         lab.Deliver(message => message.Kind == MessageKind.HeartbeatReply);
         Assert.Equal(1, lab.Checks.ReadsGranted);
 
-        lab.Node(1).AskToRead();
+        lab.Node(1).RequestRead();
         lab.Node(1).Drain();
         lab.Drop(message => true);
         foreach (Message late in old) lab[1].Step(late, lab.NowMs);
@@ -172,11 +172,11 @@ public sealed class ReplicationScenarioTests
     [InlineData(3)]
     [InlineData(4)]
     [InlineData(5)]
-    public void WhoAnswersARoundIsCountedOnce(int first)
+    public void AVoterIsCountedOncePerHeartbeatRound(int first)
     {
         var lab = new Lab(5);
         lab.Elect(1);
-        lab.Node(1).AskToRead();
+        lab.Node(1).RequestRead();
         lab.Node(1).Drain();
         Deliver(MessageKind.Heartbeat, first);
         Message reply = Assert.Single(lab.InFlight, packet => packet.Message.Kind == MessageKind.HeartbeatReply).Message;
@@ -191,11 +191,11 @@ public sealed class ReplicationScenarioTests
     }
 
     [Fact]
-    public void ALeaderThatWasPausedGrantsNothingFromBefore()
+    public void APausedLeaderGrantsNoReadsFromBeforeThePause()
     {
         var lab = new Lab(3);
         lab.Elect(1);
-        lab.Node(1).AskToRead();
+        lab.Node(1).RequestRead();
         lab.Node(1).Drain();
         lab.Deliver(message => message.Kind == MessageKind.Heartbeat);
 
@@ -213,14 +213,14 @@ public sealed class ReplicationScenarioTests
         lab.Node(1).Drain();
         Assert.Equal(0, lab.Checks.ReadsGranted);
 
-        lab.Join();
+        lab.HealLinks();
         lab.Advance(1_500);
         Assert.Equal(0, lab.Checks.ReadsGranted);
         Assert.Empty(lab.Node(1).Reads);
     }
 
     [Fact]
-    public void APausedLeaderIsNotKeptByWhatItHeardBefore()
+    public void StaleRepliesDoNotKeepAPausedLeaderInOffice()
     {
         var lab = new Lab(3);
         lab.Elect(1);
@@ -253,27 +253,27 @@ public sealed class ReplicationScenarioTests
     }
 
     [Fact]
-    public void OnlyWhatIsKnownToMatchIsAcknowledged()
+    public void OnlyMatchingEntriesAreAcknowledged()
     {
         var lab = new Lab(3, bootstrap: false);
         lab.Prepare(1, 2, 1, 1, 1, 1, 1);
-        Message reply = AnswerTo(lab, Append(2, 3, previous: 2, previousTerm: 1));
+        Message reply = ReplyTo(lab, Append(2, 3, previous: 2, previousTerm: 1));
         Assert.False(reply.Reject);
         Assert.Equal(new LogIndex(2), reply.Index);
 
-        reply = AnswerTo(lab, Append(2, 3, previous: 9, previousTerm: 3));
+        reply = ReplyTo(lab, Append(2, 3, previous: 9, previousTerm: 3));
         Assert.True(reply.Reject);
         Assert.Equal(new LogIndex(5), reply.HintIndex);
         Assert.Equal(new Term(1), reply.HintTerm);
 
         // A request with a stale term is rejected with the current term.
-        reply = AnswerTo(lab, Append(3, 1, previous: 2, previousTerm: 1));
+        reply = ReplyTo(lab, Append(3, 1, previous: 2, previousTerm: 1));
         Assert.True(reply.Reject);
         Assert.Equal(new Term(3), reply.Term);
     }
 
     [Fact]
-    public void AHeartbeatCommitsOnlyWhatMatches()
+    public void AHeartbeatCommitsOnlyMatchingEntries()
     {
         var lab = new Lab(3, bootstrap: false);
         lab.Prepare(1, 2, 1, 2, 2);
@@ -287,7 +287,7 @@ public sealed class ReplicationScenarioTests
             LogTerm = new Term(3),
             Commit = new LogIndex(3),
         };
-        Message reply = AnswerTo(lab, heartbeat);
+        Message reply = ReplyTo(lab, heartbeat);
         Assert.True(reply.Reject);
         Assert.Equal(LogIndex.Zero, lab[1].CommitIndex);
     }
@@ -296,7 +296,7 @@ public sealed class ReplicationScenarioTests
     /// Two different entries with the same index are being written. The first becoming durable does not make the second durable.
     /// </summary>
     [Fact]
-    public void WhatTookAnothersPlaceIsAcknowledgedOnlyWhenItIsDurableItself()
+    public void AnOverwritingEntryIsAcknowledgedOnlyOnceItIsDurable()
     {
         var lab = new Lab(3, bootstrap: false);
         lab.Prepare(1, 1, 1);
@@ -319,15 +319,15 @@ public sealed class ReplicationScenarioTests
         var lab = new Lab(3, bootstrap: false);
         lab.Prepare(1, 1, 1);
         LogEntry[] entries = [.. Enumerable.Range(2, 5).Select(index => Entries.Job(1, index, (ulong)index))];
-        AnswerTo(lab, Append(2, 1, previous: 1, previousTerm: 1, entries: entries));
+        ReplyTo(lab, Append(2, 1, previous: 1, previousTerm: 1, entries: entries));
         Assert.Equal(new LogIndex(6), lab[1].LastIndex);
-        Message reply = AnswerTo(lab, Append(2, 1, previous: 1, previousTerm: 1, entries: entries[..2]));
+        Message reply = ReplyTo(lab, Append(2, 1, previous: 1, previousTerm: 1, entries: entries[..2]));
         Assert.Equal(new LogIndex(6), lab[1].LastIndex);
         Assert.Equal(new LogIndex(6), reply.Index);
     }
 
     [Fact]
-    public void WhatIsCommittedIsNeverOverwritten()
+    public void CommittedEntriesAreNeverOverwritten()
     {
         var lab = new Lab(3, bootstrap: false);
         lab.Prepare(1, 1, 1);
@@ -357,7 +357,7 @@ public sealed class ReplicationScenarioTests
     }
 
     [Fact]
-    public void AFollowerThatDivergedOverManyEntriesIsFoundInAFewRounds()
+    public void ALongDivergenceIsResolvedInAFewRounds()
     {
         var lab = new Lab(3, bootstrap: false);
         lab.Prepare(1, 9, [1, .. Enumerable.Repeat(2L, 5), 9]);
@@ -365,13 +365,13 @@ public sealed class ReplicationScenarioTests
         lab.Prepare(3, 9, [1, .. Enumerable.Repeat(2L, 3), .. Enumerable.Repeat(5L, 40), .. Enumerable.Repeat(7L, 40)]);
         lab.Isolate(3);
         lab.Elect(1);
-        lab.Join();
+        lab.HealLinks();
         lab.Advance(150);
         Assert.Equal(lab.TermsOf(1), lab.TermsOf(3));
     }
 
     [Fact]
-    public void TheWindowBoundsWhatIsOnItsWay()
+    public void TheWindowLimitsBytesInFlight()
     {
         var lab = new Lab(3);
         lab.Elect(1);
@@ -404,22 +404,22 @@ public sealed class ReplicationScenarioTests
         node.Tick(1_000);
         node.HardStatePersisted(node.Effects.HardStateToSave!.Value, 1_000);
         Assert.Equal(ProposeResult.NotWanted, node.Propose(Entries.Job(1, 1, 1), 1_000));
-        Assert.False(node.TakesCommands);
+        Assert.False(node.AcceptsCommands);
         LogEntry first = LogEntry.ForMembership(Entries.Shard, node.Term, new LogIndex(1), 0, node.WantsMembership!);
         Assert.Equal(ProposeResult.Accepted, node.Propose(first, 1_000));
-        Assert.True(node.TakesCommands);
+        Assert.True(node.AcceptsCommands);
         int accepted = 0;
         while (node.Propose(Entries.Job(1, node.LastIndex.Value + 1, 1), 1_000) == ProposeResult.Accepted) accepted++;
         Assert.InRange(accepted, 1, 1_000 / EntryHeader.Size);
         Assert.Equal(ProposeResult.Full, node.Propose(Entries.Job(1, node.LastIndex.Value + 1, 1), 1_000));
-        Assert.False(node.TakesCommands);
+        Assert.False(node.AcceptsCommands);
         node.Persisted(node.LastIndex, node.Term, 1_000);
-        Assert.True(node.TakesCommands);
+        Assert.True(node.AcceptsCommands);
         Assert.Equal(ProposeResult.Accepted, node.Propose(Entries.Job(1, node.LastIndex.Value + 1, 1), 1_000));
     }
 
     [Fact]
-    public void WhatNobodyElsewhereWaitsForIsToldByTheNextEntriesOrAfterAMoment()
+    public void AnUnawaitedCommitIsAnnouncedWithTheNextAppendOrAfterADelay()
     {
         var lab = new Lab(3);
         lab.Elect(1);
@@ -446,7 +446,7 @@ public sealed class ReplicationScenarioTests
     }
 
     [Fact]
-    public void WhatSomebodyElsewhereWaitsForIsToldAtOnceWithAllBeforeIt()
+    public void AnAwaitedCommitIsAnnouncedImmediately()
     {
         var lab = new Lab(3);
         lab.Elect(1);
@@ -458,7 +458,7 @@ public sealed class ReplicationScenarioTests
         Assert.Equal([before + 2, before + 2], [lab[2].CommitIndex, lab[3].CommitIndex]);
     }
 
-    private static Message AnswerTo(Lab lab, Message message)
+    private static Message ReplyTo(Lab lab, Message message)
     {
         lab[1].Step(message, lab.NowMs);
         lab.Sync(1);

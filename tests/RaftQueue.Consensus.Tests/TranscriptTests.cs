@@ -18,16 +18,16 @@ public sealed class TranscriptTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void TheCoreAnswersAsWritten(string name)
+    public void TheCoreMatchesTheTranscript(string name)
     {
         string file = Path.Combine(Folder(), name + ".txt");
         string[] lines = File.ReadAllLines(file);
-        string now = Transcript.Run(lines);
-        if (Environment.GetEnvironmentVariable("RAFTQUEUE_WRITE_TRANSCRIPTS") == "1") File.WriteAllText(file, now);
-        string written = string.Join('\n', lines) + '\n';
+        string actual = Transcript.Run(lines);
+        if (Environment.GetEnvironmentVariable("RAFTQUEUE_WRITE_TRANSCRIPTS") == "1") File.WriteAllText(file, actual);
+        string expected = string.Join('\n', lines) + '\n';
         Assert.True(
-            now == written || Environment.GetEnvironmentVariable("RAFTQUEUE_WRITE_TRANSCRIPTS") == "1",
-            $"{name} differs starting at line {FirstDifference(written, now)}:\n{now}\nIf the change is intended, run: RAFTQUEUE_WRITE_TRANSCRIPTS=1 "
+            actual == expected || Environment.GetEnvironmentVariable("RAFTQUEUE_WRITE_TRANSCRIPTS") == "1",
+            $"{name} differs starting at line {FirstDifference(expected, actual)}:\n{actual}\nIf the change is intended, run: RAFTQUEUE_WRITE_TRANSCRIPTS=1 "
             + "dotnet test -c Release tests/RaftQueue.Consensus.Tests --filter FullyQualifiedName~Transcript");
     }
 

@@ -7,34 +7,34 @@ namespace RaftQueue.Faktory.Tests;
 public sealed class ClusterTests
 {
     [Fact]
-    public async Task AJobIsFinishedAtAnyNodeAndAfterARestart()
+    public async Task AJobCanBeFinishedOnAnyNodeAndAfterARestart()
     {
         await using ThreeNodes nodes = await ThreeNodes.StartAsync();
         using FaktoryClient first = await FaktoryClient.ConnectAsync(nodes.Address(1), "w1");
         for (int i = 0; i < 3; i++) await first.PushAsync($$"""{"jid":"move-000{{i}}","jobtype":"t","args":[]}""");
         for (int i = 0; i < 3; i++) Assert.Equal($"move-000{i}", (await first.FetchSoonAsync())["jid"]!.GetValue<string>());
 
-        using FaktoryClient stranger = await FaktoryClient.ConnectAsync(nodes.Address(2), "w2");
-        Assert.Equal("+OK", await stranger.AskAsync("""FAIL {"jid":"move-0000"}"""));
+        using FaktoryClient otherWorker = await FaktoryClient.ConnectAsync(nodes.Address(2), "w2");
+        Assert.Equal("+OK", await otherWorker.RequestAsync("""FAIL {"jid":"move-0000"}"""));
         using FaktoryClient second = await FaktoryClient.ConnectAsync(nodes.Address(2), "w1");
-        Assert.Equal("+OK", await second.AskAsync("""ACK {"jid":"move-0000"}"""));
-        Assert.Equal("+OK", await second.AskAsync("""FAIL {"jid":"move-0001","message":"boom"}"""));
+        Assert.Equal("+OK", await second.RequestAsync("""ACK {"jid":"move-0000"}"""));
+        Assert.Equal("+OK", await second.RequestAsync("""FAIL {"jid":"move-0001","message":"boom"}"""));
         await Eventually.TrueAsync(async () => await SizeAsync("Busy") == "1" && await SizeAsync("Retries") == "1");
 
         await nodes.StopAsync(1);
         await nodes.StartAsync(1);
         using FaktoryClient again = await FaktoryClient.ConnectAsync(nodes.Address(1), "w1");
-        Assert.Equal("+OK", await again.AskAsync("""ACK {"jid":"move-0002"}"""));
+        Assert.Equal("+OK", await again.RequestAsync("""ACK {"jid":"move-0002"}"""));
         await Eventually.TrueAsync(async () => await SizeAsync("Busy") == "0");
 
         // INFO reads the node's own state, which may lag behind the leader's.
         async Task<string> SizeAsync(string task) =>
-            JsonNode.Parse((await second.AskAsync("INFO"))!)!["faktory"]!["tasks"]![task]!["size"]!.ToString();
+            JsonNode.Parse((await second.RequestAsync("INFO"))!)!["faktory"]!["tasks"]![task]!["size"]!.ToString();
     }
 
     [Fact]
     [Trait("Category", "Long")]
-    public async Task WhileALeaderIsReplacedNothingIsLostAndNobodyIsRefused()
+    public async Task NoJobIsLostAndNoCommandIsRejectedDuringFailover()
     {
         await using ThreeNodes nodes = await ThreeNodes.StartAsync();
         int leader = await nodes.FindLeaderAsync();
@@ -54,7 +54,7 @@ public sealed class ClusterTests
         while (done.Count < Jobs)
         {
             string jid = (await worker.FetchSoonAsync())["jid"]!.GetValue<string>();
-            Assert.Equal("+OK", await worker.AskAsync($$"""ACK {"jid":"{{jid}}"}"""));
+            Assert.Equal("+OK", await worker.RequestAsync($$"""ACK {"jid":"{{jid}}"}"""));
             done.Add(jid);
         }
 
@@ -65,7 +65,7 @@ public sealed class ClusterTests
 
     [Fact]
     [Trait("Category", "Long")]
-    public async Task WithoutALeaderCommandsWaitAndThereIsNoJob()
+    public async Task WithoutALeaderCommandsWaitAndFetchReturnsNothing()
     {
         await using ThreeNodes nodes = await ThreeNodes.StartAsync();
         using FaktoryClient client = await FaktoryClient.ConnectAsync(nodes.Address(1), "w1");
@@ -74,10 +74,10 @@ public sealed class ClusterTests
         await nodes.StopAsync(2);
         await nodes.StopAsync(3);
         Assert.Null(await client.FetchAsync());
-        Assert.Equal("+OK", await client.AskAsync("""BEAT {"wid":"w1"}"""));
+        Assert.Equal("+OK", await client.RequestAsync("""BEAT {"wid":"w1"}"""));
         using FaktoryClient other = await FaktoryClient.ConnectAsync(nodes.Address(1), "w1");
-        Task<string?> pushed = other.AskAsync("""PUSH {"jid":"hold-0002","jobtype":"t","args":[]}""");
-        Task<string?> finished = client.AskAsync("""ACK {"jid":"hold-0001"}""");
+        Task<string?> pushed = other.RequestAsync("""PUSH {"jid":"hold-0002","jobtype":"t","args":[]}""");
+        Task<string?> finished = client.RequestAsync("""ACK {"jid":"hold-0001"}""");
         await Task.Delay(4000);
         Assert.False(pushed.IsCompleted || finished.IsCompleted);
         await nodes.StartAsync(2);

@@ -22,7 +22,7 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
     [InlineData("HELLO []\r\n")]
     [InlineData("HELLO {\"v\":2\r\n")]
     [InlineData("\r\n")]
-    public async Task WhoBeginsWithSomethingElseIsLetGo(string text)
+    public async Task AClientThatDoesNotStartWithHelloIsDisconnected(string text)
     {
         using FaktoryClient client = await FaktoryClient.DialAsync(node.Address);
         await client.WriteAsync(text);
@@ -31,7 +31,7 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
     }
 
     [Fact]
-    public async Task WhoSaysNothingOrTooMuchIsLetGo()
+    public async Task ASilentClientOrAnOversizedHelloIsDisconnected()
     {
         using FaktoryClient silent = await FaktoryClient.DialAsync(node.Address);
         using FaktoryClient loud = await FaktoryClient.DialAsync(node.Address);
@@ -65,11 +65,11 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
     [InlineData("FAIL {\"jid\":null}")]
     [InlineData("MUTATE 1")]
     [InlineData("MUTATE {\"cmd\":\"clear\",\"target\":\"all\"}")]
-    public async Task ABrokenCommandIsRefused(string line)
+    public async Task AMalformedCommandIsRejected(string line)
     {
         using FaktoryClient client = await node.ConnectAsync("w1");
-        Assert.StartsWith("-ERR ", await client.AskAsync(line), StringComparison.Ordinal);
-        Assert.Equal("+OK", await client.AskAsync("""BEAT {"wid":"w1"}"""));
+        Assert.StartsWith("-ERR ", await client.RequestAsync(line), StringComparison.Ordinal);
+        Assert.Equal("+OK", await client.RequestAsync("""BEAT {"wid":"w1"}"""));
     }
 
     [Fact]
@@ -78,20 +78,20 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
         using FaktoryClient client = await node.ConnectAsync();
         string Job(int bytes) => $$"""{"jid":"{{bytes:D12}}","queue":"long","jobtype":"t","args":["{{new string('x', bytes)}}"]}""";
         await client.PushAsync(Job(1_000_000));
-        Assert.Contains("the limit is 1048576", await client.AskAsync($"PUSH {Job(1_050_000)}"), StringComparison.Ordinal);
+        Assert.Contains("the limit is 1048576", await client.RequestAsync($"PUSH {Job(1_050_000)}"), StringComparison.Ordinal);
         foreach (string line in new[] { $"PUSH {Job(1_500_000)}", $"PUSHB [{Job(9_000_000)}]", $"PUSHB [{string.Join(',', Enumerable.Repeat("{}", 500_000))}]", $"ACK {Job(200_000)}", $"NONSENSE {Job(200_000)}", new string('x', 100_000) })
-            Assert.StartsWith("-ERR ", await client.AskAsync(line), StringComparison.Ordinal);
-        Assert.Contains("excluding its args", await client.AskAsync($$"""PUSH {"jid":"custom-01","jobtype":"t","args":[],"custom":"{{new string('x', 61_000)}}"}"""), StringComparison.Ordinal);
+            Assert.StartsWith("-ERR ", await client.RequestAsync(line), StringComparison.Ordinal);
+        Assert.Contains("excluding its args", await client.RequestAsync($$"""PUSH {"jid":"custom-01","jobtype":"t","args":[],"custom":"{{new string('x', 61_000)}}"}"""), StringComparison.Ordinal);
         string deep = new string('[', 64) + new string(']', 64);
         await client.PushAsync($$"""{"jid":"deep-0064","queue":"deep","jobtype":"t","args":{{deep}}}""");
-        Assert.StartsWith("-ERR ", await client.AskAsync($$"""PUSH {"jid":"deep-1000","queue":"deep","jobtype":"t","args":{{new string('[', 1000)}}{{new string(']', 1000)}}}"""), StringComparison.Ordinal);
+        Assert.StartsWith("-ERR ", await client.RequestAsync($$"""PUSH {"jid":"deep-1000","queue":"deep","jobtype":"t","args":{{new string('[', 1000)}}{{new string(']', 1000)}}}"""), StringComparison.Ordinal);
         using FaktoryClient worker = await node.ConnectAsync("w1");
         Assert.Equal(1_000_000, (await worker.FetchAsync("long"))!["args"]![0]!.GetValue<string>().Length);
-        Assert.Contains(deep, await worker.AskAsync("FETCH deep"), StringComparison.Ordinal);
+        Assert.Contains(deep, await worker.RequestAsync("FETCH deep"), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task HalfALineDoesNothing()
+    public async Task AnIncompleteLineHasNoEffect()
     {
         using (FaktoryClient client = await node.ConnectAsync())
             await client.WriteAsync("""PUSH {"jid":"half-0001","queue":"half","jobtype":"t","args":[]}""");
@@ -102,7 +102,7 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
     }
 
     [Fact]
-    public async Task HalfOfALongLineKeepsNoRoom()
+    public async Task AnIncompleteLongLineReleasesItsCapacity()
     {
         for (int i = 0; i < 60; i++)
         {
@@ -117,7 +117,7 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
     }
 
     [Fact]
-    public async Task CommandsMayComeTogetherAndTheirSenderMayStop()
+    public async Task PipelinedCommandsAreServedAfterTheClientStopsSending()
     {
         using FaktoryClient client = await FaktoryClient.DialAsync(node.Address);
         await client.WriteAsync("HELLO {}\nPUSH {\"jid\":\"piped-001\",\"queue\":\"piped\",\"jobtype\":\"t\",\"args\":[]}\nINFO\n");
@@ -129,7 +129,7 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
 
     /// <summary>Otherwise the job would stay leased to a disconnected worker for half an hour.</summary>
     [Fact]
-    public async Task AWorkerThatLeavesWhileItWaitsTakesNoJob()
+    public async Task AWorkerThatDisconnectsWhileWaitingLeasesNoJob()
     {
         FaktoryClient leaver = await node.ConnectAsync("w1");
         await leaver.WriteAsync("FETCH left\r\n");
@@ -148,7 +148,7 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
         {
             for (int i = 0; i < 1000; i++) clients.Add(await node.ConnectAsync($"w{i}"));
             await Task.WhenAll(clients.Select(async (client, i) => await client.PushAsync($$"""{"jid":"crowd-{{i:D4}}","queue":"crowd","jobtype":"t","args":[]}""")));
-            await Task.WhenAll(clients.Select(async client => Assert.Equal("+OK", await client.AskAsync($$"""ACK {"jid":"{{(await client.FetchSoonAsync("crowd"))["jid"]}}"}"""))));
+            await Task.WhenAll(clients.Select(async client => Assert.Equal("+OK", await client.RequestAsync($$"""ACK {"jid":"{{(await client.FetchSoonAsync("crowd"))["jid"]}}"}"""))));
         }
         finally
         {

@@ -5,7 +5,7 @@ namespace RaftQueue.Faktory.Tests;
 public sealed class ManyConnectionsTests
 {
     [Fact]
-    public async Task AtTheLimitWorkIsFinishedAndNoneIsBegun()
+    public async Task AtTheConnectionLimitAckIsAcceptedButFetchIsRejected()
     {
         var node = new FaktoryNode(new() { ["RaftQueue:HttpLimits:MaxConnections"] = "2" });
         await node.InitializeAsync();
@@ -22,8 +22,8 @@ public sealed class ManyConnectionsTests
             await Task.WhenAll(one.WriteAsync(fetches), two.WriteAsync(fetches));
             Assert.Equal(("$-1", "$-1"), (await one.ReadAsync(), await two.ReadAsync()));
             using FaktoryClient three = await node.ConnectAsync("w1");
-            Assert.Contains("connection limit reached", await three.AskAsync("FETCH busy"), StringComparison.Ordinal);
-            Assert.Equal("+OK", await three.AskAsync("""ACK {"jid":"busy-0001"}"""));
+            Assert.Contains("connection limit reached", await three.RequestAsync("FETCH busy"), StringComparison.Ordinal);
+            Assert.Equal("+OK", await three.RequestAsync("""ACK {"jid":"busy-0001"}"""));
             Assert.Equal(("$-1", "$-1"), (await one.ReadAsync(), await two.ReadAsync()));
         }
         finally

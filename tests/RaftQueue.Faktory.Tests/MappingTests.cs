@@ -8,7 +8,7 @@ namespace RaftQueue.Faktory.Tests;
 public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
 {
     [Fact]
-    public async Task APushedJobIsAJobOfTheHttpApi()
+    public async Task APushedJobIsVisibleInTheHttpApi()
     {
         using FaktoryClient client = await node.ConnectAsync();
         await client.PushAsync("""{"jid":"http-0001","queue":"http","jobtype":"mail","args":[1.0,12345678901234567890,{"a":"ü"}],"priority":9,"retry":3,"at":"2198-02-03T04:05:06.5+01:00"}""");
@@ -19,7 +19,7 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
     }
 
     [Fact]
-    public async Task TheLimitsOfAQueueHoldForJobsThatWerePushedBefore()
+    public async Task QueueLimitsApplyToJobsPushedEarlier()
     {
         using FaktoryClient client = await node.ConnectAsync("w1");
         await client.PushAsync("""{"jid":"limit-001","queue":"limited","jobtype":"t","args":[]}""");
@@ -32,7 +32,7 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
     }
 
     [Fact]
-    public async Task WhatIsLeftOutHasFaktorysDefaults()
+    public async Task OmittedFieldsGetFaktoryDefaults()
     {
         using FaktoryClient client = await node.ConnectAsync("w1");
         await client.PushAsync("""{"jid":"bare-0001","jobtype":"t","args":[]}""");
@@ -44,14 +44,14 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
     }
 
     [Fact]
-    public async Task AllOtherFieldsComeBackAsTheyWere()
+    public async Task OtherFieldsRoundTripUnchanged()
     {
         using FaktoryClient client = await node.ConnectAsync("w1");
         const string Kept = """
             "created_at":"2026-12-23T01:02:03.123456789Z","custom":{"locale":"de","big":12345678901234567890,"f":1.0,"text":"a\"b<ü>\u0001","nested":[null,{}]},"backtrace":20,"reserve_for":600,"mine":[1,2],"at":"","failure":null
             """;
         await client.PushAsync($$"""{"jid":"kept-0001","queue":"kept","jobtype":"t","args":[],{{Kept.Trim()}}}""");
-        string fetched = (await client.AskAsync("FETCH kept"))!;
+        string fetched = (await client.RequestAsync("FETCH kept"))!;
         Assert.All(Kept.Trim().Split(",\"b", 2)[0].Split("\"text\""), part => Assert.Contains(part, fetched, StringComparison.Ordinal));
         Assert.Equal("a\"b<ü>\u0001", JsonNode.Parse(fetched)!["custom"]!["text"]!.GetValue<string>());
         Assert.Null(JsonNode.Parse(fetched)!.AsObject().FirstOrDefault(static field => field.Key is "at" or "failure").Key);
@@ -62,7 +62,7 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
     [InlineData("", 1800)]
     [InlineData(""","reserve_for":7200""", 7200)]
     [InlineData(""","reserve_for":5""", 60)]
-    public async Task AWorkerHasAJobForAsLongAsTheJobSays(string field, int seconds)
+    public async Task ReserveForSetsTheLeaseDuration(string field, int seconds)
     {
         string queue = $"reserve{seconds}";
         using FaktoryClient client = await node.ConnectAsync("w1");
@@ -86,28 +86,28 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
     [InlineData("{}", "[null]", "other5")]
     [InlineData("""{"payloadBase64":"AQI=","contentType":"application/octet-stream"}""", """["AQI="]""", "other6")]
     [InlineData("""{"payload":[],"headers":{"faktory.job":"somebody else's"}}""", "[]", "other7")]
-    public async Task AJobOfTheHttpApiIsWorkedOn(string job, string arguments, string type)
+    public async Task AJobEnqueuedOverHttpCanBeFetched(string job, string arguments, string type)
     {
         string queue = type == "mail" ? "other2" : type;
         string id = (await node.Http.PostAsync($"/v1/queues/{queue}/jobs", job)).Json["id"]!.GetValue<string>();
         using FaktoryClient worker = await node.ConnectAsync("w1");
-        string line = (await worker.AskAsync($"FETCH {queue}"))!;
+        string line = (await worker.RequestAsync($"FETCH {queue}"))!;
         Assert.DoesNotContain('\n', line);
         JsonNode fetched = JsonNode.Parse(line)!;
         Assert.Equal((id, arguments, type), (fetched["jid"]!.GetValue<string>(), fetched["args"]!.ToJsonString(), fetched["jobtype"]!.GetValue<string>()));
-        Assert.Equal("+OK", await worker.AskAsync($$"""ACK {"jid":"{{id}}"}"""));
+        Assert.Equal("+OK", await worker.RequestAsync($$"""ACK {"jid":"{{id}}"}"""));
         Assert.Equal("succeeded", (await JobsAsync(queue))[0]!["state"]!.GetValue<string>());
     }
 
     [Fact]
-    public async Task AJobThatIsNotToBeRetriedIsDeadOrForgotten()
+    public async Task AJobWithoutRetriesBecomesDeadOrIsDiscarded()
     {
         using FaktoryClient client = await node.ConnectAsync("w1");
         foreach (int retry in new[] { -1, 0 })
         {
             await client.PushAsync($$"""{"jid":"retry-000{{-retry}}","queue":"noretry","jobtype":"t","args":[],"retry":{{retry}}}""");
             JsonNode job = (await client.FetchAsync("noretry"))!;
-            Assert.Equal("+OK", await client.AskAsync($$"""FAIL {"jid":"{{job["jid"]}}"}"""));
+            Assert.Equal("+OK", await client.RequestAsync($$"""FAIL {"jid":"{{job["jid"]}}"}"""));
         }
 
         await Eventually.TrueAsync(async () => (await JobsAsync("noretry")).Count <= 1);
@@ -115,30 +115,30 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
     }
 
     [Fact]
-    public async Task ALateAckCountsUntilSomebodyElseHasTheJob()
+    public async Task ALateAckIsAcceptedUntilTheJobIsLeasedAgain()
     {
         using FaktoryClient worker = await node.ConnectAsync("w1");
         await worker.PushAsync("""{"jid":"slow-0001","queue":"slow","jobtype":"t","args":[]}""");
         Assert.NotNull(await worker.FetchAsync("slow"));
-        await EndLeaseAsync("slow");
-        Assert.Equal("+OK", await worker.AskAsync("""ACK {"jid":"slow-0001"}"""));
+        await ExpireLeaseAsync("slow");
+        Assert.Equal("+OK", await worker.RequestAsync("""ACK {"jid":"slow-0001"}"""));
         Assert.Equal("succeeded", (await JobsAsync("slow"))[0]!["state"]!.GetValue<string>());
     }
 
     [Fact]
-    public async Task AWorkerThatIsTooLateDoesNotFinishTheJobOfTheNext()
+    public async Task ALateWorkerCannotFinishAnotherWorkersLease()
     {
         using FaktoryClient slow = await node.ConnectAsync("w1");
         using FaktoryClient next = await node.ConnectAsync("w2");
         await slow.PushAsync("""{"jid":"next-0001","queue":"next","jobtype":"t","args":[]}""");
         Assert.NotNull(await slow.FetchAsync("next"));
-        await EndLeaseAsync("next");
+        await ExpireLeaseAsync("next");
         Assert.Equal(200, (await node.Http.SendAsync(HttpMethod.Patch, $"/v1/jobs/{(await JobsAsync("next"))[0]!["id"]}", """{"delayMs":0}"""u8.ToArray(), "application/json")).Status);
         Assert.NotNull(await next.FetchSoonAsync("next"));
-        Assert.Equal("+OK", await slow.AskAsync("""ACK {"jid":"next-0001"}"""));
-        Assert.Equal("+OK", await slow.AskAsync("""FAIL {"jid":"next-0001"}"""));
+        Assert.Equal("+OK", await slow.RequestAsync("""ACK {"jid":"next-0001"}"""));
+        Assert.Equal("+OK", await slow.RequestAsync("""FAIL {"jid":"next-0001"}"""));
         Assert.Equal("w2", (await JobsAsync("next"))[0]!["lease"]!["worker"]!.GetValue<string>());
-        Assert.Equal("+OK", await next.AskAsync("""ACK {"jid":"next-0001"}"""));
+        Assert.Equal("+OK", await next.RequestAsync("""ACK {"jid":"next-0001"}"""));
         Assert.Equal("succeeded", (await JobsAsync("next"))[0]!["state"]!.GetValue<string>());
     }
 
@@ -156,7 +156,7 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
     }
 
     /// <summary>Expires the lease, as if the worker had exceeded its reservation.</summary>
-    private async Task EndLeaseAsync(string queue)
+    private async Task ExpireLeaseAsync(string queue)
     {
         JsonNode job = (await JobsAsync(queue))[0]!;
         string token = new Jobs.LeaseToken(IdOf(job), job["lease"]!["fence"]!.GetValue<ulong>()).ToString();

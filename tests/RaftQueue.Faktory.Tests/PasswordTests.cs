@@ -20,7 +20,7 @@ public sealed class PasswordTests
             foreach (string hello in new[] { """{"v":2}""", """{"v":2,"pwdhash":""}""", """{"v":2,"pwdhash":7}""", $$"""{"v":2,"pwdhash":"{{client.Hash("another-token-as-long")}}"}""", $$"""{"v":2,"pwdhash":"{{client.Hash(Token)}}00"}""" })
             {
                 using FaktoryClient other = await FaktoryClient.DialAsync(node.Address);
-                Assert.Equal("-ERR Invalid password", await other.AskAsync($"HELLO {hello}"));
+                Assert.Equal("-ERR Invalid password", await other.RequestAsync($"HELLO {hello}"));
                 Assert.Null(await other.ReadAsync());
             }
         }
@@ -37,11 +37,11 @@ public sealed class PasswordTests
     [InlineData("example.org:7419", "it must be ADDRESS:PORT")]
     [InlineData("127.0.0.1", "it must be ADDRESS:PORT")]
     [InlineData("tcp://127.0.0.1:7419", "it must be ADDRESS:PORT")]
-    public void AnAddressThatCannotBeIsRefused(string address, string why)
+    public void AnInvalidAddressIsRejected(string address, string reason)
     {
         SettingsException exception = Assert.Throws<SettingsException>(() => Read(address));
         Assert.StartsWith($"RaftQueue:Faktory is \"{address}\"", exception.Message, StringComparison.Ordinal);
-        Assert.Contains(why, exception.Message, StringComparison.Ordinal);
+        Assert.Contains(reason, exception.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -49,7 +49,7 @@ public sealed class PasswordTests
     [InlineData("[::1]:7419", true)]
     [InlineData("*:7419", false, "RaftQueue:AllowAnonymous", "true")]
     [InlineData("10.0.0.1:7419", false, "RaftQueue:AdminToken", Token)]
-    public void WhereHttpMayListenFaktoryMay(string address, bool isLoopback, string? setting = null, string? value = null)
+    public void FaktoryMayListenWhereverHttpMay(string address, bool isLoopback, string? setting = null, string? value = null)
     {
         HttpAddress read = Read(address, setting, value).Faktory!;
         Assert.Equal((address, 7419, isLoopback, false), (read.Text, read.Port, read.IsLoopback, read.IsHttps));

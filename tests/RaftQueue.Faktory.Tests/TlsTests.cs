@@ -13,7 +13,7 @@ public sealed class TlsTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
-    public async Task WhereHttpHasTlsFaktoryHas()
+    public async Task FaktoryUsesTlsWhenHttpDoes()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         using X509Certificate2 certificate = new CertificateRequest("CN=node1", key, HashAlgorithmName.SHA256).CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
@@ -36,7 +36,7 @@ public sealed class TlsTests : IDisposable
         }).Build();
         await using RaftQueueHost host = await RaftQueueHost.StartAsync(SettingsReader.Read(configuration), configuration);
         using FaktoryClient client = await FaktoryClient.DialAsync(host.FaktoryAddress!, certificate);
-        Assert.Equal("+OK", await client.AskAsync("""HELLO {"v":2,"wid":"w1"}"""));
+        Assert.Equal("+OK", await client.RequestAsync("""HELLO {"v":2,"wid":"w1"}"""));
         await client.PushAsync("""{"jid":"safe-0001","jobtype":"t","args":[]}""");
         Assert.Equal("safe-0001", (await client.FetchSoonAsync())["jid"]!.GetValue<string>());
     }

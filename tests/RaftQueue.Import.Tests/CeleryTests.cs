@@ -5,8 +5,8 @@ namespace RaftQueue.Import.Tests;
 
 public sealed class CeleryTests
 {
-    private static readonly Place Queue = new("celery", JobKind.Waiting, End.Right, "celery");
-    private static readonly Place Taken = new("unacked_index", JobKind.Waiting);
+    private static readonly RedisCollection Queue = new("celery", JobKind.Waiting, ReadEnd.Right, "celery");
+    private static readonly RedisCollection Unacked = new("unacked_index", JobKind.Waiting);
 
     private static string Message(string embed = """{"callbacks": null, "chain": null, "chord": null}""", string eta = "null", int priority = 0)
     {
@@ -19,38 +19,38 @@ public sealed class CeleryTests
     public void ThePayloadIsTheWholeMessageInBase64()
     {
         string message = Message();
-        FoundJob found = Celery.Read(Queue, new Entry(message), message);
+        SourceJob found = Celery.Read(Queue, new Entry(message), message);
         Assert.True(found.Job!.Payload!.Value.TryGetString(out string? payload));
         Assert.Equal(message, Encoding.UTF8.GetString(Convert.FromBase64String(payload)));
         Assert.Equal(("tasks.add", null, null, "celery:celery:0c75:1"), (found.Job.Type, found.Job.RunAt, found.Job.Priority, found.Job.Unique!.Key));
     }
 
     [Fact]
-    public void AQueueHasTheNameThatCelerysWorkersLookFor() => Assert.Equal("shop-mail_new_a-b", new Celery(null!).NameHere("shop.mail:new_a-b"));
+    public void QueueNamesMatchWhatCeleryWorkersExpect() => Assert.Equal("shop-mail_new_a-b", new Celery(null!).MapQueueName("shop.mail:new_a-b"));
 
     [Theory]
     [InlineData("\"2026-12-23T02:24:17.867002\"")]
     [InlineData("\"2026-12-23T03:24:17.867002+01:00\"")]
     public void ATimeWithoutAnOffsetIsInUtc(string eta)
     {
-        FoundJob found = Celery.Read(Queue, new Entry(""), Message(eta: eta));
+        SourceJob found = Celery.Read(Queue, new Entry(""), Message(eta: eta));
         Assert.Equal(new DateTimeOffset(2026, 12, 23, 2, 24, 17, TimeSpan.Zero), found.Job!.RunAt!.Value.AddMicroseconds(-867002));
     }
 
     [Fact]
-    public void WhatAWorkerHadTakenNamesItsQueue() =>
-        Assert.Equal("other", Celery.Read(Taken, new Entry("tag"), $"""[{Message()}, "", "other"]""").Queue);
+    public void AnUnackedMessageNamesItsQueue() =>
+        Assert.Equal("other", Celery.Read(Unacked, new Entry("tag"), $"""[{Message()}, "", "other"]""").Queue);
 
     [Fact]
-    public void TheFirstPriorityOfRedisIsTheHighestHere() =>
+    public void RedisPriorityZeroMapsToTheHighestPriority() =>
         Assert.Equal([9, 6, 0], new[] { 0, 3, 9 }.Select(priority => Celery.Read(Queue with { HasPriorities = true }, new Entry(""), Message(priority: priority)).Job!.Priority!.Value));
 
     [Theory]
     [InlineData("""{"chain": [{"task": "tasks.add"}], "chord": null}""")]
     [InlineData("""{"chain": null, "chord": {"task": "tasks.sum"}}""")]
-    public void APartOfAChainOrChordStays(string embed)
+    public void APartOfAChainOrChordIsSkipped(string embed)
     {
-        FoundJob found = Celery.Read(Queue, new Entry(""), Message(embed));
-        Assert.Equal((null, "is part of a chain or chord"), (found.Job, found.Stays));
+        SourceJob found = Celery.Read(Queue, new Entry(""), Message(embed));
+        Assert.Equal((null, "is part of a chain or chord"), (found.Job, found.SkipReason));
     }
 }

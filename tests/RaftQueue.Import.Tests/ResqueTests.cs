@@ -6,11 +6,11 @@ namespace RaftQueue.Import.Tests;
 public sealed class ResqueTests
 {
     private const string Job = """{"class":"Archive","args":[7]}""";
-    private static readonly Place Queue = new("resque:queue:files", JobKind.Waiting, End.Left, "files");
+    private static readonly RedisCollection Queue = new("resque:queue:files", JobKind.Waiting, ReadEnd.Left, "files");
 
     /// <summary>Two identical jobs must be imported as two jobs.</summary>
     [Fact]
-    public void TheNumberAndTheContentMakeTheKey()
+    public void TheUniqueKeyCombinesNumberAndContent()
     {
         string[] keys = [.. new Entry[] { new(Job, Number: 1), new(Job, Number: 2), new(Job.Replace('7', '8'), Number: 1), new(Job, Number: 1) }.Select(entry => Resque.Read(Queue, entry).Job!.Unique!.Key)];
         Assert.Equal(3, keys.Distinct(StringComparer.Ordinal).Count());
@@ -18,17 +18,17 @@ public sealed class ResqueTests
     }
 
     [Fact]
-    public void AFailedOneNamesItsQueue()
+    public void AFailedJobNamesItsQueue()
     {
         const string Failed = """{"failed_at":"2026/12/22 10:00:00 UTC","payload":{"class":"Archive","args":[7]},"exception":"IOError","error":"disk full","backtrace":["a"],"worker":"host:1:files","queue":"files"}""";
-        FoundJob found = Resque.Read(new Place("resque:failed", JobKind.Dead, End.Left), new Entry(Failed));
+        SourceJob found = Resque.Read(new RedisCollection("resque:failed", JobKind.Dead, ReadEnd.Left), new Entry(Failed));
         Assert.Equal(("files", "Archive", "[7]", JobState.Dead, "IOError: disk full"), (found.Queue, found.Job!.Type, found.Job.Payload!.Value.Text, found.Job.State, found.Job.Error));
     }
 
     [Fact]
-    public void OneThatWasRetriedIsNoJobAnyMore()
+    public void AFailureThatWasRetriedIsIgnored()
     {
-        FoundJob found = Resque.Read(new Place("resque:failed", JobKind.Dead, End.Left), new Entry("""{"payload":{"class":"Archive","args":[7]},"queue":"files","retried_at":"2026/12/22 11:00:00"}"""));
-        Assert.Equal((null, null), (found.Job, found.Stays));
+        SourceJob found = Resque.Read(new RedisCollection("resque:failed", JobKind.Dead, ReadEnd.Left), new Entry("""{"payload":{"class":"Archive","args":[7]},"queue":"files","retried_at":"2026/12/22 11:00:00"}"""));
+        Assert.Equal((null, null), (found.Job, found.SkipReason));
     }
 }

@@ -6,7 +6,7 @@ namespace RaftQueue.Import.Tests;
 
 public sealed class RqTests
 {
-    private static readonly Place Queue = new("rq:queue:mail", JobKind.Waiting, End.Left, "mail");
+    private static readonly RedisCollection Queue = new("rq:queue:mail", JobKind.Waiting, ReadEnd.Left, "mail");
 
     private static Dictionary<string, RedisValue> Job => new(StringComparer.Ordinal)
     {
@@ -19,7 +19,7 @@ public sealed class RqTests
     };
 
     [Fact]
-    public void ThePickledCallGoesOnAsBytes()
+    public void ThePickledCallIsImportedAsBytes()
     {
         NewJob job = Rq.Read(Queue, new Entry("5663"), Job, hasDependents: false, error: null).Job!;
         Assert.Equal([0x78, 0x9c, 0xff], job.PayloadBytes!);
@@ -27,18 +27,18 @@ public sealed class RqTests
     }
 
     [Fact]
-    public void OneThatHasExpiredIsNoJobAnyMore()
+    public void AnExpiredJobIsIgnored()
     {
-        FoundJob found = Rq.Read(Queue, new Entry("5663"), [], hasDependents: false, error: null);
-        Assert.Equal((null, null), (found.Job, found.Stays));
+        SourceJob found = Rq.Read(Queue, new Entry("5663"), [], hasDependents: false, error: null);
+        Assert.Equal((null, null), (found.Job, found.SkipReason));
     }
 
     [Fact]
-    public void JobsThatWaitForEachOtherStay()
+    public void JobsWithDependenciesAreSkipped()
     {
         Dictionary<string, RedisValue> second = Job;
         second["dependency_ids"] = """["5663"]""";
-        FoundJob[] both = [Rq.Read(Queue, new Entry("5663"), Job, hasDependents: true, error: null), Rq.Read(Queue, new Entry("6d99"), second, hasDependents: false, error: null)];
-        Assert.All(both, found => Assert.Equal((null, "is part of a flow"), (found.Job, found.Stays)));
+        SourceJob[] both = [Rq.Read(Queue, new Entry("5663"), Job, hasDependents: true, error: null), Rq.Read(Queue, new Entry("6d99"), second, hasDependents: false, error: null)];
+        Assert.All(both, found => Assert.Equal((null, "is part of a flow"), (found.Job, found.SkipReason)));
     }
 }

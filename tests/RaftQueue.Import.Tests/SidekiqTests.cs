@@ -5,13 +5,13 @@ namespace RaftQueue.Import.Tests;
 
 public sealed class SidekiqTests
 {
-    private static readonly Place Queue = new("queue:mail", JobKind.Waiting, End.Right, "mail");
-    private static readonly Place Retry = new("retry", JobKind.Retrying);
+    private static readonly RedisCollection Queue = new("queue:mail", JobKind.Waiting, ReadEnd.Right, "mail");
+    private static readonly RedisCollection Retry = new("retry", JobKind.Retrying);
 
     [Fact]
-    public void ItsArgumentsAreThePayloadAndItsClassTheType()
+    public void ArgumentsBecomeThePayloadAndTheClassBecomesTheType()
     {
-        FoundJob found = Sidekiq.Read(Queue, new Entry("""{"retry":5,"queue":"mail","args":[1,{"a":2.0}],"class":"Welcome","jid":"7260d54f","created_at":1797989037.88,"tenant":"acme"}"""));
+        SourceJob found = Sidekiq.Read(Queue, new Entry("""{"retry":5,"queue":"mail","args":[1,{"a":2.0}],"class":"Welcome","jid":"7260d54f","created_at":1797989037.88,"tenant":"acme"}"""));
         Assert.Equal(("mail", "Welcome", """[1,{"a":2.0}]""", 6), (found.Queue, found.Job!.Type, found.Job.Payload!.Value.Text, found.Job.MaxAttempts));
         Assert.Equal("""{"retry":5,"jid":"7260d54f","created_at":1797989037.88,"tenant":"acme"}""", found.Job.Headers!["sidekiq"]);
         Assert.Equal(new UniqueOptions("sidekiq:mail:7260d54f") { Until = UniqueUntil.Window, Window = TimeSpan.FromDays(30) }, found.Job.Unique);
@@ -19,9 +19,9 @@ public sealed class SidekiqTests
 
     /// <summary>Rails creates a new Sidekiq job for each of its own retries.</summary>
     [Fact]
-    public void AJobOfRailsHasItsNameAndId()
+    public void AnActiveJobKeepsItsNameAndId()
     {
-        FoundJob found = Sidekiq.Read(Queue, new Entry("""{"retry":true,"queue":"mail","class":"ActiveJob::Wrapper","wrapped":"Welcome","args":[{"job_id":"41a6","arguments":["ada"],"executions":2}],"jid":"03f1"}"""));
+        SourceJob found = Sidekiq.Read(Queue, new Entry("""{"retry":true,"queue":"mail","class":"ActiveJob::Wrapper","wrapped":"Welcome","args":[{"job_id":"41a6","arguments":["ada"],"executions":2}],"jid":"03f1"}"""));
         Assert.Equal(("Welcome", 26, "sidekiq:mail:41a6:2"), (found.Job!.Type, found.Job.MaxAttempts, found.Job.Unique!.Key));
     }
 
@@ -30,16 +30,16 @@ public sealed class SidekiqTests
     [InlineData("3", """, "retry_count":0""", 3)]
     [InlineData("3", """, "retry_count":2""", 1)]
     [InlineData("false", "", 1)]
-    public void OnlyTheAttemptsThatAreLeftAreMade(string retry, string count, int left)
+    public void OnlyTheRemainingAttemptsAreImported(string retry, string count, int left)
     {
-        FoundJob found = Sidekiq.Read(Retry, new Entry($$"""{"retry":{{retry}}{{count}},"queue":"mail","args":[],"class":"Welcome","jid":"1"}""", 1797989060.5));
+        SourceJob found = Sidekiq.Read(Retry, new Entry($$"""{"retry":{{retry}}{{count}},"queue":"mail","args":[],"class":"Welcome","jid":"1"}""", 1797989060.5));
         Assert.Equal((left, DateTimeOffset.FromUnixTimeMilliseconds(1797989060500)), (found.Job!.MaxAttempts, found.Job.RunAt));
     }
 
     [Fact]
-    public void ADeadOneSaysWhatItDiedOf()
+    public void ADeadJobKeepsItsError()
     {
-        FoundJob found = Sidekiq.Read(new Place("dead", JobKind.Dead), new Entry("""{"retry":2,"queue":"mail","args":[],"class":"Welcome","jid":"1","error_message":"no such host","error_class":"SocketError","retry_count":2}""", 1797989060.5));
+        SourceJob found = Sidekiq.Read(new RedisCollection("dead", JobKind.Dead), new Entry("""{"retry":2,"queue":"mail","args":[],"class":"Welcome","jid":"1","error_message":"no such host","error_class":"SocketError","retry_count":2}""", 1797989060.5));
         Assert.Equal((JobState.Dead, "SocketError: no such host", 3, null), (found.Job!.State, found.Job.Error, found.Job.MaxAttempts, found.Job.RunAt));
     }
 
@@ -47,9 +47,9 @@ public sealed class SidekiqTests
     [InlineData("no JSON")]
     [InlineData("""{"queue":"mail","jid":"1","class":"Welcome"}""")]
     [InlineData("[]")]
-    public void WhatIsNotUnderstoodStays(string text)
+    public void AnUnrecognizedEntryIsSkipped(string text)
     {
-        FoundJob found = Sidekiq.Read(Queue, new Entry(text));
-        Assert.Equal((null, "is not understood", text), (found.Job, found.Stays, found.Id));
+        SourceJob found = Sidekiq.Read(Queue, new Entry(text));
+        Assert.Equal((null, "is not understood", text), (found.Job, found.SkipReason, found.Id));
     }
 }

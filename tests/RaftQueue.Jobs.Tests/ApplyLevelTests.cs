@@ -12,7 +12,7 @@ public sealed class ApplyLevelTests
     [Theory]
     [InlineData(0)]
     [InlineData(EntryHeader.CurrentApplyLevel + 1)]
-    public void AnEntryOfALevelThatIsNotKnownIsNotApplied(byte level)
+    public void AnEntryWithAnUnknownApplyLevelIsNotApplied(byte level)
     {
         using var replica = new Replica();
         byte[] known = Entries.Build(1, 1_000, [new Command(CommandType.Enqueue, new Incarnation(1), 1, Bodies.Enqueue("mail", single: true, []))]);

@@ -30,33 +30,33 @@ public sealed class ChangeTests : IDisposable
     }
 
     [Fact]
-    public void AReleasedJobKeepsItsPlaceUnlessPriorityOrTimeChange()
+    public void AReleasedJobKeepsItsPositionUnlessPriorityOrDueTimeChange()
     {
         JobId[] ids = [.. _shard.Enqueue("q", _job, _job, _job)];
         _shard.Run(CommandType.Release, Bodies.Release(_shard.Lease("q")));
         Change(ids[0], ChangedFields.Payload | ChangedFields.Priority, new PlainJob { Payload = "2", Priority = 0 });
-        Assert.Equal(ids, Order());
+        Assert.Equal(ids, LeaseOrder());
         _shard.Now++;
         Change(ids[0], ChangedFields.Schedule, new PlainJob());
-        Assert.Equal([ids[1], ids[2], ids[0]], Order());
+        Assert.Equal([ids[1], ids[2], ids[0]], LeaseOrder());
         Change(ids[2], ChangedFields.Priority, new PlainJob { Priority = 1 });
-        Assert.Equal([ids[2], ids[1], ids[0]], Order());
+        Assert.Equal([ids[2], ids[1], ids[0]], LeaseOrder());
     }
 
     [Theory]
     [InlineData(ChangedFields.Payload, false)]
     [InlineData(ChangedFields.Priority | ChangedFields.Schedule | ChangedFields.Tags, true)]
-    public void OnlyAnotherPayloadEndsTheTokenOfALeaseThatRanOut(ChangedFields fields, bool isGood)
+    public void OnlyAPayloadChangeInvalidatesAnExpiredLeaseToken(ChangedFields fields, bool isValid)
     {
         _shard.Enqueue("q", _job);
         LeaseToken token = Assert.Single(_shard.Lease("q", leaseMs: LeaseMs));
         _shard.Advance(LeaseMs);
         Change(token.Job, fields, new PlainJob { Payload = "2", Priority = 5, DelayMs = 100 });
-        Assert.EndsWith(isGood ? "\n  Ok" : "\n  LeaseLost", _shard.Run(CommandType.Ack, Bodies.Ack([token])), StringComparison.Ordinal);
+        Assert.EndsWith(isValid ? "\n  Ok" : "\n  LeaseLost", _shard.Run(CommandType.Ack, Bodies.Ack([token])), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void ALateReleaseLeavesTheJobItsNewTime()
+    public void ALateReleaseKeepsTheNewDueTime()
     {
         _shard.Enqueue("q", _job);
         LeaseToken token = Assert.Single(_shard.Lease("q", leaseMs: LeaseMs));
@@ -70,7 +70,7 @@ public sealed class ChangeTests : IDisposable
     }
 
     [Fact]
-    public void ItsAgeCountsFromItsNewTime()
+    public void ExpiryCountsFromTheNewDueTime()
     {
         JobId id = _shard.Enqueue("q", _job with { ExpireAfterMs = 500 })[0];
         Change(id, ChangedFields.Schedule, new PlainJob { DelayMs = 1_000 });
@@ -87,7 +87,7 @@ public sealed class ChangeTests : IDisposable
     /// <summary>
     /// Returns the order in which the jobs are leased, then releases them so that their positions are unchanged.
     /// </summary>
-    private JobId[] Order()
+    private JobId[] LeaseOrder()
     {
         List<LeaseToken> tokens = _shard.Lease("q", maxJobs: 10);
         _shard.Run(CommandType.Release, Bodies.Release(tokens));

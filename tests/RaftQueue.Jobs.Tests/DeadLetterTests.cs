@@ -23,7 +23,7 @@ public sealed class DeadLetterTests : IDisposable
     [InlineData(CommandType.Nack, true, JobReason.Nacked, "no such address")]
     [InlineData(CommandType.Nack, false, JobReason.Attempts, "no such address")]
     [InlineData(CommandType.Tick, false, JobReason.Attempts, "lease expired")]
-    public void AJobThatDiesIsANewOneThere(CommandType end, bool dead, JobReason reason, string error)
+    public void ADeadJobBecomesANewJobInTheDeadLetterQueue(CommandType end, bool dead, JobReason reason, string error)
     {
         JobId id = Enqueue(new PlainJob
         {
@@ -39,22 +39,22 @@ public sealed class DeadLetterTests : IDisposable
         if (end == CommandType.Nack) Assert.EndsWith("Ok", _shard.Run(end, Bodies.Nack([lease], error, dead: dead)), StringComparison.Ordinal);
         else _shard.Advance(100);
 
-        JobShot letter = Letter();
+        JobShot letter = DeadLetterJob();
         Assert.Equal(("""{"to":"bob"}""", "{headers:{trace:1 } tags:[red] type:mail }", 3), (letter.Payload, letter.Content, letter.Priority));
         Assert.Equal((JobState.Ready, reason, error, 0L, dead ? 5L : 1L), (letter.State, letter.Reason, letter.Error, letter.Attempt, letter.MaxAttempts));
         Assert.Equal(($"{id.Sequence} in q", "k", null), (letter.Origin, letter.UniqueKey, letter.StartedAt));
-        JobShot old = _shard.Replica.Shot(id)!;
+        JobShot old = _shard.Replica.Snapshot(id)!;
         Assert.Equal((JobState.Cancelled, reason, $"{letter.Sequence} in dead"), (old.State, old.Reason, old.MovedTo));
         Assert.EndsWith("totals 1/0/1 settings {deadLetterQueue:dead }", _shard.Replica.Queue("q"), StringComparison.Ordinal);
         Assert.True(_shard.Replica.Output.QueueWakes.Exists(name => name.AsSpan().SequenceEqual("dead"u8)), "waiters on the dead letter queue must be woken");
     }
 
     [Fact]
-    public void OneThatNobodyLeasedInTimeMovesAsWell()
+    public void AnExpiredJobIsDeadLetteredToo()
     {
         Enqueue(new PlainJob { ExpireAfterMs = 5 });
         _shard.Advance(5);
-        JobShot letter = Letter();
+        JobShot letter = DeadLetterJob();
         Assert.Equal((JobState.Ready, JobReason.Expired, null), (letter.State, letter.Reason, letter.Error));
     }
 
@@ -68,39 +68,39 @@ public sealed class DeadLetterTests : IDisposable
         LeaseToken lease = _shard.Lease("q", leaseMs: 100)[0];
         _shard.Advance(100);
         Assert.EndsWith("LeaseLost", _shard.Run(CommandType.Ack, Bodies.Ack([lease])), StringComparison.Ordinal);
-        Assert.Equal(JobState.Cancelled, _shard.Replica.Shot(id)!.State);
+        Assert.Equal(JobState.Cancelled, _shard.Replica.Snapshot(id)!.State);
     }
 
     /// <summary>
     /// The original job stays readable as long as a dead job would, and cannot be retried in addition to its copy.
     /// </summary>
     [Fact]
-    public void WhatStaysBehindIsKeptLikeADeadJobAndNotRetried()
+    public void TheOriginalIsRetainedLikeADeadJobAndCannotBeRetried()
     {
         JobId id = Enqueue(new PlainJob { MaxAttempts = 1, KeepMs = 10, KeepDeadMs = 1_000 });
-        Die();
-        Assert.StartsWith("WrongState", _shard.Run(CommandType.Retry, Bodies.Steer(id), single: true), StringComparison.Ordinal);
+        FailNextJob();
+        Assert.StartsWith("WrongState", _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(id), single: true), StringComparison.Ordinal);
         _shard.Run(CommandType.Bulk, Bodies.Bulk(BulkAction.Retry, new ModelFilter { Queue = "q" }));
-        Assert.Equal(JobState.Cancelled, _shard.Replica.Shot(id)!.State);
+        Assert.Equal(JobState.Cancelled, _shard.Replica.Snapshot(id)!.State);
         _shard.Advance(999);
-        Assert.NotNull(_shard.Replica.Shot(id));
+        Assert.NotNull(_shard.Replica.Snapshot(id));
         _shard.Advance(1);
-        Assert.Null(_shard.Replica.Shot(id));
+        Assert.Null(_shard.Replica.Snapshot(id));
     }
 
     [Fact]
-    public void OneThatDiesAgainStaysDeadAndCanBeRetried()
+    public void ADeadLetterThatDiesAgainStaysDeadAndCanBeRetried()
     {
         Put("dead", "q");
         Enqueue(new PlainJob { MaxAttempts = 1 });
-        Die();
+        FailNextJob();
         for (int times = 0; times < 2; times++)
         {
             LeaseToken lease = Assert.Single(_shard.Lease("dead"));
             _shard.Run(CommandType.Nack, Bodies.Nack([lease], "again", dead: true));
-            Assert.Equal((JobState.Dead, JobReason.Nacked, "again"), (Letter().State, Letter().Reason, Letter().Error));
+            Assert.Equal((JobState.Dead, JobReason.Nacked, "again"), (DeadLetterJob().State, DeadLetterJob().Reason, DeadLetterJob().Error));
             _shard.Run(CommandType.Redrive, Bodies.Operation("dead"));
-            Assert.Equal((JobState.Ready, JobReason.None), (Letter().State, Letter().Reason));
+            Assert.Equal((JobState.Ready, JobReason.None), (DeadLetterJob().State, DeadLetterJob().Reason));
         }
 
         Assert.Empty(_shard.Lease("q"));
@@ -112,20 +112,20 @@ public sealed class DeadLetterTests : IDisposable
     [InlineData("too many queues")]
     [InlineData("no room")]
     [InlineData("itself")]
-    public void WhereTheOtherQueueTakesNoneItStaysDead(string why)
+    public void AJobStaysDeadIfTheDeadLetterQueueCannotAcceptIt(string cause)
     {
-        if (why == "full")
+        if (cause == "full")
         {
             _shard.Run(CommandType.PutQueue, Bodies.PutQueue("dead", false, new SettingsPatch { Limits = [("maxJobs", 1L)] }.Write));
             _shard.Enqueue("dead", new PlainJob());
         }
 
         JobId id = Enqueue(new PlainJob { MaxAttempts = 1 });
-        Set(new ReplicatedSettings { Shards = 1, MaxQueues = why == "too many queues" ? 1 : 10, StateHighWaterPages = why == "no room" ? 1 : 0 });
-        if (why == "itself") Put("q", "q");
-        Die();
-        Assert.Equal((JobState.Dead, null), (_shard.Replica.Shot(id)!.State, _shard.Replica.Shot(id)!.MovedTo));
-        Assert.StartsWith("Ok", _shard.Run(CommandType.Retry, Bodies.Steer(id), single: true), StringComparison.Ordinal);
+        Set(new ReplicatedSettings { Shards = 1, MaxQueues = cause == "too many queues" ? 1 : 10, StateHighWaterPages = cause == "no room" ? 1 : 0 });
+        if (cause == "itself") Put("q", "q");
+        FailNextJob();
+        Assert.Equal((JobState.Dead, null), (_shard.Replica.Snapshot(id)!.State, _shard.Replica.Snapshot(id)!.MovedTo));
+        Assert.StartsWith("Ok", _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(id), single: true), StringComparison.Ordinal);
     }
 
     /// <summary>
@@ -133,7 +133,7 @@ public sealed class DeadLetterTests : IDisposable
     /// queue in the middle of the enqueue.
     /// </summary>
     [Fact]
-    public void WhatAnEnqueueComesUponLeavesTheNewJobAsItIs()
+    public void DeadLetteringDuringAnEnqueueDoesNotAffectTheNewJob()
     {
         foreach (string queue in new[] { "q", "dead" })
             _shard.Run(CommandType.PutQueue, Bodies.PutQueue(queue, false, new SettingsPatch { OtherDefaults = [("tags", new[] { queue })] }.Write));
@@ -141,7 +141,7 @@ public sealed class DeadLetterTests : IDisposable
         Enqueue(new PlainJob { Key = "k", Type = "old", ExpireAfterMs = 5 });
         _shard.Now += 5;
         JobId id = Enqueue(new PlainJob { Key = "k", Type = "new" });
-        Assert.Equal("{tags:[q] type:new }", _shard.Replica.Shot(id)!.Content);
+        Assert.Equal("{tags:[q] type:new }", _shard.Replica.Snapshot(id)!.Content);
     }
 
     /// <summary>
@@ -151,7 +151,7 @@ public sealed class DeadLetterTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void AJobOnItsWayToAnotherShardIsDeadAndStays(bool isTaken)
+    public void AJobInTransitToAnotherShardStaysDeadUntilDelivered(bool isAccepted)
     {
         const int Shards = 2;
         string far = QueueName.ShardOf("far-0"u8, Shards).Value == 1 ? "far-0" : "far-1";
@@ -161,9 +161,9 @@ public sealed class DeadLetterTests : IDisposable
         LeaseToken lease = _shard.Lease("q", leaseMs: 100)[0];
         _shard.Advance(100);
         _shard.Advance(60_000);
-        Assert.Equal(JobState.Dead, _shard.Replica.Shot(id)!.State);
+        Assert.Equal(JobState.Dead, _shard.Replica.Snapshot(id)!.State);
         Assert.EndsWith("LeaseLost", _shard.Run(CommandType.Ack, Bodies.Ack([lease])), StringComparison.Ordinal);
-        Assert.StartsWith("WrongState", _shard.Run(CommandType.Retry, Bodies.Steer(id), single: true), StringComparison.Ordinal);
+        Assert.StartsWith("WrongState", _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(id), single: true), StringComparison.Ordinal);
         _shard.Replica.Reopen();
         Assert.True(_shard.Store.HasMessages);
         ShardMessage move = Assert.Single(_shard.Store.Messages());
@@ -178,20 +178,20 @@ public sealed class DeadLetterTests : IDisposable
         Assert.Equal(taken.Replace("Ok at 2", "Ok replayed at 2", StringComparison.Ordinal), other.Run(CommandType.DeadLetter, move.Body));
         Assert.Contains("totals 1/0/0", other.Replica.Queue(far), StringComparison.Ordinal);
 
-        _shard.Run(CommandType.Delivered, Bodies.Delivered(move.From, isTaken ? letter : null));
+        _shard.Run(CommandType.Delivered, Bodies.Delivered(move.From, isAccepted ? letter : null));
         Assert.False(_shard.Store.HasMessages);
-        Assert.Equal(isTaken ? JobState.Cancelled : JobState.Dead, _shard.Replica.Shot(id)!.State);
+        Assert.Equal(isAccepted ? JobState.Cancelled : JobState.Dead, _shard.Replica.Snapshot(id)!.State);
         _shard.Advance(10);
-        Assert.Null(_shard.Replica.Shot(id));
+        Assert.Null(_shard.Replica.Snapshot(id));
     }
 
     /// <summary>A queue can be configured before the first leader has recorded the number of shards.</summary>
     [Fact]
-    public void UntilItIsKnownWhereTheOtherQueueIsTheLeaderIsAsked()
+    public void ADeadLetterGoesThroughTheOutboxWhileTheShardCountIsUnknown()
     {
         Set(new ReplicatedSettings());
         JobId id = Enqueue(new PlainJob { MaxAttempts = 1 });
-        Die();
+        FailNextJob();
         Set(new ReplicatedSettings { Shards = 1 });
         Assert.True(_shard.Store.HasMessages);
         Assert.True(DeadLetterCommand.TryRead(Assert.Single(_shard.Store.Messages()).Body, out DeadLetterCommand letter));
@@ -204,20 +204,20 @@ public sealed class DeadLetterTests : IDisposable
     {
         _shard.Run(CommandType.DeadLetter, Bodies.DeadLetter("dead", new PlainJob()));
         Assert.Single(_shard.Lease("dead"));
-        Assert.Equal("boom", Letter().Error);
+        Assert.Equal("boom", DeadLetterJob().Error);
     }
 
     /// <summary>While it is in the dead letter queue, the job has that queue's maximum number of attempts.</summary>
     [Fact]
-    public void OneThatIsMovedBackHasAsManyAttemptsAsOthersThere()
+    public void AJobMovedBackGetsTheMaxAttemptsOfItsQueue()
     {
         _shard.Run(CommandType.PutQueue, Bodies.PutQueue("q", false, new SettingsPatch { Defaults = [("maxAttempts", 1)] }.Write));
         Enqueue(new PlainJob());
-        Die();
-        Assert.Equal(25, Letter().MaxAttempts);
+        FailNextJob();
+        Assert.Equal(25, DeadLetterJob().MaxAttempts);
         _shard.Run(CommandType.Bulk, Bodies.Bulk(BulkAction.Move, new ModelFilter { Queue = "dead" }, to: "q"));
         _shard.Advance(0);
-        Assert.Equal(1, _shard.Replica.Shot(_shard.Lease("q")[0].Job)!.MaxAttempts);
+        Assert.Equal(1, _shard.Replica.Snapshot(_shard.Lease("q")[0].Job)!.MaxAttempts);
     }
 
     [Fact]
@@ -225,11 +225,11 @@ public sealed class DeadLetterTests : IDisposable
     {
         _shard.Run(CommandType.PutQueue, Bodies.PutQueue("dead", false, new SettingsPatch { Defaults = [("maxAttempts", 9)] }.Write));
         Enqueue(new PlainJob { MaxAttempts = 1 });
-        Die();
-        Assert.Equal(1, Letter().MaxAttempts);
+        FailNextJob();
+        Assert.Equal(1, DeadLetterJob().MaxAttempts);
         _shard.Run(CommandType.Bulk, Bodies.Bulk(BulkAction.Move, new ModelFilter { Queue = "dead" }, to: "q"));
         _shard.Advance(0);
-        Assert.Equal(1, _shard.Replica.Shot(_shard.Lease("q")[0].Job)!.MaxAttempts);
+        Assert.Equal(1, _shard.Replica.Snapshot(_shard.Lease("q")[0].Job)!.MaxAttempts);
     }
 
     private void Set(ReplicatedSettings settings) => _shard.Run(CommandType.Settings, Bodies.Settings(settings));
@@ -239,16 +239,16 @@ public sealed class DeadLetterTests : IDisposable
 
     private JobId Enqueue(PlainJob job) => _shard.Enqueue("q", job)[0];
 
-    private void Die() => _shard.Run(CommandType.Nack, Bodies.Nack(_shard.Lease("q"), "boom"));
+    private void FailNextJob() => _shard.Run(CommandType.Nack, Bodies.Nack(_shard.Lease("q"), "boom"));
 
     /// <summary>Returns the only job in the dead letter queue.</summary>
-    private JobShot Letter()
+    private JobShot DeadLetterJob()
     {
         for (long slot = 1; slot < 10; slot++)
         {
             for (ulong sequence = 1; sequence < 10; sequence++)
             {
-                if (_shard.Replica.Shot(new JobId(sequence, default, slot)) is { Queue: "dead" } letter) return letter;
+                if (_shard.Replica.Snapshot(new JobId(sequence, default, slot)) is { Queue: "dead" } letter) return letter;
             }
         }
 

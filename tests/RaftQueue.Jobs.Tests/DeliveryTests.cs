@@ -7,7 +7,7 @@ namespace RaftQueue.Jobs.Tests;
 public sealed class DeliveryTests
 {
     [Fact]
-    public void HigherPriorityFirstThenDueTimeThenEnqueue()
+    public void JobsAreLeasedByPriorityThenDueTimeThenEnqueueOrder()
     {
         using var shard = new Shard();
         List<JobId> ids = shard.Enqueue(
@@ -21,7 +21,7 @@ public sealed class DeliveryTests
     }
 
     [Fact]
-    public void NeverBeforeItsTimeExceptByPullAheadAndThenTheEarliestWhateverThePriority()
+    public void OnlyPullAheadLeasesEarlyAndItIgnoresPriority()
     {
         using var shard = new Shard();
         List<JobId> ids = shard.Enqueue("q", new PlainJob { DelayMs = 500, Priority = 9 }, new PlainJob { DelayMs = 400 });
@@ -49,7 +49,7 @@ public sealed class DeliveryTests
     }
 
     [Fact]
-    public void ALeaseIsOverAtItsEndWhetherOrNotATickCame()
+    public void ALeaseExpiresOnTimeWithoutATick()
     {
         using var shard = new Shard();
         JobId id = Assert.Single(shard.Enqueue("q", new PlainJob { Retry = new RetryPolicy(BackoffKind.Fixed, 0, 0, 0) }));
@@ -61,7 +61,7 @@ public sealed class DeliveryTests
     }
 
     [Fact]
-    public void MoreThanAThousandLeasesThatEndAtOnceAreOverForEveryCommand()
+    public void EveryCommandSeesALeaseAsExpiredDespiteATimerBacklog()
     {
         using var shard = new Shard();
         for (int i = 0; i < 3; i++) shard.Enqueue("q", [.. Enumerable.Range(0, 1000).Select(_ => new PlainJob { MaxAttempts = 1 })]);
@@ -79,7 +79,7 @@ public sealed class DeliveryTests
     }
 
     [Fact]
-    public void JobsDueBehindABacklogCanBeLeasedAndNewcomersDoNotOvertakeThem()
+    public void DueJobsInATimerBacklogAreNotOvertakenByNewJobs()
     {
         using var shard = new Shard();
         for (int i = 0; i < 2; i++) shard.Enqueue("q", [.. Enumerable.Range(0, 1000).Select(_ => new PlainJob { DelayMs = 50 })]);
@@ -94,7 +94,7 @@ public sealed class DeliveryTests
     }
 
     [Fact]
-    public void WhatWasNotLeasedInTimeIsNotPulledAheadWhenItsTimerIsLate()
+    public void AnExpiredJobIsNotPulledAheadWhenItsTimerIsLate()
     {
         using var shard = new Shard();
         for (int i = 0; i < 4; i++) shard.Enqueue("q", [.. Enumerable.Range(0, 900).Select(_ => new PlainJob { RunAtMs = 1_000_500, ExpireAfterMs = 100 })]);
@@ -107,7 +107,7 @@ public sealed class DeliveryTests
     }
 
     [Fact]
-    public void QueuesAreServedInStrictOrderAndWhatDoesNotFitEndsTheRequest()
+    public void QueuesAreServedInStrictOrderUpToTheByteLimit()
     {
         using var shard = new Shard();
         JobId low = shard.Enqueue("low", new PlainJob())[0];
@@ -120,7 +120,7 @@ public sealed class DeliveryTests
     }
 
     [Fact]
-    public void JobsThatFailedTogetherAndWaitForNothingComeBackInTheOrderOfEnqueue()
+    public void JobsNackedTogetherWithoutDelayReturnInEnqueueOrder()
     {
         using var shard = new Shard();
         List<JobId> ids = shard.Enqueue("q", [.. Enumerable.Range(0, 5).Select(_ => new PlainJob())]);
@@ -160,7 +160,7 @@ public sealed class DeliveryTests
     }
 
     [Fact]
-    public void ExpiryBeforeTheFirstLeaseKillsAndDoesNotCountAfterwards()
+    public void ExpiryAppliesOnlyBeforeTheFirstLease()
     {
         using var shard = new Shard();
         List<JobId> ids = shard.Enqueue("q", new PlainJob { ExpireAfterMs = 100 }, new PlainJob { ExpireAfterMs = 100 });

@@ -18,7 +18,7 @@ public sealed class DependencyTests : IDisposable
     public void AJobStartsWhenAllItDependsOnHaveSucceeded()
     {
         List<JobId> first = _shard.Enqueue("a", new PlainJob(), new PlainJob());
-        JobId last = Enqueue("b", new New(), first[0], first[1], first[1])[0];
+        JobId last = Enqueue("b", new JobOptions(), first[0], first[1], first[1])[0];
         Assert.Equal((JobState.Blocked, JobReason.Dependency), StateOf(last));
         Ack(_shard.Lease("a")[0], "1");
         Assert.Empty(_shard.Lease("b"));
@@ -32,11 +32,11 @@ public sealed class DependencyTests : IDisposable
     /// A dependency's result stays available even if the dependency is removed before the dependent job is leased.
     /// </summary>
     [Fact]
-    public void ResultsAreKeptForThoseThatWaited()
+    public void ResultsAreKeptForDependents()
     {
         JobId first = _shard.Enqueue("a", new PlainJob { KeepMs = 0 })[0];
-        JobId last = Enqueue("b", new New { DelayMs = 10_000 }, first)[0];
-        JobId other = Enqueue("b", new New(), first)[0];
+        JobId last = Enqueue("b", new JobOptions { DelayMs = 10_000 }, first)[0];
+        JobId other = Enqueue("b", new JobOptions(), first)[0];
         Ack(_shard.Lease("a")[0], "1");
         _shard.Advance(1);
         Assert.Equal("none", _shard.Text(first));
@@ -54,10 +54,10 @@ public sealed class DependencyTests : IDisposable
     public void AfterACancellationADependentIsCancelledOrRuns(bool runsAfterFailure)
     {
         JobId first = _shard.Enqueue("a", new PlainJob())[0];
-        JobId last = Enqueue("b", new New { RunsAfterFailure = runsAfterFailure }, first)[0];
-        JobId third = Enqueue("b", new New(), last)[0];
+        JobId last = Enqueue("b", new JobOptions { RunsAfterFailure = runsAfterFailure }, first)[0];
+        JobId third = Enqueue("b", new JobOptions(), last)[0];
         Cancel(first);
-        JobId late = Enqueue("b", new New { RunsAfterFailure = runsAfterFailure }, first)[0];
+        JobId late = Enqueue("b", new JobOptions { RunsAfterFailure = runsAfterFailure }, first)[0];
         (JobState, JobReason) expected = runsAfterFailure ? (JobState.Ready, JobReason.None) : (JobState.Cancelled, JobReason.Dependency);
         Assert.Equal(expected, StateOf(last));
         Assert.Equal(expected, StateOf(late));
@@ -66,15 +66,15 @@ public sealed class DependencyTests : IDisposable
 
     /// <summary>A failed flow is repaired by retrying its dead jobs.</summary>
     [Fact]
-    public void RetriedItWaitsForWhatRunsAgain()
+    public void ARetriedDependentWaitsForItsRetriedDependency()
     {
         List<JobId> first = _shard.Enqueue("a", new PlainJob(), new PlainJob());
-        JobId last = Enqueue("b", new New(), first[0], first[1])[0];
+        JobId last = Enqueue("b", new JobOptions(), first[0], first[1])[0];
         Ack(_shard.Lease("a")[0], "1");
         _shard.Run(CommandType.Nack, Bodies.Nack(_shard.Lease("a"), dead: true));
         Assert.Equal((JobState.Dead, JobReason.Dependency), StateOf(last));
-        _shard.Run(CommandType.Retry, Bodies.Steer(first[1]));
-        _shard.Run(CommandType.Retry, Bodies.Steer(last));
+        _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(first[1]));
+        _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(last));
         Assert.Equal((JobState.Blocked, JobReason.Dependency), StateOf(last));
         Ack(_shard.Lease("a")[0], "2");
         Assert.Single(_shard.Lease("b"));
@@ -86,21 +86,21 @@ public sealed class DependencyTests : IDisposable
     public void ARepeatedAckIsStillOkWhileARetriedJobWaits()
     {
         JobId first = _shard.Enqueue("a", new PlainJob())[0];
-        JobId last = Enqueue("b", new New { RunsAfterFailure = true }, first)[0];
+        JobId last = Enqueue("b", new JobOptions { RunsAfterFailure = true }, first)[0];
         Cancel(first);
         LeaseToken token = _shard.Lease("b")[0];
         Ack(token, "2");
-        _shard.Run(CommandType.Retry, Bodies.Steer(first));
-        _shard.Run(CommandType.Retry, Bodies.Steer(last));
+        _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(first));
+        _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(last));
         Assert.Equal((JobState.Blocked, JobReason.Dependency), StateOf(last));
         Assert.EndsWith("Ok", _shard.Run(CommandType.Ack, Bodies.Ack([token], "2")), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void WhatIsPurgedHasFailed()
+    public void APurgedDependencyCountsAsFailed()
     {
         JobId first = _shard.Enqueue("a", new PlainJob())[0];
-        JobId last = Enqueue("b", new New(), first)[0];
+        JobId last = Enqueue("b", new JobOptions(), first)[0];
         _shard.Run(CommandType.Purge, Bodies.Operation("a"));
         _shard.Advance(1);
         Assert.Equal((JobState.Dead, JobReason.Dependency), StateOf(last));
@@ -110,8 +110,8 @@ public sealed class DependencyTests : IDisposable
     public void WaitingJobsAreListedAndPurged()
     {
         JobId first = _shard.Enqueue("a", new PlainJob())[0];
-        Enqueue("b", new New(), first);
-        Enqueue("b", new New(), first);
+        Enqueue("b", new JobOptions(), first);
+        Enqueue("b", new JobOptions(), first);
         Assert.Equal(2, Count("b", JobState.Blocked));
         _shard.Run(CommandType.Purge, Bodies.Operation("b"));
         _shard.Advance(1);
@@ -121,22 +121,22 @@ public sealed class DependencyTests : IDisposable
     }
 
     [Fact]
-    public void AnUnknownJobRefusesTheWholeBatch()
+    public void AnUnknownDependencyRejectsTheWholeBatch()
     {
         JobId first = _shard.Enqueue("a", new PlainJob())[0];
-        Assert.Contains("JobNotFound", Run("b", (new New(), [Of(first)]), (new New(), [Of(first with { Sequence = 77 })])), StringComparison.Ordinal);
+        Assert.Contains("JobNotFound", Run("b", (new JobOptions(), [Of(first)]), (new JobOptions(), [Of(first with { Sequence = 77 })])), StringComparison.Ordinal);
         Assert.Equal(0, Count("b", JobState.Blocked));
     }
 
     [Fact]
     public void JobsOfABatchDependOnEarlierOnes()
     {
-        Run("q", (new New(), []), (new New(), [Earlier(0)]), (new New(), [Earlier(0), Earlier(1)]));
+        Run("q", (new JobOptions(), []), (new JobOptions(), [Earlier(0)]), (new JobOptions(), [Earlier(0), Earlier(1)]));
         JobId[] ids = [.. _shard.Ids];
         Ack(_shard.Lease("q", maxJobs: 5)[0], "1");
         Assert.Equal((JobState.Ready, JobReason.None), StateOf(ids[1]));
         Assert.Equal((JobState.Blocked, JobReason.Dependency), StateOf(ids[2]));
-        Assert.Contains("JobNotFound", Run("q", (new New(), [Earlier(0)])), StringComparison.Ordinal);
+        Assert.Contains("JobNotFound", Run("q", (new JobOptions(), [Earlier(0)])), StringComparison.Ordinal);
     }
 
     /// <summary>A job that is replaced or given a new due time still waits for its dependencies.</summary>
@@ -144,7 +144,7 @@ public sealed class DependencyTests : IDisposable
     public void AChangeDoesNotEndTheWait()
     {
         JobId first = _shard.Enqueue("a", new PlainJob())[0];
-        JobId last = Enqueue("b", new New { Key = "k" }, first)[0];
+        JobId last = Enqueue("b", new JobOptions { Key = "k" }, first)[0];
         _shard.Enqueue("b", new PlainJob { Key = "k", OnConflict = ConflictChoice.Replace, Payload = "2" });
         _shard.Run(CommandType.Change, Bodies.Change(last, ChangedFields.Schedule, new PlainJob { DelayMs = 10 }));
         Assert.Equal((JobState.Blocked, JobReason.Dependency), StateOf(last));
@@ -156,11 +156,11 @@ public sealed class DependencyTests : IDisposable
     /// Finishing a job with many dependents is spread over several entries, and other commands are served in between.
     /// </summary>
     [Fact]
-    public void ManyAreToldInSeveralEntries()
+    public void ManyDependentsAreUnblockedOverSeveralEntries()
     {
         const int Many = 5_000;
         JobId first = _shard.Enqueue("a", new PlainJob())[0];
-        for (int i = 0; i < Many / 1000; i++) Run("b", [.. Enumerable.Repeat((new New(), new[] { Of(first) }), 1000)]);
+        for (int i = 0; i < Many / 1000; i++) Run("b", [.. Enumerable.Repeat((new JobOptions(), new[] { Of(first) }), 1000)]);
         Ack(_shard.Lease("a")[0], "1");
         Assert.InRange(Count("b", JobState.Ready), 1, JobLimits.TimersPerEntry);
         Assert.Single(_shard.Lease("b"));
@@ -173,17 +173,17 @@ public sealed class DependencyTests : IDisposable
 
     private static Dependency Earlier(int index) => new() { EarlierJob = index };
 
-    private List<JobId> Enqueue(string queue, New job, params JobId[] dependsOn)
+    private List<JobId> Enqueue(string queue, JobOptions job, params JobId[] dependsOn)
     {
         Run(queue, (job, [.. dependsOn.Select(Of)]));
         return [.. _shard.Ids];
     }
 
-    private string Run(string queue, params (New Job, Dependency[] DependsOn)[] jobs) =>
+    private string Run(string queue, params (JobOptions Job, Dependency[] DependsOn)[] jobs) =>
         _shard.Run(CommandType.Enqueue, Command.Encode((in MessagePackWriter writer) =>
         {
             EnqueueCommand.WriteStart(writer, default, Encoding.UTF8.GetBytes(queue), single: false, jobs.Length);
-            foreach ((New job, Dependency[] dependsOn) in jobs)
+            foreach ((JobOptions job, Dependency[] dependsOn) in jobs)
             {
                 byte[] list = dependsOn.Length == 0 ? [] : Command.Encode((in MessagePackWriter writer) =>
                 {
@@ -196,7 +196,7 @@ public sealed class DependencyTests : IDisposable
 
     private void Ack(LeaseToken token, string result) => _shard.Run(CommandType.Ack, Bodies.Ack([token], result));
 
-    private void Cancel(JobId id) => _shard.Run(CommandType.Cancel, Bodies.Steer(id));
+    private void Cancel(JobId id) => _shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(id));
 
     private long Count(string queue, JobState state)
     {
@@ -222,18 +222,18 @@ public sealed class DependencyTests : IDisposable
         return rows;
     });
 
-    private delegate T Look<out T>(in JobView job);
+    private delegate T JobSelector<out T>(in JobView job);
 
-    private T View<T>(JobId id, Look<T> look)
+    private T View<T>(JobId id, JobSelector<T> selector)
     {
         using var buffer = new PooledBuffer();
         Assert.True(_shard.Store.TryWriteJob(id, withPayload: true, new MessagePackWriter(buffer)));
         var reader = new MessagePackReader(buffer.WrittenSpan);
         Assert.True(JobView.TryRead(ref reader, out JobView job));
-        return look(job);
+        return selector(job);
     }
 
-    private sealed record New
+    private sealed record JobOptions
     {
         public long? DelayMs { get; init; }
         public string Key { get; init; } = "";

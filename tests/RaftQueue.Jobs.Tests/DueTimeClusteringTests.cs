@@ -4,28 +4,28 @@ using RaftQueue.Jobs.Structures;
 namespace RaftQueue.Jobs.Tests;
 
 /// <summary>Tests which jobs share pages, based on their due times.</summary>
-public sealed class DistrictsTests
+public sealed class DueTimeClusteringTests
 {
     private const long Now = 1_700_000_000_000;
     private const long Minute = 60_000;
     private const long Day = 24 * 60 * Minute;
     private const long ManyPages = 1_000_000;
 
-    private static readonly ReplicatedSettings Usual = new();
+    private static readonly ReplicatedSettings Defaults = new();
 
     [Fact]
-    public void ASmallStateHasOne()
+    public void ASmallStateHasOneCluster()
     {
-        for (long delay = 0; delay < 60 * Day; delay += Day) Assert.Equal(0, DueTimeClustering.Of(Now + delay, Now, pages: 63, Usual));
+        for (long delay = 0; delay < 60 * Day; delay += Day) Assert.Equal(0, DueTimeClustering.Of(Now + delay, Now, pages: 63, Defaults));
     }
 
     [Fact]
-    public void WhatIsDueSoonStaysWhereItIs()
+    public void JobsDueSoonStayInTheDefaultCluster()
     {
-        Assert.Equal(0, DueTimeClustering.Of(Now - Day, Now, ManyPages, Usual));
-        Assert.Equal(0, DueTimeClustering.Of(Now, Now, ManyPages, Usual));
-        Assert.Equal(0, DueTimeClustering.Of(Now + (34 * Minute), Now, ManyPages, Usual));
-        Assert.NotEqual(0, DueTimeClustering.Of(Now + (35 * Minute), Now, ManyPages, Usual));
+        Assert.Equal(0, DueTimeClustering.Of(Now - Day, Now, ManyPages, Defaults));
+        Assert.Equal(0, DueTimeClustering.Of(Now, Now, ManyPages, Defaults));
+        Assert.Equal(0, DueTimeClustering.Of(Now + (34 * Minute), Now, ManyPages, Defaults));
+        Assert.NotEqual(0, DueTimeClustering.Of(Now + (35 * Minute), Now, ManyPages, Defaults));
     }
 
     [Theory]
@@ -33,21 +33,21 @@ public sealed class DistrictsTests
     [InlineData(5_000, 128)]
     [InlineData(65_536, 2_048)]
     [InlineData(long.MaxValue, 2_048)]
-    public void AHorizonIsDividedAmongAll(long pages, int districts)
+    public void TheHorizonIsDividedAmongAllClusters(long pages, int clusters)
     {
         var found = new Dictionary<int, long>();
         int last = -1;
         int changes = 0;
-        for (long time = Now + Usual.HorizonMs; time < Now + (2 * Usual.HorizonMs); time += 10 * Minute)
+        for (long time = Now + Defaults.HorizonMs; time < Now + (2 * Defaults.HorizonMs); time += 10 * Minute)
         {
-            int district = DueTimeClustering.Of(time, Now, pages, Usual);
-            Assert.InRange(district, 1, Math.Min(districts, BlobStore.MaxDistrict));
-            found[district] = found.GetValueOrDefault(district) + 1;
-            if (district != last) changes++;
-            last = district;
+            int cluster = DueTimeClustering.Of(time, Now, pages, Defaults);
+            Assert.InRange(cluster, 1, Math.Min(clusters, BlobStore.MaxDistrict));
+            found[cluster] = found.GetValueOrDefault(cluster) + 1;
+            if (cluster != last) changes++;
+            last = cluster;
         }
 
-        Assert.Equal(districts, found.Count);
-        Assert.InRange(changes, districts, districts + 1);
+        Assert.Equal(clusters, found.Count);
+        Assert.InRange(changes, clusters, clusters + 1);
     }
 }

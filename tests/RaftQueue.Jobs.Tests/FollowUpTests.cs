@@ -25,11 +25,11 @@ public sealed class FollowUpTests : IDisposable
     [InlineData(CommandType.Ack)]
     [InlineData(CommandType.Nack)]
     [InlineData(CommandType.Reschedule)]
-    public void TheyExistOnceHoweverOftenTheVerbIsRepeated(CommandType verb)
+    public void FollowUpsAreEnqueuedOnceEvenIfTheCommandIsRepeated(CommandType verb)
     {
         LeaseToken lease = Lease();
-        Assert.EndsWith("Ok then 2,3", End(verb, lease, To(Next), To(Next)), StringComparison.Ordinal);
-        Assert.EndsWith("Ok", End(verb, lease, To(Next), To(Next)), StringComparison.Ordinal);
+        Assert.EndsWith("Ok then 2,3", Finish(verb, lease, To(Next), To(Next)), StringComparison.Ordinal);
+        Assert.EndsWith("Ok", Finish(verb, lease, To(Next), To(Next)), StringComparison.Ordinal);
         Assert.Equal(2, Ready());
     }
 
@@ -40,33 +40,33 @@ public sealed class FollowUpTests : IDisposable
         _shard.Advance(1000);
         _shard.Advance(60_000);
         LeaseToken second = _shard.Lease(First)[0];
-        Assert.EndsWith("LeaseLost", End(CommandType.Ack, first, To(Next)), StringComparison.Ordinal);
+        Assert.EndsWith("LeaseLost", Finish(CommandType.Ack, first, To(Next)), StringComparison.Ordinal);
         Assert.Equal(0, Ready());
-        Assert.EndsWith("Ok then 2", End(CommandType.Ack, second, To(Next)), StringComparison.Ordinal);
+        Assert.EndsWith("Ok then 2", Finish(CommandType.Ack, second, To(Next)), StringComparison.Ordinal);
     }
 
     /// <summary>The job died when its lease expired, and its worker acks afterwards.</summary>
     [Fact]
-    public void ALateAckCountsWithThem()
+    public void ALateAckEnqueuesItsFollowUps()
     {
         LeaseToken lease = Lease(new PlainJob { MaxAttempts = 1 });
         _shard.Advance(1000);
-        Assert.EndsWith("Ok then 2", End(CommandType.Ack, lease, To(Next)), StringComparison.Ordinal);
+        Assert.EndsWith("Ok then 2", Finish(CommandType.Ack, lease, To(Next)), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void WhatRefusesOneRefusesTheWholeAndTheLeaseStays()
+    public void ARejectedFollowUpRejectsTheCommandAndKeepsTheLease()
     {
         _shard.Enqueue(Next, new PlainJob { Key = "k" });
         LeaseToken lease = Lease();
         var taken = new PlainJob { Key = "k", OnConflict = ConflictChoice.Reject };
-        Assert.EndsWith("Refused UniqueConflict 1", End(CommandType.Ack, lease, To(Next), To(Next, taken)), StringComparison.Ordinal);
+        Assert.EndsWith("Refused UniqueConflict 1", Finish(CommandType.Ack, lease, To(Next), To(Next, taken)), StringComparison.Ordinal);
         _shard.Enqueue("third", new PlainJob());
-        Assert.EndsWith("Refused TooManyQueues 0", End(CommandType.Ack, lease, To(QueueOf(0, "fourth"))), StringComparison.Ordinal);
+        Assert.EndsWith("Refused TooManyQueues 0", Finish(CommandType.Ack, lease, To(QueueOf(0, "fourth"))), StringComparison.Ordinal);
         var twice = new PlainJob { Key = "new", OnConflict = ConflictChoice.Reject };
-        Assert.EndsWith("Refused UniqueConflict 1", End(CommandType.Ack, lease, To(Next, twice), To(Next, twice)), StringComparison.Ordinal);
+        Assert.EndsWith("Refused UniqueConflict 1", Finish(CommandType.Ack, lease, To(Next, twice), To(Next, twice)), StringComparison.Ordinal);
         Assert.Equal(1, Ready());
-        Assert.EndsWith("Ok then 4", End(CommandType.Ack, lease, To(Next)), StringComparison.Ordinal);
+        Assert.EndsWith("Ok then 4", Finish(CommandType.Ack, lease, To(Next)), StringComparison.Ordinal);
     }
 
     /// <summary>A job enqueues its successor under its own unique key, as in a chain of runs.</summary>
@@ -74,7 +74,7 @@ public sealed class FollowUpTests : IDisposable
     public void AJobThatSucceedsFreesItsKeyForTheNext()
     {
         var job = new PlainJob { Key = "k", OnConflict = ConflictChoice.Reject };
-        Assert.EndsWith("Ok then 2", End(CommandType.Ack, Lease(job), To(First, job)), StringComparison.Ordinal);
+        Assert.EndsWith("Ok then 2", Finish(CommandType.Ack, Lease(job), To(First, job)), StringComparison.Ordinal);
         Assert.Single(_shard.Lease(First, maxJobs: 5));
     }
 
@@ -82,31 +82,31 @@ public sealed class FollowUpTests : IDisposable
     public void AKeyThatIsHeldForAWindowIsNotFreed()
     {
         var job = new PlainJob { Key = "k", Until = UniqueUntil.Window, WindowMs = 60_000, OnConflict = ConflictChoice.Reject };
-        Assert.EndsWith("Refused UniqueConflict 0", End(CommandType.Ack, Lease(job), To(First, job)), StringComparison.Ordinal);
+        Assert.EndsWith("Refused UniqueConflict 0", Finish(CommandType.Ack, Lease(job), To(First, job)), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void TheNextOneReplacesAJobThatWaitsUnderItsKey()
+    public void AFollowUpReplacesAWaitingJobWithTheSameKey()
     {
         JobId waiting = _shard.Enqueue(Next, new PlainJob { Payload = "1", Key = "k", DelayMs = 1000 })[0];
-        End(CommandType.Ack, Lease(), To(Next, new PlainJob { Payload = "2", Key = "k", OnConflict = ConflictChoice.Replace }));
-        Assert.Equal(("2", JobState.Ready), (_shard.Replica.Shot(waiting)!.Payload, _shard.Replica.Shot(waiting)!.State));
+        Finish(CommandType.Ack, Lease(), To(Next, new PlainJob { Payload = "2", Key = "k", OnConflict = ConflictChoice.Replace }));
+        Assert.Equal(("2", JobState.Ready), (_shard.Replica.Snapshot(waiting)!.Payload, _shard.Replica.Snapshot(waiting)!.State));
     }
 
     [Fact]
-    public void AFullQueueTakesThem()
+    public void AFullQueueAcceptsFollowUps()
     {
         _shard.Run(CommandType.PutQueue, Bodies.PutQueue(Next, false, new SettingsPatch { Limits = [("maxJobs", 1L)] }.Write));
-        Assert.EndsWith("Ok then 2,3", End(CommandType.Ack, Lease(), To(Next), To(Next)), StringComparison.Ordinal);
+        Assert.EndsWith("Ok then 2,3", Finish(CommandType.Ack, Lease(), To(Next), To(Next)), StringComparison.Ordinal);
     }
 
     /// <summary>
     /// A delay counts from when the first job finished, regardless of the delivery time. Repeating the message has no effect.
     /// </summary>
     [Fact]
-    public void ThoseOfAnotherShardArriveThereOnce()
+    public void FollowUpsForAnotherShardAreDeliveredOnce()
     {
-        Assert.EndsWith("Ok then -,2,-", End(CommandType.Ack, Lease(), To(Far), To(Next), To(Far, new PlainJob { Payload = "5", DelayMs = 500 })), StringComparison.Ordinal);
+        Assert.EndsWith("Ok then -,2,-", Finish(CommandType.Ack, Lease(), To(Far), To(Next), To(Far, new PlainJob { Payload = "5", DelayMs = 500 })), StringComparison.Ordinal);
         long due = _shard.Now + 500;
         _shard.Replica.Reopen();
         Assert.True(_shard.Store.HasMessages);
@@ -137,7 +137,7 @@ public sealed class FollowUpTests : IDisposable
         return _shard.Lease(First)[0];
     }
 
-    private string End(CommandType verb, LeaseToken lease, params ModelFollowUp[] followUps) => _shard.Run(verb, verb switch
+    private string Finish(CommandType verb, LeaseToken lease, params ModelFollowUp[] followUps) => _shard.Run(verb, verb switch
     {
         CommandType.Ack => Bodies.Ack([lease], followUps: followUps),
         CommandType.Nack => Bodies.Nack([lease], followUps: followUps),

@@ -32,7 +32,7 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void GroupsTakeTurnsAndAJobWithoutOneWaitsForNone()
+    public void GroupsTakeTurnsAndUngroupedJobsAreNotBlocked()
     {
         using var shard = new Shard();
         List<JobId> ids = shard.Enqueue("q", Of("a"), Of("a"), Of("a"), Of("b"), Of("b"), new PlainJob());
@@ -81,7 +81,7 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void NothingBehindAFailedJobStartsUntilItIsFinished()
+    public void AFailedJobBlocksItsGroupUntilItIsFinished()
     {
         using var shard = new Shard();
         List<JobId> ids = shard.Enqueue("q", Of("g") with { MaxAttempts = 2 }, Of("g"));
@@ -100,7 +100,7 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void ARescheduledJobLeavesTheLineAndEntersAtItsEnd()
+    public void ARescheduledJobMovesToTheEndOfItsGroup()
     {
         using var shard = new Shard();
         List<JobId> ids = shard.Enqueue("q", Of("g"), Of("g"), Of("g"));
@@ -114,13 +114,13 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void ACancelThatWasAskedForHoldsTheGroupUntilTheEnd()
+    public void APendingCancellationBlocksTheGroupUntilTheLeaseEnds()
     {
         using var shard = new Shard();
         List<JobId> ids = shard.Enqueue("q", Of("g"), Of("g"), Of("g"));
         List<LeaseToken> first = shard.Lease("q");
-        shard.Run(CommandType.Cancel, Bodies.Steer(ids[0]));
-        shard.Run(CommandType.Cancel, Bodies.Steer(ids[1]));
+        shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(ids[0]));
+        shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(ids[1]));
         Assert.Empty(shard.Lease("q"));
         shard.Run(CommandType.Nack, Bodies.Nack(first));
         Assert.Equal(ids[2], Assert.Single(shard.Lease("q", 10)).Job);
@@ -146,7 +146,7 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void MorePlacesCountForJobsThatWaitAlready()
+    public void RaisingGroupConcurrencyUnblocksWaitingJobs()
     {
         using var shard = new Shard();
         List<JobId> ids = shard.Enqueue("q", Of("a"), Of("a"), Of("a"), Of("a"), Of("b"), Of("b"));
@@ -187,17 +187,17 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void AnEndOfALongLineIsFoundWithoutWalkingAlongIt()
+    public void BothEndsOfALongGroupAreReachedWithoutAScan()
     {
         using var shard = new Shard();
         List<JobId> ids = [];
         for (int i = 0; i < 20; i++) ids.AddRange(shard.Enqueue("q", [.. Enumerable.Range(0, 1_000).Select(_ => Of("g"))]));
         List<LeaseToken> first = shard.Lease("q", 10);
-        long before = shard.Store.Headway;
-        shard.Run(CommandType.Cancel, Bodies.Steer(ids[^2]));
+        long before = shard.Store.ProgressCounter;
+        shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(ids[^2]));
         shard.Run(CommandType.Ack, Bodies.Ack(first));
         Assert.Equal(ids[1], Assert.Single(shard.Lease("q", 10)).Job);
-        Assert.InRange(shard.Store.Headway - before, 1, 100);
+        Assert.InRange(shard.Store.ProgressCounter - before, 1, 100);
     }
 
     private static PlainJob Of(string group, long? delayMs = null) => new() { Group = group, DelayMs = delayMs };

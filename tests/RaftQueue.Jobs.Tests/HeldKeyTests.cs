@@ -27,14 +27,14 @@ public sealed class HeldKeyTests : IDisposable
     [Theory]
     [InlineData(null)]
     [InlineData(7)]
-    public void ALongResultIsNotInTheAnswer(int? key)
+    public void ALongResultIsOmittedFromTheResponse(int? key)
     {
         long before = _shard.Replica.Pages.AllocatedPages;
-        Assert.All(Answers(100, key), length => Assert.InRange(length, 10, 2_000));
+        Assert.All(ResponseLengths(100, key), length => Assert.InRange(length, 10, 2_000));
         Assert.InRange(_shard.Replica.Pages.AllocatedPages - before, 0, 100);
     }
 
-    private List<int> Answers(int count, int? key)
+    private List<int> ResponseLengths(int count, int? key)
     {
         var commands = new List<Command>();
         for (int i = 0; i < count; i++)

@@ -28,8 +28,8 @@ public sealed class HostileTests
             (CommandType.Release, Bodies.Release(tokens, 5)),
             (CommandType.Reschedule, Bodies.Reschedule(tokens, 5, null, "1", 2)),
             (CommandType.Revoke, Bodies.Release(tokens)),
-            (CommandType.Cancel, Bodies.Steer(id, 3)),
-            (CommandType.Retry, Bodies.Steer(id, 3)),
+            (CommandType.Cancel, Bodies.CancelOrRetry(id, 3)),
+            (CommandType.Retry, Bodies.CancelOrRetry(id, 3)),
             (CommandType.Change, Bodies.Change(id, ChangedFields.All, new PlainJob { Priority = 3, DelayMs = 5, Tags = ["a"] }, 3, (2, 1))),
             (CommandType.DeadLetter, Bodies.DeadLetter("r", new PlainJob { Tags = ["a"] }, (6, 1))),
             (CommandType.Delivered, Bodies.Delivered(id, new JobId(1, new ShardId(1), 1))),
@@ -64,7 +64,7 @@ public sealed class HostileTests
     }
 
     [Fact]
-    public void UnknownCommandsAreInvalidAndThoseOfConsensusChangeNothing()
+    public void UnknownCommandsAreInvalidAndConsensusCommandsChangeNothing()
     {
         using var shard = new Shard();
         Assert.Equal("InvalidCommand at 1", shard.Run((CommandType)900, []));
@@ -88,22 +88,22 @@ public sealed class HostileTests
         CultureInfo before = CultureInfo.CurrentCulture;
         using var here = new Shard();
         using var there = new Shard();
-        Story(here);
+        RunScenario(here);
         try
         {
             CultureInfo.CurrentCulture = culture;
-            Story(there);
+            RunScenario(there);
         }
         finally
         {
             CultureInfo.CurrentCulture = before;
         }
 
-        ModelRun.SamePages(here.Replica, there.Replica);
+        ModelRun.AssertSamePages(here.Replica, there.Replica);
     }
 
     [Fact]
-    public void MadeUpTokensAndIdsFindNothing()
+    public void ForgedTokensAndIdsFindNothing()
     {
         using var shard = new Shard();
         JobId id = shard.Enqueue("q", new PlainJob())[0];
@@ -117,7 +117,7 @@ public sealed class HostileTests
         {
             Assert.Equal("none", shard.Text(other));
             Assert.EndsWith("LeaseLost", shard.Run(CommandType.Ack, Bodies.Ack([token with { Job = other }])), StringComparison.Ordinal);
-            Assert.StartsWith("JobNotFound", shard.Run(CommandType.Cancel, Bodies.Steer(other)), StringComparison.Ordinal);
+            Assert.StartsWith("JobNotFound", shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(other)), StringComparison.Ordinal);
         }
 
         Assert.Equal("none", shard.Text(id with { Shard = new ShardId(1) }));
@@ -126,7 +126,7 @@ public sealed class HostileTests
     }
 
     [Fact]
-    public void IdsAndTokensComeBackFromTheirTextAndNothingElseDoes()
+    public void IdsAndTokensRoundTripAndInvalidTextIsRejected()
     {
         var id = new JobId(ulong.MaxValue - 5, new ShardId(513), JobId.MaxSlot - 1);
         Assert.True(JobId.TryParse(System.Text.Encoding.ASCII.GetBytes(id.ToString()), out JobId back));
@@ -148,7 +148,7 @@ public sealed class HostileTests
         Assert.False(LeaseToken.TryParse(System.Text.Encoding.ASCII.GetBytes(id + "."), out _));
     }
 
-    private static void Story(Shard shard)
+    private static void RunScenario(Shard shard)
     {
         var patch = new SettingsPatch { UniqueBy = (true, true), Defaults = [("delayMs", 3), ("keepMs", 50)] };
         shard.Run(CommandType.PutQueue, Bodies.PutQueue("INBOX.i", true, patch.Write));

@@ -11,7 +11,7 @@ namespace RaftQueue.Jobs.Tests;
 public sealed class KeysTests
 {
     [Fact]
-    public void AKeyUntilLeasedIsFreeFromTheFirstLeaseAndARetryDoesNotTakeItBack()
+    public void AnUntilLeasedKeyIsFreedByTheFirstLeaseAndStaysFreeOnRetry()
     {
         using var shard = new Shard();
         var job = new PlainJob { Key = "k", Until = UniqueUntil.Leased };
@@ -21,7 +21,7 @@ public sealed class KeysTests
     }
 
     [Fact]
-    public void AWindowHoldsTheKeyEvenWhenTheHolderIsForgotten()
+    public void AWindowHoldsTheKeyAfterTheHolderIsRemoved()
     {
         using var shard = new Shard();
         var job = new PlainJob { Key = "k", Until = UniqueUntil.Window, WindowMs = 1000, KeepMs = 10 };
@@ -37,7 +37,7 @@ public sealed class KeysTests
     }
 
     [Fact]
-    public void ARejectingJobRefusesItsWholeBatchAndNamesTheHolder()
+    public void AUniqueConflictRejectsTheWholeBatchAndNamesTheHolder()
     {
         using var shard = new Shard();
         shard.Enqueue("q", new PlainJob { Key = "k" });
@@ -47,7 +47,7 @@ public sealed class KeysTests
     }
 
     [Fact]
-    public void AReplayedLeaseGivesTheSameLeasesWhileTheyLive()
+    public void AReplayedLeaseRequestReturnsTheLeasesThatAreStillActive()
     {
         using var shard = new Shard();
         shard.Enqueue("q", new PlainJob(), new PlainJob(), new PlainJob());
@@ -63,7 +63,7 @@ public sealed class KeysTests
     }
 
     [Fact]
-    public void TheKeyOfALeaseGoesWithADeletedQueue()
+    public void TheKeyOfALeaseRequestIsRemovedWithItsDeletedQueue()
     {
         using var shard = new Shard();
         shard.Enqueue("q", new PlainJob());
@@ -77,7 +77,7 @@ public sealed class KeysTests
 
     /// <summary>One entry can contain thousands of repeats, each of which would return megabytes.</summary>
     [Fact]
-    public void ManyRepeatsOfALargeLeaseInOneEntryAreAnsweredInPartAndTheOthersLater()
+    public void OnlySomeRepeatsOfALargeLeaseAreReplayedInOneEntry()
     {
         using var replica = new Replica(checkReads: false);
         using var other = new Replica(checkReads: false);
@@ -96,10 +96,10 @@ public sealed class KeysTests
         Apply(CommandType.Enqueue, Bodies.Enqueue("q", single: false, [.. Enumerable.Range(0, 4).Select(_ => new PlainJob { Payload = new string('x', 1_000_000) })]));
         Apply(CommandType.Lease, lease);
         Apply(CommandType.Lease, lease, times: 400);
-        int answered = replica.Output.Results.Count(result => result.Code == ResultCode.Ok);
-        Assert.InRange(answered, 2, 10);
-        Assert.Equal(400 - answered, replica.Output.Results.Count(result => result is { Code: ResultCode.DuplicateRequest, Keyed: true }));
-        Assert.InRange(replica.Output.Results.Sum(result => result.Length), 4_000_000 * answered, 40_000_000);
+        int replayed = replica.Output.Results.Count(result => result.Code == ResultCode.Ok);
+        Assert.InRange(replayed, 2, 10);
+        Assert.Equal(400 - replayed, replica.Output.Results.Count(result => result is { Code: ResultCode.DuplicateRequest, Keyed: true }));
+        Assert.InRange(replica.Output.Results.Sum(result => result.Length), 4_000_000 * replayed, 40_000_000);
         Assert.All(replica.Output.Codes, code => Assert.Equal(ResultCode.Ok, code));
         Apply(CommandType.Lease, lease);
         Assert.Equal(ResultCode.Ok, Assert.Single(replica.Output.Results).Code);
@@ -112,16 +112,16 @@ public sealed class KeysTests
     [Theory]
     [InlineData(4096, true)]
     [InlineData(4097, false)]
-    public void TheAnswerToACancelHasNoLongPayload(int bytes, bool isShown)
+    public void TheCancelResponseOmitsALongPayload(int bytes, bool isShown)
     {
         using var shard = new Shard();
         JobId job = Assert.Single(shard.Enqueue("q", new PlainJob { Payload = new string('1', bytes) }));
-        string answer = shard.Run(CommandType.Cancel, Bodies.Steer(job, idempotency: (1, 1)));
-        Assert.Equal(isShown, answer.Contains("111", StringComparison.Ordinal));
+        string response = shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(job, idempotency: (1, 1)));
+        Assert.Equal(isShown, response.Contains("111", StringComparison.Ordinal));
     }
 
     [Fact]
-    public void TheKeyOfALeaseRequestIsForgottenWithItsLeases()
+    public void TheKeyOfALeaseRequestIsRemovedWithItsLeases()
     {
         using var shard = new Shard();
         shard.Enqueue("q", [.. Enumerable.Range(0, 3).Select(_ => new PlainJob { Retry = new RetryPolicy(BackoffKind.Fixed, 0, 0, 0) })]);
@@ -141,22 +141,22 @@ public sealed class KeysTests
     /// Simulates a long-running worker that leases one job at a time, with a new idempotency key for each request.
     /// </summary>
     [Fact]
-    public void AWorkerFillsTheTableOfKeysAHundredTimesAndIsNeverRefused()
+    public void ABusyWorkerNeverExhaustsTheKeyTable()
     {
-        const int Most = 100;
+        const int MaxKeys = 100;
         using var shard = new Shard();
-        shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { MaxIdempotencyKeys = Most }));
-        for (int round = 1; round <= 100 * Most; round++)
+        shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { MaxIdempotencyKeys = MaxKeys }));
+        for (int round = 1; round <= 100 * MaxKeys; round++)
         {
             if (round % 500 == 1) shard.Enqueue("q", [.. Enumerable.Range(0, 500).Select(_ => new PlainJob())]);
             Assert.StartsWith("Ok", shard.Run(CommandType.Lease, Bodies.Lease(["q"], idempotency: (round, 1))), StringComparison.Ordinal);
             Assert.StartsWith("Ok", shard.Run(CommandType.Ack, Bodies.Ack([shard.Tokens[0]], idempotency: (-round, 1))), StringComparison.Ordinal);
-            Assert.InRange(shard.Store.IdempotencyKeyCount, 0, Most);
+            Assert.InRange(shard.Store.IdempotencyKeyCount, 0, MaxKeys);
         }
     }
 
     [Fact]
-    public void AFullTableForgetsItsOldestKeyOnceThatIsOldEnough()
+    public void AFullTableEvictsItsOldestKeyOnceItIsOldEnough()
     {
         using var shard = new Shard();
         shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { MaxIdempotencyKeys = 2 }));
@@ -175,7 +175,7 @@ public sealed class KeysTests
     }
 
     [Fact]
-    public void KeysWhoseTimeIsOverAreFreeThoughTheirTimersAreLate()
+    public void ExpiredKeysAreFreeEvenIfTheirTimersAreLate()
     {
         using var shard = new Shard();
         shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { IdempotencyWindowMs = 100 }));
@@ -194,7 +194,7 @@ public sealed class KeysTests
     }
 
     [Fact]
-    public void AJobThatWasLeasedOnceDoesNotExpireWhenAnotherTakesItsPlace()
+    public void AJobThatWasLeasedOnceDoesNotExpireAfterBeingReplaced()
     {
         using var shard = new Shard();
         var job = new PlainJob { Key = "k", ExpireAfterMs = 100, OnConflict = ConflictChoice.Replace };
@@ -206,7 +206,7 @@ public sealed class KeysTests
     }
 
     [Fact]
-    public void ALeaseThatFoundNothingDoesNotUseItsKeyAndNoLeaseUsesItsNumber()
+    public void AnEmptyLeaseConsumesNoKeyAndNoLeaseConsumesItsRequestNumber()
     {
         using var replica = new Replica();
         var lease = new Command(CommandType.Lease, Replica.Local, 7, Bodies.Lease(["q"], idempotency: (1, 1)));
@@ -219,7 +219,7 @@ public sealed class KeysTests
     }
 
     [Fact]
-    public void RequestNumbersSlideAndThe65thOriginTakesTheOldestPlace()
+    public void TheRequestWindowSlidesAndThe65thOriginEvictsTheOldest()
     {
         using var replica = new Replica();
         long index = 0;
@@ -261,10 +261,10 @@ public sealed class KeysTests
     [InlineData("", "12345678901234567890.0", "[12345678901234567890.0]")]
     [InlineData("/a", "{\"a\":", "[null]")]
     [InlineData("/a", "", "[null]")]
-    public void PointersIntoThePayloadMakeAKey(string pointer, string payload, string expected)
+    public void AKeyIsDerivedFromPointersIntoThePayload(string pointer, string payload, string expected)
     {
         using var derived = new DerivedKey();
-        ReadOnlySpan<byte> key = derived.Of([Encoding.UTF8.GetBytes(pointer)], PayloadKind.Json, Encoding.UTF8.GetBytes(payload));
+        ReadOnlySpan<byte> key = derived.Derive([Encoding.UTF8.GetBytes(pointer)], PayloadKind.Json, Encoding.UTF8.GetBytes(payload));
         Assert.Equal(expected, Encoding.UTF8.GetString(key));
     }
 
@@ -273,7 +273,7 @@ public sealed class KeysTests
     {
         using var derived = new DerivedKey();
         byte[] payload = Encoding.UTF8.GetBytes($"\"{new string('x', 5000)}\"");
-        string key = Encoding.UTF8.GetString(derived.Of([[]], PayloadKind.Json, payload));
+        string key = Encoding.UTF8.GetString(derived.Derive([[]], PayloadKind.Json, payload));
         Assert.StartsWith("sha256:", key, StringComparison.Ordinal);
         Assert.Equal(71, key.Length);
     }

@@ -17,9 +17,9 @@ public sealed class LateTokenTests : IDisposable
     public void Dispose() => _shard.Dispose();
 
     [Fact]
-    public void AJobWhoseLeaseRanOutWaitsForItsBackOff()
+    public void AJobWhoseLeaseExpiredWaitsForItsBackoff()
     {
-        JobId id = LetOneRunOut(_job).Job;
+        JobId id = LeaseAndExpire(_job).Job;
         Assert.Contains("State = Scheduled", _shard.Text(id), StringComparison.Ordinal);
         Assert.Contains("Error = lease expired", _shard.Text(id), StringComparison.Ordinal);
         Assert.Empty(_shard.Lease("q", pullAheadMs: BackOffMs));
@@ -33,7 +33,7 @@ public sealed class LateTokenTests : IDisposable
     [InlineData(BackOffMs)] // The job is ready again but has not been leased yet.
     public void ALateAckFinishesTheJob(long later)
     {
-        LeaseToken token = LetOneRunOut(_job);
+        LeaseToken token = LeaseAndExpire(_job);
         _shard.Advance(later);
         Assert.EndsWith("\n  Ok", _shard.Run(CommandType.Ack, Bodies.Ack([token], "\"done\"")), StringComparison.Ordinal);
         string text = _shard.Text(token.Job);
@@ -48,7 +48,7 @@ public sealed class LateTokenTests : IDisposable
     [Fact]
     public void ALateExtendMakesTheJobLeasedAgain()
     {
-        LeaseToken token = LetOneRunOut(_job);
+        LeaseToken token = LeaseAndExpire(_job);
         string before = _shard.Text(token.Job);
         Assert.Contains("Status = Ok", _shard.Run(CommandType.Extend, Bodies.Extend([token], LeaseMs)), StringComparison.Ordinal);
         string text = _shard.Text(token.Job);
@@ -61,14 +61,14 @@ public sealed class LateTokenTests : IDisposable
     }
 
     [Fact]
-    public void ALateReleaseTakesTheAttemptBackAndALateNackFailsOnce()
+    public void ALateReleaseRefundsTheAttemptAndALateNackFailsOnce()
     {
-        LeaseToken token = LetOneRunOut(_job);
+        LeaseToken token = LeaseAndExpire(_job);
         Assert.EndsWith("\n  Ok", _shard.Run(CommandType.Release, Bodies.Release([token])), StringComparison.Ordinal);
         Assert.Contains("State = Ready", _shard.Text(token.Job), StringComparison.Ordinal);
         Assert.Contains("Attempt = 0,", _shard.Text(token.Job), StringComparison.Ordinal);
 
-        token = LetOneRunOut(null);
+        token = LeaseAndExpire(null);
         Assert.EndsWith("\n  Ok", _shard.Run(CommandType.Nack, Bodies.Nack([token], "late", delayMs: 7)), StringComparison.Ordinal);
         Assert.Contains("Error = late", _shard.Text(token.Job), StringComparison.Ordinal);
         Assert.EndsWith("totals 1/0/2", _shard.Replica.Queue("q"), StringComparison.Ordinal);
@@ -77,9 +77,9 @@ public sealed class LateTokenTests : IDisposable
     }
 
     [Fact]
-    public void OfAJobThatDiedByItOnlyAnAckCounts()
+    public void OnlyAnAckIsAcceptedForAJobThatDiedOfLeaseExpiry()
     {
-        LeaseToken token = LetOneRunOut(_job with { MaxAttempts = 1 });
+        LeaseToken token = LeaseAndExpire(_job with { MaxAttempts = 1 });
         Assert.Contains("State = Dead, Reason = Attempts", _shard.Text(token.Job), StringComparison.Ordinal);
         Assert.EndsWith("\n  LeaseLost", _shard.Run(CommandType.Nack, Bodies.Nack([token])), StringComparison.Ordinal);
         Assert.EndsWith("\n  LeaseLost", _shard.Run(CommandType.Release, Bodies.Release([token])), StringComparison.Ordinal);
@@ -89,30 +89,30 @@ public sealed class LateTokenTests : IDisposable
     }
 
     [Fact]
-    public void WhatMakesItOtherWorkEndsTheToken()
+    public void LeasingReplacingRetryingOrCancellingInvalidatesTheToken()
     {
-        LeaseToken leased = LetOneRunOut(_job);
+        LeaseToken leased = LeaseAndExpire(_job);
         _shard.Now += BackOffMs;
         LeaseToken next = Assert.Single(_shard.Lease("q"));
         AssertLost(leased);
         Assert.EndsWith("\n  Ok", _shard.Run(CommandType.Ack, Bodies.Ack([next])), StringComparison.Ordinal);
 
         PlainJob unique = _job with { Key = "k" };
-        LeaseToken replaced = LetOneRunOut(unique);
+        LeaseToken replaced = LeaseAndExpire(unique);
         _shard.Enqueue("q", unique with { Payload = "2", OnConflict = ConflictChoice.Replace });
         Assert.Contains("Payload = 2", _shard.Text(replaced.Job), StringComparison.Ordinal);
         AssertLost(replaced);
         _shard.Run(CommandType.Ack, Bodies.Ack(_shard.Lease("q")));
 
-        LeaseToken retried = LetOneRunOut(_job with { MaxAttempts = 1 });
-        _shard.Run(CommandType.Retry, Bodies.Steer(retried.Job), single: true);
+        LeaseToken retried = LeaseAndExpire(_job with { MaxAttempts = 1 });
+        _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(retried.Job), single: true);
         AssertLost(retried);
         _shard.Run(CommandType.Ack, Bodies.Ack(_shard.Lease("q")));
 
-        LeaseToken cancelled = LetOneRunOut(_job);
-        _shard.Run(CommandType.Cancel, Bodies.Steer(cancelled.Job), single: true);
+        LeaseToken cancelled = LeaseAndExpire(_job);
+        _shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(cancelled.Job), single: true);
         AssertLost(cancelled);
-        _shard.Run(CommandType.Retry, Bodies.Steer(cancelled.Job), single: true);
+        _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(cancelled.Job), single: true);
         AssertLost(cancelled);
     }
 
@@ -124,7 +124,7 @@ public sealed class LateTokenTests : IDisposable
     }
 
     /// <summary>Enqueues the job if one is given, leases the next job, and lets that lease expire.</summary>
-    private LeaseToken LetOneRunOut(PlainJob? job)
+    private LeaseToken LeaseAndExpire(PlainJob? job)
     {
         if (job is not null) _shard.Enqueue("q", job);
         LeaseToken token = Assert.Single(_shard.Lease("q", leaseMs: LeaseMs));

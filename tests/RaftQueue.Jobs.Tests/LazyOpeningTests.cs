@@ -14,7 +14,7 @@ public sealed class LazyOpeningTests
     public void OpeningReadsNamesAndNotQueues()
     {
         using CheckpointFile file = NewFile();
-        using Replica replica = Filled(file);
+        using Replica replica = CreateFilledReplica(file);
         replica.Reload(file);
         long allocated = replica.Pages.AllocatedPages;
         Assert.True(allocated > Queues);
@@ -33,12 +33,12 @@ public sealed class LazyOpeningTests
     }
 
     [Fact]
-    public void AReopenedStateGoesOnToTheSamePages()
+    public void AReopenedStateProducesTheSamePages()
     {
         using CheckpointFile file = NewFile();
         using CheckpointFile other = NewFile();
-        using Replica still = Filled(file);
-        using Replica reopened = Filled(other);
+        using Replica uninterrupted = CreateFilledReplica(file);
+        using Replica reopened = CreateFilledReplica(other);
         reopened.Reload(other);
         for (long index = 2; index < 30; index++)
         {
@@ -47,15 +47,15 @@ public sealed class LazyOpeningTests
                 new Command(CommandType.Enqueue, Replica.Local, (ulong)index + 1000, Bodies.Enqueue($"new{index % 3}", single: false, [new PlainJob()])),
                 new Command(CommandType.Lease, Replica.Local, (ulong)index + 2000, Bodies.Lease([$"q{index * 31:0000}"], 2, 1000, "w")),
             ]);
-            still.Apply(entry);
+            uninterrupted.Apply(entry);
             reopened.Apply(entry);
             if (index % 9 == 0) reopened.Reload(other);
         }
 
-        Model.ModelRun.SamePages(still, reopened);
+        Model.ModelRun.AssertSamePages(uninterrupted, reopened);
     }
 
-    private static Replica Filled(CheckpointFile file)
+    private static Replica CreateFilledReplica(CheckpointFile file)
     {
         var replica = new Replica(residentPages: 64, file: file);
         var commands = new List<Command> { new(CommandType.Settings, Replica.Local, 1, Bodies.Settings(new ReplicatedSettings())) };

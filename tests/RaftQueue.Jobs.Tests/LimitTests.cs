@@ -12,7 +12,7 @@ public sealed class LimitTests : IDisposable
     public void Dispose() => _shard.Dispose();
 
     [Fact]
-    public void APausedQueueGivesNothingAndAllElseGoesOn()
+    public void APausedQueueLeasesNothingButOtherwiseWorks()
     {
         JobId job = _shard.Enqueue("q", new PlainJob())[0];
         LeaseToken lease = _shard.Lease("q")[0];
@@ -52,7 +52,7 @@ public sealed class LimitTests : IDisposable
     [InlineData(CommandType.Revoke)]
     [InlineData(CommandType.Reschedule)]
     [InlineData(CommandType.Tick)]
-    public void SoManyJobsAreLeasedAtOnce(CommandType end)
+    public void ConcurrencyLimitsTheNumberOfLeasedJobs(CommandType end)
     {
         Put(new SettingsPatch { Limits = [("concurrency", 2L)] });
         _shard.Enqueue("q", [.. Enumerable.Repeat(new PlainJob(), 10)]);
@@ -76,7 +76,7 @@ public sealed class LimitTests : IDisposable
     }
 
     [Fact]
-    public void AnotherConcurrencyCountsAtOnce()
+    public void AConcurrencyChangeAppliesImmediately()
     {
         _shard.Enqueue("q", [.. Enumerable.Repeat(new PlainJob { DelayMs = 100 }, 10)]);
         Put(new SettingsPatch { Limits = [("concurrency", 1L)] });
@@ -120,18 +120,18 @@ public sealed class LimitTests : IDisposable
     [InlineData(60, 6_000, 60)]
     [InlineData(100, 60_000, 30)]
     [InlineData(1_000, 1_000, null)]
-    public void InNoSpanMoreStartThanTheRateAllowsAndNearlyAsManyDo(int permits, int perMs, int? burst)
+    public void EveryWindowStaysWithinTheRateAndNearlyReachesIt(int permits, int perMs, int? burst)
     {
-        const int Spans = 12;
-        Rate(permits, perMs, burst);
+        const int Windows = 12;
+        SetRate(permits, perMs, burst);
         _shard.Enqueue("q", [.. Enumerable.Repeat(new PlainJob(), 1_000)]);
-        long end = _shard.Now + (Spans * perMs);
+        long end = _shard.Now + (Windows * perMs);
         var starts = new List<long>();
-        int atOnce = 0;
+        int largestBurst = 0;
         while (_shard.Now < end)
         {
             int count = _shard.Lease("q", maxJobs: 1_000, leaseMs: 3_600_000).Count;
-            atOnce = Math.Max(atOnce, count);
+            largestBurst = Math.Max(largestBurst, count);
             starts.AddRange(Enumerable.Repeat(_shard.Now, count));
             if (starts.Count % 1_000 < count) _shard.Enqueue("q", [.. Enumerable.Repeat(new PlainJob(), 1_000)]);
             Assert.Equal(0, _shard.Store.LeasableCount("q"u8));
@@ -142,26 +142,26 @@ public sealed class LimitTests : IDisposable
         }
 
         for (int i = permits; i < starts.Count; i++) Assert.True(starts[i] - starts[i - permits] > perMs, $"{permits + 1} jobs started between {starts[i - permits]} and {starts[i]}");
-        Assert.InRange(starts.Count, Spans * permits * 9 / 10, (Spans + 1) * permits);
-        Assert.Equal(burst ?? Math.Max(1, permits / 10), atOnce);
+        Assert.InRange(starts.Count, Windows * permits * 9 / 10, (Windows + 1) * permits);
+        Assert.Equal(burst ?? Math.Max(1, permits / 10), largestBurst);
     }
 
     /// <summary>This includes jobs that started while the rate limit was off or had a shorter window.</summary>
     [Fact]
-    public void WhatStartedBeforeARateWasSetCounts()
+    public void JobsStartedBeforeARateWasSetCountTowardIt()
     {
         _shard.Enqueue("q", [.. Enumerable.Repeat(new PlainJob(), 100)]);
         Assert.Equal(20, _shard.Lease("q", maxJobs: 20, leaseMs: 3_600_000).Count);
         _shard.Advance(400);
-        Rate(30, 1_000, 30);
+        SetRate(30, 1_000, 30);
         Assert.Equal(10, _shard.Lease("q", maxJobs: 100, leaseMs: 3_600_000).Count);
         Put(new SettingsPatch { Limits = [("rate", null)] });
         _shard.Advance(500);
-        Rate(30, 1_000, 30);
+        SetRate(30, 1_000, 30);
         Assert.Empty(_shard.Lease("q"));
         _shard.Advance(101);
         Assert.Equal(20, _shard.Lease("q", maxJobs: 100, leaseMs: 3_600_000).Count);
-        Rate(60, 60_000, 60);
+        SetRate(60, 60_000, 60);
         Assert.Equal(10, _shard.Lease("q", maxJobs: 100, leaseMs: 3_600_000).Count);
         _shard.Advance(58_000);
         Assert.Empty(_shard.Lease("q"));
@@ -171,7 +171,7 @@ public sealed class LimitTests : IDisposable
     /// Sets a daily limit on a queue that has run at half that rate for weeks. Starts older than a day must barely count.
     /// </summary>
     [Fact]
-    public void ALongSpanDoesNotStopAQueueThatKeptToItBefore()
+    public void ALongWindowDoesNotStallAQueueThatWasWithinTheRate()
     {
         const long HourMs = 3_600_000;
         _shard.Enqueue("q", [.. Enumerable.Repeat(new PlainJob { KeepMs = 0 }, 1_000)]);
@@ -181,12 +181,12 @@ public sealed class LimitTests : IDisposable
             _shard.Advance(HourMs);
         }
 
-        Rate(48, 24 * HourMs, 48);
+        SetRate(48, 24 * HourMs, 48);
         Assert.InRange(_shard.Lease("q", maxJobs: 100).Count, 12, 24);
     }
 
     [Fact]
-    public void ChangedAgainAndAgainARateGivesNoMore()
+    public void RepeatedRateChangesGrantNoExtraPermits()
     {
         var random = new SplitMix64(5);
         var starts = new List<long>();
@@ -196,7 +196,7 @@ public sealed class LimitTests : IDisposable
             if (random.NextBelow(20) == 0)
             {
                 rate = random.NextBelow(4) == 0 ? null : (1 + (int)random.NextBelow(40), 1 + (int)random.NextBelow(random.NextBelow(2) == 0 ? 100 : 20_000));
-                if (rate is { } set) Rate(set.Permits, set.PerMs, 40);
+                if (rate is { } set) SetRate(set.Permits, set.PerMs, 40);
                 else Put(new SettingsPatch { Limits = [("rate", null)] });
             }
 
@@ -219,16 +219,16 @@ public sealed class LimitTests : IDisposable
     [Fact]
     public void ARateMayBeVerySlowAndVeryLarge()
     {
-        Rate(RateLimit.MaxPermits, JobLimits.MaxDurationMs, RateLimit.MaxPermits);
+        SetRate(RateLimit.MaxPermits, JobLimits.MaxDurationMs, RateLimit.MaxPermits);
         _shard.Enqueue("q", [.. Enumerable.Repeat(new PlainJob(), 3)]);
         Assert.Equal(2, _shard.Lease("q", maxJobs: 2).Count);
-        Rate(2, JobLimits.MaxDurationMs, 2);
+        SetRate(2, JobLimits.MaxDurationMs, 2);
         Assert.Empty(_shard.Lease("q", maxJobs: 10));
         Assert.Contains("perMs", _shard.Replica.Queue("q"), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void AFullQueueTakesNoNewJobs()
+    public void AFullQueueRejectsNewJobs()
     {
         var held = new PlainJob { Key = "k" };
         _shard.Enqueue("q", held, new PlainJob { DelayMs = 1_000 });
@@ -243,25 +243,25 @@ public sealed class LimitTests : IDisposable
 
     /// <summary>The behavior must survive a restart.</summary>
     [Fact]
-    public void AQueueThatLetsWaitSaysWhenThereIsRoom()
+    public void AQueueSetToWaitWhenFullReportsItsCapacity()
     {
         var held = new PlainJob { Key = "k" };
         _shard.Enqueue("q", held, new PlainJob());
         Put(new SettingsPatch { Limits = [("maxJobs", 2L)] });
-        Assert.False(_shard.Store.LetsWait("q"u8));
-        Assert.Equal(0, WaitsForRoomOf(new PlainJob()));
+        Assert.False(_shard.Store.WaitsWhenFull("q"u8));
+        Assert.Equal(0, CapacityAwaitedBy(new PlainJob()));
         Put(new SettingsPatch { Limits = [("onFull", "wait")] });
         _shard.Replica.Reopen();
-        Assert.True(_shard.Store.LetsWait("q"u8));
-        Assert.False(_shard.Store.LetsWait("other"u8));
-        Assert.Equal((1, 2, 0, 0), (WaitsForRoomOf(held, new PlainJob()), WaitsForRoomOf(new(), new()), WaitsForRoomOf(held), WaitsForRoomOf(new(), new(), new())));
-        Assert.Equal(0, _shard.Store.RoomIn("q"u8));
+        Assert.True(_shard.Store.WaitsWhenFull("q"u8));
+        Assert.False(_shard.Store.WaitsWhenFull("other"u8));
+        Assert.Equal((1, 2, 0, 0), (CapacityAwaitedBy(held, new PlainJob()), CapacityAwaitedBy(new(), new()), CapacityAwaitedBy(held), CapacityAwaitedBy(new(), new(), new())));
+        Assert.Equal(0, _shard.Store.FreeCapacity("q"u8));
 
         _shard.Run(CommandType.Ack, Bodies.Ack(_shard.Lease("q")));
-        Assert.Equal(1, _shard.Store.RoomIn("q"u8));
+        Assert.Equal(1, _shard.Store.FreeCapacity("q"u8));
         _shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("q", force: true));
-        Assert.False(_shard.Store.LetsWait("q"u8));
-        Assert.Equal(long.MaxValue, _shard.Store.RoomIn("q"u8));
+        Assert.False(_shard.Store.WaitsWhenFull("q"u8));
+        Assert.Equal(long.MaxValue, _shard.Store.FreeCapacity("q"u8));
     }
 
     /// <summary>
@@ -291,11 +291,11 @@ public sealed class LimitTests : IDisposable
 
     private string Enqueue(params PlainJob[] jobs) => _shard.Run(CommandType.Enqueue, Bodies.Enqueue("q", single: false, jobs));
 
-    private int WaitsForRoomOf(params PlainJob[] jobs) => _shard.Store.WaitsForRoomOf(Bodies.Enqueue("q", single: false, jobs));
+    private int CapacityAwaitedBy(params PlainJob[] jobs) => _shard.Store.RequiredCapacity(Bodies.Enqueue("q", single: false, jobs));
 
     private void Put(SettingsPatch patch) => _shard.Run(CommandType.PutQueue, Bodies.PutQueue("q", patch.ReplaceAll, patch.Write));
 
-    private void Rate(long permits, long perMs, long? burst) =>
+    private void SetRate(long permits, long perMs, long? burst) =>
         Put(new SettingsPatch { Limits = [("rate", new ModelMap { ["permits"] = permits, ["perMs"] = perMs, ["burst"] = burst })] });
 
     private string Pause(CommandType type) => _shard.Run(type, Bodies.Operation("q"));

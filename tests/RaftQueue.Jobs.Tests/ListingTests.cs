@@ -28,16 +28,16 @@ public sealed class ListingTests
         shard.Lease("big", leaseMs: 1_000_000);
         ulong holder = shard.Enqueue("big", new PlainJob { Key = "k" })[0].Sequence;
 
-        Assert.Equal([small], FindAtOnce(shard, new ModelFilter { Queue = "small" }));
-        Assert.Equal([done, holder], FindAtOnce(shard, new ModelFilter { Queue = "big", Key = "k" }));
-        Assert.Equal([dead, .. group], FindAtOnce(shard, new ModelFilter { Queue = "big", Group = "g" }));
-        Assert.Equal([dead], FindAtOnce(shard, new ModelFilter { States = [JobState.Dead] }));
-        Assert.Equal([group[0]], FindAtOnce(shard, new ModelFilter { States = [JobState.Leased] }));
+        Assert.Equal([small], FindInOnePass(shard, new ModelFilter { Queue = "small" }));
+        Assert.Equal([done, holder], FindInOnePass(shard, new ModelFilter { Queue = "big", Key = "k" }));
+        Assert.Equal([dead, .. group], FindInOnePass(shard, new ModelFilter { Queue = "big", Group = "g" }));
+        Assert.Equal([dead], FindInOnePass(shard, new ModelFilter { States = [JobState.Dead] }));
+        Assert.Equal([group[0]], FindInOnePass(shard, new ModelFilter { States = [JobState.Leased] }));
     }
 
     /// <summary>The index stores only a few past holders of a key, plus a count of the others.</summary>
     [Fact]
-    public void AKeyThatIsUsedAgainAndAgainFindsAllItsJobs()
+    public void AFrequentlyReusedKeyFindsAllItsJobs()
     {
         using var shard = new Shard();
         var filter = new ModelFilter { Queue = "q", Key = "k" };
@@ -53,7 +53,7 @@ public sealed class ListingTests
         shard.Advance(2_000_000);
         Assert.Empty(Find(shard, filter, out _));
         shard.Enqueue("q", new PlainJob { Key = "k" });
-        Assert.Single(FindAtOnce(shard, filter));
+        Assert.Single(FindInOnePass(shard, filter));
     }
 
     [Fact]
@@ -68,8 +68,8 @@ public sealed class ListingTests
         }
 
         shard.Replica.Reload(file);
-        Assert.Equal(6_000, Find(shard, new ModelFilter { Queue = "q" }, out int looks).Length);
-        Assert.InRange(looks, 2, 10);
+        Assert.Equal(6_000, Find(shard, new ModelFilter { Queue = "q" }, out int passes).Length);
+        Assert.InRange(passes, 2, 10);
     }
 
     [Fact]
@@ -79,8 +79,8 @@ public sealed class ListingTests
         using var shard = new Shard(new Replica(checkReads: false, residentPages: 1_000, file: file));
         for (int i = 0; i < 500; i++) shard.Enqueue($"q{i}", new PlainJob());
         shard.Replica.Reload(file);
-        Assert.Equal(500, Find(shard, new ModelFilter { States = [JobState.Ready] }, out int looks).Length);
-        Assert.InRange(looks, 500 / 64, 12);
+        Assert.Equal(500, Find(shard, new ModelFilter { States = [JobState.Ready] }, out int passes).Length);
+        Assert.InRange(passes, 500 / 64, 12);
     }
 
     private static CheckpointFile NewFile()
@@ -90,27 +90,27 @@ public sealed class ListingTests
         return CheckpointFile.OpenOrCreate(disk, "/data/checkpoint", new CheckpointOptions());
     }
 
-    private static ulong[] FindAtOnce(Shard shard, ModelFilter filter)
+    private static ulong[] FindInOnePass(Shard shard, ModelFilter filter)
     {
-        long before = shard.Store.Headway;
-        ulong[] found = Find(shard, filter, out int looks);
-        Assert.Equal(1, looks);
-        Assert.InRange(shard.Store.Headway - before, found.Length, 20);
+        long before = shard.Store.ProgressCounter;
+        ulong[] found = Find(shard, filter, out int passes);
+        Assert.Equal(1, passes);
+        Assert.InRange(shard.Store.ProgressCounter - before, found.Length, 20);
         return found;
     }
 
-    private static ulong[] Find(Shard shard, ModelFilter filter, out int looks)
+    private static ulong[] Find(Shard shard, ModelFilter filter, out int passes)
     {
         using var encoded = new PooledBuffer();
         filter.Encoded().Write(new MessagePackWriter(encoded));
         using var found = new PooledBuffer();
         long from = 0;
-        looks = 0;
+        passes = 0;
         do
         {
             Assert.True(JobFilter.TryRead(encoded.WrittenSpan, out JobFilter read));
             from = shard.Store.FindJobs(read, default, new ListedJob(long.MaxValue, ulong.MaxValue, 0), from, found);
-            looks++;
+            passes++;
         }
         while (from != 0);
         return [.. MemoryMarshal.Cast<byte, ListedJob>(found.WrittenSpan).ToArray().Select(job => job.Sequence).Order()];

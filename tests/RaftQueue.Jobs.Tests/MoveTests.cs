@@ -16,7 +16,7 @@ public sealed class MoveTests : IDisposable
     public void Dispose() => _shard.Dispose();
 
     [Fact]
-    public void JobsThatWaitOrAreDeadGoOnElsewhere()
+    public void WaitingAndDeadJobsAreMoved()
     {
         (string from, string to) = (QueueOf(0, "from"), QueueOf(0, "to"));
         List<JobId> jobs = _shard.Enqueue(from, new PlainJob { Key = "k" }, new PlainJob { MaxAttempts = 1 }, new PlainJob { DelayMs = 5000 }, new PlainJob());
@@ -67,7 +67,7 @@ public sealed class MoveTests : IDisposable
     }
 
     [Fact]
-    public void WhoWaitsForAJobSeesWhereItWentThoughItIsNotKept()
+    public void AWaiterSeesTheDestinationEvenIfTheJobIsNotRetained()
     {
         (string from, string to) = (QueueOf(0, "from"), QueueOf(0, "to"));
         JobId job = _shard.Enqueue(from, new PlainJob { KeepMs = 0 })[0];

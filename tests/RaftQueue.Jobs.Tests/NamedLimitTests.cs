@@ -17,7 +17,7 @@ public sealed class NamedLimitTests : IDisposable
     public void Dispose() => _shard.Dispose();
 
     [Fact]
-    public void SoManyRunAtOnceOverAllQueues()
+    public void ConcurrencyIsLimitedAcrossQueues()
     {
         Put("stripe", new Limit(2, null));
         Enqueue("a", 2, "stripe");
@@ -33,7 +33,7 @@ public sealed class NamedLimitTests : IDisposable
     }
 
     [Fact]
-    public void OthersGoByThoseThatAreHeldBack()
+    public void HeldBackJobsDoNotBlockOthers()
     {
         Put("customer:*", new Limit(1, null));
         List<JobId> busy = Enqueue("q", 1000, "customer:1");
@@ -46,7 +46,7 @@ public sealed class NamedLimitTests : IDisposable
 
     /// <summary>Each of a job's limits must have capacity, and a freed permit goes to the first job that can use it.</summary>
     [Fact]
-    public void AJobNeedsRoomInAllItsLimits()
+    public void AJobNeedsCapacityInAllItsLimits()
     {
         Put("stripe", new Limit(2, null));
         Put("customer:*", new Limit(1, null));
@@ -69,7 +69,7 @@ public sealed class NamedLimitTests : IDisposable
     [InlineData(CommandType.Release)]
     [InlineData(CommandType.Reschedule)]
     [InlineData(CommandType.Tick)]
-    public void EachLeaseGivesItsPlaceBack(CommandType end)
+    public void EveryLeaseReleasesItsPermit(CommandType end)
     {
         Put("one", new Limit(1, null));
         Enqueue("a", 1, "one");
@@ -90,7 +90,7 @@ public sealed class NamedLimitTests : IDisposable
     }
 
     [Fact]
-    public void SoManyStartInASpan()
+    public void TheRateIsLimitedAcrossQueues()
     {
         Put("api", new Limit(null, new RateLimit(10, 1000, 10)));
         Enqueue("a", 30, "api");
@@ -117,7 +117,7 @@ public sealed class NamedLimitTests : IDisposable
     }
 
     [Fact]
-    public void ASettingCountsForThoseThatWaitAlready()
+    public void ALimitChangeAppliesToWaitingJobs()
     {
         Put("x", new Limit(0, null));
         Enqueue("q", 3, "x");
@@ -133,7 +133,7 @@ public sealed class NamedLimitTests : IDisposable
     {
         Put("x", new Limit(0, null));
         List<JobId> ids = Enqueue("q", 3, "x");
-        _shard.Run(CommandType.Cancel, Bodies.Steer(ids[0]));
+        _shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(ids[0]));
         _shard.Run(CommandType.Purge, Bodies.Operation("q"));
         _shard.Advance(1);
         Assert.All(ids, id => Assert.Equal("none", _shard.Text(id)));
@@ -141,7 +141,7 @@ public sealed class NamedLimitTests : IDisposable
 
     /// <summary>Unused limits leave no state behind.</summary>
     [Fact]
-    public void LimitsThatNobodyNeedsTakeNoRoom()
+    public void UnusedLimitsFreeTheirPages()
     {
         Put("customer:*", new Limit(1, new RateLimit(10, 1000, 10)));
         _shard.Enqueue("q", new PlainJob { KeepMs = 0 });
@@ -162,20 +162,20 @@ public sealed class NamedLimitTests : IDisposable
 
     /// <summary>Runs two shards and delivers the messages between them. The second shard owns the limit.</summary>
     [Fact]
-    public void ALimitOfTheClusterHoldsOverAllShards()
+    public void AClusterWideLimitHoldsAcrossShards()
     {
         string name = Enumerable.Range(0, 100).Select(i => $"api{i}").First(one => QueueName.ShardOf(Encoding.UTF8.GetBytes(one), 2).Value == 1);
         Shard[] shards = [new Shard(new Replica(shard: 0)), new Shard(new Replica(shard: 1))];
         foreach (Shard shard in shards)
         {
             shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { Shards = 2 }));
-            Put(shard, name, new Limit(3, null, IsOfCluster: true));
+            Put(shard, name, new Limit(3, null, IsClusterWide: true));
             Enqueue(shard, "q", 20, priority: 0, [name]);
         }
 
         var running = new Queue<(Shard Shard, LeaseToken Token)>();
         int[] started = [0, 0];
-        int most = 0;
+        int peak = 0;
         for (int step = 0; step < 400 && started.Sum() < 40; step++)
         {
             int at = step % 2;
@@ -185,7 +185,7 @@ public sealed class NamedLimitTests : IDisposable
                 started[at]++;
             }
 
-            most = Math.Max(most, running.Count);
+            peak = Math.Max(peak, running.Count);
             Assert.InRange(running.Count, 0, 3);
             Deliver(shards);
             foreach (Shard shard in shards) shard.Advance(10);
@@ -193,7 +193,7 @@ public sealed class NamedLimitTests : IDisposable
         }
 
         Assert.Equal([20, 20], started);
-        Assert.Equal(3, most);
+        Assert.Equal(3, peak);
         while (running.TryDequeue(out var done)) done.Shard.Run(CommandType.Ack, Bodies.Ack([done.Token]));
         for (int i = 0; i < 5; i++)
         {
@@ -208,14 +208,14 @@ public sealed class NamedLimitTests : IDisposable
 
     /// <summary>Unused permits are returned, a worker arrives late, and the limit changes while a job is running.</summary>
     [Fact]
-    public void ALimitOfTheClusterForgetsNobody()
+    public void AClusterWideLimitStarvesNoJob()
     {
         string name = Enumerable.Range(0, 100).Select(i => $"api{i}").First(one => QueueName.ShardOf(Encoding.UTF8.GetBytes(one), 2).Value == 1);
         Shard[] shards = [new Shard(new Replica(shard: 0)), new Shard(new Replica(shard: 1))];
         foreach (Shard shard in shards) shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { Shards = 2 }));
         for (int i = 0; i < 6; i++) Enqueue(shards[0], "q", 1, priority: 0, [name, $"customer:{i}"]);
         LeaseToken before = shards[0].Lease("q", leaseMs: 1_000_000)[0];
-        foreach (Shard shard in shards) Put(shard, name, new Limit(1, null, IsOfCluster: true));
+        foreach (Shard shard in shards) Put(shard, name, new Limit(1, null, IsClusterWide: true));
         Assert.Empty(shards[0].Lease("q"));
         shards[0].Run(CommandType.Ack, Bodies.Ack([before]));
         int done = 0;
@@ -250,7 +250,7 @@ public sealed class NamedLimitTests : IDisposable
 
     /// <summary>A lease request that is not filled must never leave behind a job whose limits have capacity.</summary>
     [Fact]
-    public void ARequestGetsAJobWheneverOneHasRoom()
+    public void ARequestGetsAJobWheneverItsLimitsHaveCapacity()
     {
         for (int seed = 0; seed < 60; seed++) RunAtRandom(seed);
     }
@@ -277,7 +277,7 @@ public sealed class NamedLimitTests : IDisposable
                     jobs.AddRange(Enqueue(shard, queue, random.Next(1, 4), random.Next(3), limits).Select(id => (id, queue, limits)));
                     break;
                 case 4 when jobs.Count > 0:
-                    shard.Run(CommandType.Cancel, Bodies.Steer(jobs[random.Next(jobs.Count)].Id));
+                    shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(jobs[random.Next(jobs.Count)].Id));
                     break;
                 case 5 or 6 when leased.Count > 0:
                     LeaseToken token = leased[random.Next(leased.Count)];
@@ -292,8 +292,8 @@ public sealed class NamedLimitTests : IDisposable
                     // Check after the request, because the request itself may reserve or release permits.
                     int maxJobs = random.Next(1, 4);
                     List<LeaseToken> tokens = shard.Lease(queue, maxJobs, leaseMs: 100_000);
-                    bool hasRoom = jobs.Any(job => job.Queue == queue && IsFree(shard, job.Id));
-                    Assert.True(tokens.Count == maxJobs || !hasRoom, $"seed {seed}, step {step}: a job whose limits have capacity was not leased");
+                    bool hasLeasableJob = jobs.Any(job => job.Queue == queue && IsFree(shard, job.Id));
+                    Assert.True(tokens.Count == maxJobs || !hasLeasableJob, $"seed {seed}, step {step}: a job whose limits have capacity was not leased");
                     leased.AddRange(tokens);
                     break;
             }

@@ -11,9 +11,9 @@ public sealed class OperationTests : IDisposable
     public void Dispose() => _shard.Dispose();
 
     [Fact]
-    public void APurgeLeavesWhatIsLeasedAndWhatCameLater()
+    public void APurgeKeepsLeasedJobsAndJobsEnqueuedLater()
     {
-        long pages = Filled(4_000);
+        long pages = Fill(4_000);
         List<LeaseToken> leased = _shard.Lease("q", 2, leaseMs: 100_000);
         OperationId purge = Begin(CommandType.Purge);
         JobId later = _shard.Enqueue("q", new PlainJob { DelayMs = 1 })[0];
@@ -33,7 +33,7 @@ public sealed class OperationTests : IDisposable
     [Fact]
     public void APurgeEndsHoweverMuchIsEnqueuedMeanwhile()
     {
-        Filled(1_000);
+        Fill(1_000);
         OperationId purge = Begin(CommandType.Purge);
         PlainJob[] many = [.. Enumerable.Range(0, 6_000).Select(_ => new PlainJob())];
         for (int i = 0; i < 10; i++) _shard.Enqueue("q", many);
@@ -42,9 +42,9 @@ public sealed class OperationTests : IDisposable
     }
 
     [Fact]
-    public void NobodyIsGivenAJobThatAPurgeHasYetToComeTo()
+    public void AJobAwaitingAPurgeIsNotLeased()
     {
-        Filled(4_000);
+        Fill(4_000);
         _shard.Enqueue("q", new PlainJob { DelayMs = 5_000 });
         OperationId purge = Begin(CommandType.Purge);
         JobId later = _shard.Enqueue("q", new PlainJob { DelayMs = 10_000 })[0];
@@ -61,9 +61,9 @@ public sealed class OperationTests : IDisposable
     }
 
     [Fact]
-    public void ANewcomerGetsTheKeyOfAJobThatAPurgeHasYetToComeTo()
+    public void ANewJobTakesTheKeyOfAJobAwaitingAPurge()
     {
-        Filled(1_000);
+        Fill(1_000);
         JobId holder = _shard.Enqueue("q", new PlainJob { Key = "k", Priority = 9 })[0];
         OperationId purge = Begin(CommandType.Purge);
         Assert.Contains("State = Ready", _shard.Text(holder), StringComparison.Ordinal);
@@ -76,9 +76,9 @@ public sealed class OperationTests : IDisposable
     }
 
     [Fact]
-    public void ARedriveMakesDeadJobsReadyButWhereTheirKeyIsTaken()
+    public void ARedriveMakesDeadJobsReadyUnlessTheirKeyIsTaken()
     {
-        Filled(600);
+        Fill(600);
         JobId first = _shard.Enqueue("q", new PlainJob { Key = "k" })[0];
         _shard.Run(CommandType.Nack, Bodies.Nack(_shard.Lease("q", 601), dead: true));
         _shard.Enqueue("q", new PlainJob { Key = "k" });
@@ -91,7 +91,7 @@ public sealed class OperationTests : IDisposable
     }
 
     [Fact]
-    public void AsManyOperationsAreRememberedAsMayBeAndForAnHour()
+    public void OperationsAreLimitedInNumberAndKeptForAnHour()
     {
         _shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { MaxOperations = 2 }));
         // A queue that has its own settings is kept when it is empty.
@@ -110,12 +110,12 @@ public sealed class OperationTests : IDisposable
     }
 
     [Fact]
-    public void ABulkCancelEndsWhatWaitsAndAsksForTheEndOfWhatIsLeased()
+    public void ABulkCancelCancelsWaitingJobsAndFlagsLeasedJobs()
     {
-        Filled(2_000);
+        Fill(2_000);
         JobId other = _shard.Enqueue("r", new PlainJob())[0];
         JobId leased = _shard.Lease("q", 2, leaseMs: 100_000)[1].Job;
-        _shard.Run(CommandType.Cancel, Bodies.Steer(leased));
+        _shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(leased));
         OperationId cancel = Begin(BulkAction.Cancel, new ModelFilter { Queue = "q" });
         JobId later = _shard.Enqueue("q", new PlainJob())[0];
         Assert.StartsWith("running", _shard.Replica.Operation(cancel), StringComparison.Ordinal);
@@ -129,13 +129,13 @@ public sealed class OperationTests : IDisposable
     }
 
     [Fact]
-    public void ABulkRetryBeginsDeadAndCancelledJobsAnewButWhereTheirKeyIsTaken()
+    public void ABulkRetryRestartsDeadAndCancelledJobsUnlessTheirKeyIsTaken()
     {
         JobId[] ids = [.. _shard.Enqueue("q", new PlainJob { Key = "k" }, new PlainJob(), new PlainJob(), new PlainJob())];
         List<LeaseToken> leased = _shard.Lease("q", 3);
         _shard.Run(CommandType.Nack, Bodies.Nack(leased[..2], dead: true));
         _shard.Run(CommandType.Ack, Bodies.Ack(leased[2..]));
-        _shard.Run(CommandType.Cancel, Bodies.Steer(ids[3]));
+        _shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(ids[3]));
         _shard.Enqueue("q", new PlainJob { Key = "k" });
         OperationId retry = Begin(BulkAction.Retry, new ModelFilter());
         Assert.Equal("done 3/2/1", _shard.Replica.Operation(retry));
@@ -144,31 +144,31 @@ public sealed class OperationTests : IDisposable
     }
 
     [Fact]
-    public void ABulkChangeIsForJobsThatFitInEverything()
+    public void ABulkChangeAffectsOnlyJobsThatMatchEveryFilter()
     {
-        PlainJob fits = new() { Type = "mail", Tags = ["a", "b", "c"], Key = "k" };
-        JobId meant = _shard.Enqueue("q", fits)[0];
-        _shard.Enqueue("r", fits);
-        _shard.Enqueue("q", fits with { Type = "mails", Key = "l" }, fits with { Tags = ["a", "bc"], Key = "m" }, fits with { Tags = null, Key = "n" });
-        _shard.Enqueue("q", fits with { Key = "o", DelayMs = 5 });
+        PlainJob matching = new() { Type = "mail", Tags = ["a", "b", "c"], Key = "k" };
+        JobId target = _shard.Enqueue("q", matching)[0];
+        _shard.Enqueue("r", matching);
+        _shard.Enqueue("q", matching with { Type = "mails", Key = "l" }, matching with { Tags = ["a", "bc"], Key = "m" }, matching with { Tags = null, Key = "n" });
+        _shard.Enqueue("q", matching with { Key = "o", DelayMs = 5 });
         _shard.Now += 1;
-        _shard.Enqueue("q", fits with { Key = "p" });
+        _shard.Enqueue("q", matching with { Key = "p" });
         var filter = new ModelFilter { Queue = "q", States = [JobState.Ready, JobState.Dead], Type = "mail", Tags = ["c", "b"], CreatedAfter = 999_999, CreatedBefore = 1_000_001 };
         Assert.Equal("done 0/0/0", _shard.Replica.Operation(Begin(BulkAction.Cancel, filter with { Key = "l" })));
         Assert.Equal("done 0/0/0", _shard.Replica.Operation(Begin(BulkAction.Cancel, filter with { CreatedAfter = 1_000_000 })));
         Assert.Equal("done 0/0/0", _shard.Replica.Operation(Begin(BulkAction.Delete, filter)));
         Assert.Equal("done 1/1/0", _shard.Replica.Operation(Begin(BulkAction.Cancel, filter)));
-        Assert.Contains("State = Cancelled", _shard.Text(meant), StringComparison.Ordinal);
+        Assert.Contains("State = Cancelled", _shard.Text(target), StringComparison.Ordinal);
         Assert.Equal("QueueNotFound at 10", _shard.Run(CommandType.Bulk, Bodies.Bulk(BulkAction.Cancel, filter with { Queue = "s" })));
     }
 
     [Fact]
-    public void AScanLooksAtABoundedNumberOfJobsInEachEntry()
+    public void AScanInspectsABoundedNumberOfJobsPerEntry()
     {
-        for (int i = 0; i < 4; i++) Filled(10_000);
-        OperationId looked = Begin(BulkAction.Cancel, new ModelFilter { CreatedBefore = 1 });
+        for (int i = 0; i < 4; i++) Fill(10_000);
+        OperationId scan = Begin(BulkAction.Cancel, new ModelFilter { CreatedBefore = 1 });
         Assert.InRange(RunToTheEnd(), 9, 11); // Each entry scans 4,000 jobs.
-        Assert.Equal("done 0/0/0", _shard.Replica.Operation(looked));
+        Assert.Equal("done 0/0/0", _shard.Replica.Operation(scan));
         Begin(BulkAction.Cancel, new ModelFilter { Type = "mail" });
         Assert.InRange(RunToTheEnd(), 39, 41);
     }
@@ -176,7 +176,7 @@ public sealed class OperationTests : IDisposable
     [Fact]
     public void APurgeLeavesAJobThatWasLeasedWhenItWasAccepted()
     {
-        Filled(4_000);
+        Fill(4_000);
         List<LeaseToken> leased = _shard.Lease("q");
         OperationId purge = Begin(CommandType.Purge);
         _shard.Run(CommandType.Release, Bodies.Release(leased));
@@ -186,7 +186,7 @@ public sealed class OperationTests : IDisposable
     }
 
     /// <summary>Enqueues ready jobs with payloads and returns the number of allocated pages.</summary>
-    private long Filled(int jobs)
+    private long Fill(int jobs)
     {
         _shard.Enqueue("q", [.. Enumerable.Range(0, jobs).Select(i => new PlainJob { Payload = $"\"{new string('x', 200)}{i}\"" })]);
         return _shard.Replica.Pages.AllocatedPages;

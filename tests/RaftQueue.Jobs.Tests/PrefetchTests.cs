@@ -39,39 +39,39 @@ public sealed class PrefetchTests : IDisposable
     }
 
     [Fact]
-    public void JobsToBeGranted()
+    public void JobsToLeaseArePrefetched()
     {
-        Cold();
+        EvictAllPages();
         Assert.Equal(Many, _shard.Lease("q", Many, leaseMs: 60_000, pullAheadMs: 60L * 24 * Hour).Count);
-        RequireTogether(least: 2 * Many * 8 / 10);
+        AssertPrefetched(minPages: 2 * Many * 8 / 10);
     }
 
     [Fact]
-    public void NotThePayloadsThatSomebodyElseSends()
+    public void PayloadsThatAnotherNodeSendsAreNotPrefetched()
     {
-        Cold();
+        EvictAllPages();
         byte[] body = Bodies.Lease(["q"], Many, 60_000, "w", 60L * 24 * Hour);
         _shard.Replica.Apply(Entries.Build(_shard.Store.AppliedIndex.Value + 1, _shard.Now, [new Command(CommandType.Lease, new Incarnation(7), 1, body)]));
-        RequireTogether(least: Many / 2);
+        AssertPrefetched(minPages: Many / 2);
         // Plus the pages that locate the records.
         Assert.InRange(_shard.Replica.Pages.Counters.Prefetches, Many / 2, Many + (Jobs / 500));
     }
 
     [Fact]
-    public void JobsToBePurged()
+    public void JobsToPurgeArePrefetched()
     {
-        Cold();
+        EvictAllPages();
         _shard.Run(CommandType.Purge, Bodies.Operation("q"));
-        RequireTogether(least: 100);
+        AssertPrefetched(minPages: 100);
         while (_shard.Store.JobCount == Jobs) _shard.Advance(0);
-        Cold();
+        EvictAllPages();
         _shard.Advance(0);
-        RequireTogether(least: 50);
+        AssertPrefetched(minPages: 50);
     }
 
     /// <summary>The cost of purging a small, scattered queue must not depend on the size of the shard.</summary>
     [Fact]
-    public void JobsToBePurgedThatAreFewAmongOthers()
+    public void ScatteredJobsToPurgeArePrefetched()
     {
         PlainJob job = new() { Payload = $"\"{new string('x', 300)}\"", DelayMs = Hour };
         for (int i = 0; i < 300; i++)
@@ -80,35 +80,35 @@ public sealed class PrefetchTests : IDisposable
             _shard.Enqueue("q", [.. Enumerable.Repeat(job, 20)]);
         }
 
-        Cold();
+        EvictAllPages();
         _shard.Run(CommandType.Purge, Bodies.Operation("few"));
         _shard.Advance(0); // the first entry mostly selects the jobs; this one deletes them
-        RequireTogether(least: 250);
+        AssertPrefetched(minPages: 250);
     }
 
     [Fact]
-    public void JobsToBeChangedInBulk()
+    public void JobsOfABulkChangeArePrefetched()
     {
-        Cold();
+        EvictAllPages();
         _shard.Run(CommandType.Bulk, Bodies.Bulk(BulkAction.Cancel, new ModelFilter { Queue = "q" }));
-        RequireTogether(least: 5);
+        AssertPrefetched(minPages: 5);
     }
 
     [Fact]
-    public void JobsWhoseTokensAreNamed()
+    public void JobsNamedByTokensArePrefetched()
     {
         List<LeaseToken> tokens = _shard.Lease("q", Many, leaseMs: 60_000, pullAheadMs: 60L * 24 * Hour);
-        Cold();
+        EvictAllPages();
         _shard.Run(CommandType.Ack, Bodies.Ack(tokens));
         Assert.True(Advised() >= Many / 2, $"only {Advised()} pages were prefetched");
         Assert.Equal(Many, Count(JobState.Succeeded));
     }
 
     [Fact]
-    public void WhereRescheduledJobsGo()
+    public void TheDestinationOfARescheduledJobIsPrefetched()
     {
         List<LeaseToken> tokens = _shard.Lease("q", Many, leaseMs: 60_000, pullAheadMs: 60L * 24 * Hour);
-        Cold();
+        EvictAllPages();
         _shard.Run(CommandType.Reschedule, Bodies.Reschedule(tokens[..1], delayMs: 29L * 24 * Hour));
         // Four pages, each requested once: the job's location, the job, its run, and the tree leaf near the end that covers its
         // new due time.
@@ -117,28 +117,28 @@ public sealed class PrefetchTests : IDisposable
     }
 
     [Fact]
-    public void JobsThatFallDue()
+    public void JobsThatBecomeDueArePrefetched()
     {
-        Cold();
+        EvictAllPages();
         _shard.Advance(60L * 24 * Hour);
         Assert.Equal(JobLimits.TimersPerEntry, Count(JobState.Ready));
-        RequireTogether(least: Jobs / 100);
+        AssertPrefetched(minPages: Jobs / 100);
     }
 
     [Fact]
-    public void JobsThatAreForgotten()
+    public void JobsPastTheirRetentionArePrefetched()
     {
         _shard.Run(CommandType.Ack, Bodies.Ack(_shard.Lease("q", 500, leaseMs: 60_000, pullAheadMs: 60L * 24 * Hour)));
-        Cold();
+        EvictAllPages();
         _shard.Advance(new ReplicatedSettings().DefaultKeepMs + 1);
         Assert.Equal(0, Count(JobState.Succeeded));
-        RequireTogether(least: 400);
+        AssertPrefetched(minPages: 400);
     }
 
     [Fact]
-    public void WhatTheSystemHasInMemoryIsReadOnce()
+    public void PagesInTheOsCacheAreReadOnce()
     {
-        Cold();
+        EvictAllPages();
         _disk.IsCached = true;
         Assert.Equal(Many, _shard.Lease("q", Many, leaseMs: 60_000, pullAheadMs: 60L * 24 * Hour).Count);
         Assert.InRange(_disk.ReadNow.Count, Many / 2, 2 * Many);
@@ -147,7 +147,7 @@ public sealed class PrefetchTests : IDisposable
     }
 
     [Fact]
-    public void NothingIsAskedForThatIsInMemory()
+    public void ResidentPagesAreNotPrefetched()
     {
         _shard.Lease("q", Many, pullAheadMs: 60L * 24 * Hour);
         Assert.Equal(0, _shard.Replica.Pages.Counters.Prefetches);
@@ -159,7 +159,7 @@ public sealed class PrefetchTests : IDisposable
         _file.Dispose();
     }
 
-    private void Cold()
+    private void EvictAllPages()
     {
         _shard.Replica.Reload(_file);
         _disk.Calls.Clear();
@@ -171,29 +171,29 @@ public sealed class PrefetchTests : IDisposable
     /// Asserts that at least the given number of pages were prefetched before being read, that many prefetches were in flight
     /// concurrently, and that few pages were read without a prefetch.
     /// </summary>
-    private void RequireTogether(int least)
+    private void AssertPrefetched(int minPages)
     {
-        var asked = new HashSet<long>();
-        int announced = 0;
-        int alone = 0;
-        long onTheWay = 0;
+        var pending = new HashSet<long>();
+        int prefetched = 0;
+        int unprefetched = 0;
+        long inFlight = 0;
         foreach ((DiskAdvice? advice, long offset, _) in _disk.Calls)
         {
             if (advice is not null)
             {
-                asked.Add(offset);
+                pending.Add(offset);
                 continue;
             }
 
-            bool wasAsked = asked.Remove(offset);
-            if (!wasAsked) alone++;
-            else announced++;
-            if (wasAsked) onTheWay += asked.Count;
+            bool wasPrefetched = pending.Remove(offset);
+            if (!wasPrefetched) unprefetched++;
+            else prefetched++;
+            if (wasPrefetched) inFlight += pending.Count;
         }
 
-        Assert.True(announced >= least, $"only {announced} of {announced + alone} pages were prefetched before they were read");
-        Assert.True(onTheWay >= 10 * announced, $"only {onTheWay / announced} other prefetches were in flight on average");
-        Assert.True(alone <= 22 + (announced / 5), $"{alone} pages were read without a prefetch, compared with {announced} prefetched");
+        Assert.True(prefetched >= minPages, $"only {prefetched} of {prefetched + unprefetched} pages were prefetched before they were read");
+        Assert.True(inFlight >= 10 * prefetched, $"only {inFlight / prefetched} other prefetches were in flight on average");
+        Assert.True(unprefetched <= 22 + (prefetched / 5), $"{unprefetched} pages were read without a prefetch, compared with {prefetched} prefetched");
     }
 
     private long Count(JobState state)

@@ -21,15 +21,15 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
     private readonly PlainJob _job = new() { Payload = $"\"{new string('x', 300)}\"", DelayMs = Hour };
 
     [Fact]
-    public void AQueueCostsNoMoreThanSaidAfterItsJobsFellDue()
+    public void AQueueStaysWithinItsMemoryEstimateAfterItsJobsBecameDue()
     {
         using var shard = new Shard(new Replica(checkReads: false, residentPages: 5_000, file: _file));
         for (int i = 0; i < Queues; i++) shard.Enqueue(NameOf(i), _job);
         shard.Enqueue("others", [.. Enumerable.Repeat(_job, 1_000)]);
         shard.Replica.Reload(_file); // From here on, jobs that are due soon are prefetched.
-        FallDue(shard);
+        AdvanceUntilDue(shard);
         for (int i = 0; i < Queues; i++) shard.Run(CommandType.Nack, Bodies.Nack(shard.Lease(NameOf(i)), delayMs: Hour));
-        FallDue(shard);
+        AdvanceUntilDue(shard);
         Assert.True(shard.Replica.Pages.PrefetchDepth > 100, "prefetching must still be active");
 
         using var empty = new Replica(checkReads: false);
@@ -39,9 +39,9 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
         double bytes = (reopened - BytesOf(empty)) / (Queues + 1.0);
         output.WriteLine($"{bytes:F2} bytes per queue; {used - reopened} bytes more before reopening");
         Assert.InRange(bytes, QueueTable.BytesPerQueue * 0.8, QueueTable.BytesPerQueue + NameOf(0).Length);
-        int recentEvents = RecentEvents.Kept * Unsafe.SizeOf<JobEvent>(); // A reopened store starts without recent events.
+        int recentEvents = RecentEvents.Capacity * Unsafe.SizeOf<JobEvent>(); // A reopened store starts without recent events.
         Assert.InRange(used - reopened, 0, 100_000 + recentEvents);
-        Assert.InRange(shard.Replica.Pages.BesideBytes, (Queues + 1) * QueueTable.BytesPerQueue, (Queues + 1) * (QueueTable.BytesPerQueue + 8));
+        Assert.InRange(shard.Replica.Pages.ExternalBytes, (Queues + 1) * QueueTable.BytesPerQueue, (Queues + 1) * (QueueTable.BytesPerQueue + 8));
     }
 
     /// <summary>Many short JSON pointers use more memory than the length of their text.</summary>
@@ -49,7 +49,7 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(64)]
-    public void ParsedSettingsCostNoMoreThanSaid(int pointers)
+    public void ParsedSettingsStayWithinTheirMemoryEstimate(int pointers)
     {
         byte[] map = Map(pointers);
         var settings = new QueueSettings[1_000];
@@ -84,7 +84,7 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
         return graph.Add(replica.Store);
     }
 
-    private static void FallDue(Shard shard)
+    private static void AdvanceUntilDue(Shard shard)
     {
         shard.Advance(Hour);
         while (shard.Store.HasDueWork) shard.Advance(0);

@@ -15,7 +15,7 @@ public sealed class RecentEventsTests : IDisposable
     public void Dispose() => _shard.Dispose();
 
     [Fact]
-    public void EachChangeOfAStateIsToldOnceInOrder()
+    public void EachStateChangeIsReportedOnceInOrder()
     {
         _shard.Enqueue("a", new PlainJob { MaxAttempts = 2, KeepMs = 10 }, new PlainJob());
         List<LeaseToken> first = _shard.Lease("a");
@@ -28,29 +28,29 @@ public sealed class RecentEventsTests : IDisposable
                 "0 -ready", "1 -ready", "0 ready-leased", "0 leased-scheduled", "0 scheduled-ready", "1 ready-leased", "0 ready-leased",
                 "1 leased-succeeded", "0 leased-succeeded",
             ],
-            Told(Start));
+            Describe(Start));
     }
 
     [Fact]
-    public void WhatIsDeletedUnfinishedHasNoStateAfterIt()
+    public void DeletingAnUnfinishedJobReportsNoNewState()
     {
         _shard.Enqueue("a", new PlainJob(), new PlainJob { DelayMs = 1_000 });
         _shard.Run(CommandType.Purge, Bodies.Operation("a"));
         _shard.Enqueue("b", new PlainJob());
-        Assert.Equal(["0 -ready", "1 -scheduled", "2 -ready"], Told(Start).Where(text => text.Contains(" -", StringComparison.Ordinal)));
-        Assert.Equal(["0 ready-", "1 scheduled-"], Told(Start).Where(text => text.EndsWith('-')).Order());
+        Assert.Equal(["0 -ready", "1 -scheduled", "2 -ready"], Describe(Start).Where(text => text.Contains(" -", StringComparison.Ordinal)));
+        Assert.Equal(["0 ready-", "1 scheduled-"], Describe(Start).Where(text => text.EndsWith('-')).Order());
     }
 
     [Fact]
-    public void TheNextOfAGroupIsToldOfBesideTheOneThatMakesRoom()
+    public void UnblockingTheNextJobOfAGroupIsReported()
     {
         _shard.Enqueue("a", new PlainJob { Group = "g" }, new PlainJob { Group = "g" });
         _shard.Run(CommandType.Ack, Bodies.Ack(_shard.Lease("a")));
-        Assert.Equal(["0 -ready", "1 -blocked", "0 ready-leased", "1 blocked-ready", "0 leased-succeeded"], Told(Start));
+        Assert.Equal(["0 -ready", "1 -blocked", "0 ready-leased", "1 blocked-ready", "0 leased-succeeded"], Describe(Start));
     }
 
     [Fact]
-    public void AWatcherGoesOnBehindAnyEvent()
+    public void AWatcherCanResumeAfterAnyEvent()
     {
         _shard.Enqueue("a", [.. Enumerable.Range(0, 700).Select(_ => new PlainJob())]);
         _shard.Lease("a", maxJobs: 700);
@@ -60,7 +60,7 @@ public sealed class RecentEventsTests : IDisposable
     }
 
     [Fact]
-    public void WhatIsKnownNoMoreIsSaid()
+    public void DiscardedEventsAreReportedAsAGap()
     {
         JobId[] ids = [.. Enumerable.Range(0, 40).SelectMany(_ => _shard.Enqueue("a", [.. Enumerable.Range(0, 1_000).Select(_ => new PlainJob())]))];
         var into = new JobEvent[1];
@@ -80,6 +80,6 @@ public sealed class RecentEventsTests : IDisposable
         return events[.._shard.Store.CopyEvents(events, after, out _)];
     }
 
-    private string[] Told(EventPosition after) =>
-        [.. Read(after).Select(told => $"{told.Job.Sequence - 1} {told.From?.Text()}-{told.To?.Text()}")];
+    private string[] Describe(EventPosition after) =>
+        [.. Read(after).Select(jobEvent => $"{jobEvent.Job.Sequence - 1} {jobEvent.From?.Text()}-{jobEvent.To?.Text()}")];
 }

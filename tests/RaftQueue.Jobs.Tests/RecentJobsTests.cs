@@ -16,7 +16,7 @@ public sealed class RecentJobsTests : IDisposable
     public void Dispose() => _shard.Dispose();
 
     [Fact]
-    public void EachStepHasWhatHappenedInItInAllQueues()
+    public void EachIntervalCountsItsJobsAcrossAllQueues()
     {
         _shard.Enqueue("a", new PlainJob { KeepMs = 0 }, new PlainJob());
         _shard.Enqueue("b", new PlainJob());
@@ -46,7 +46,7 @@ public sealed class RecentJobsTests : IDisposable
     }
 
     [Fact]
-    public void ANodeThatWasStartedKnowsWhatItAppliedSince()
+    public void ARestartedNodeCountsOnlyWhatItAppliedSince()
     {
         _shard.Enqueue("a", new PlainJob());
         _shard.Replica.Reopen();

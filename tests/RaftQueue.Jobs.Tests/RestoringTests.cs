@@ -14,28 +14,28 @@ public sealed class RestoringTests
     private readonly PlainJob _job = new() { Payload = "1", Retry = new RetryPolicy(BackoffKind.Fixed, 5_000, 5_000, 0) };
 
     [Fact]
-    public void IdsAndFencesGoOnAboveWhatTheOldClusterMayHaveReached()
+    public void IdsAndFencesContinueAboveWhatTheOldClusterMayHaveReached()
     {
         using Shard shard = Backup(out JobId leased, out LeaseToken token);
-        Begin(shard, afterMs: HourMs);
+        Restore(shard, afterMs: HourMs);
         (JobId created, LeaseToken next) = EnqueueAndLease(shard, 5, HourMs);
         Assert.InRange(created.Sequence - leased.Sequence, (ulong)HourMs * 1_000, (ulong)HourMs * 1_100);
         Assert.InRange(next.Fence - token.Fence, (ulong)HourMs * 1_000, (ulong)HourMs * 1_100);
 
         // A cluster that is restored later from the same backup issues different ids and fences.
         using Shard later = Backup(out _, out _);
-        Begin(later, afterMs: 2 * HourMs);
+        Restore(later, afterMs: 2 * HourMs);
         (JobId other, LeaseToken fence) = EnqueueAndLease(later, 5, 2 * HourMs);
         Assert.True(other.Sequence > created.Sequence + 1_000_000_000);
         Assert.True(fence.Fence > next.Fence + 1_000_000_000);
     }
 
     [Fact]
-    public void LeasesHaveRunOut()
+    public void LeasesExpireOnRestore()
     {
         using Shard shard = Backup(out JobId leased, out LeaseToken token);
         Assert.Contains("State = Leased", shard.Text(leased), StringComparison.Ordinal);
-        Begin(shard, afterMs: 1);
+        Restore(shard, afterMs: 1);
         string text = shard.Text(leased);
         Assert.Contains("State = Scheduled", text, StringComparison.Ordinal);
         Assert.Contains("Error = lease expired", text, StringComparison.Ordinal);
@@ -75,7 +75,7 @@ public sealed class RestoringTests
     }
 
     /// <summary>Applies entry 3, which marks the restore.</summary>
-    private static void Begin(Shard shard, long afterMs) => shard.Replica.Apply(
+    private static void Restore(Shard shard, long afterMs) => shard.Replica.Apply(
         Entries.Build(3, shard.Now + afterMs, [new Command((CommandType)CommandFrame.RestoredMembershipType, Incarnation.None, 0, [])]));
 
     private (JobId Created, LeaseToken Token) EnqueueAndLease(Shard shard, long index, long afterMs)

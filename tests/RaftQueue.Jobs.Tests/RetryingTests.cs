@@ -27,7 +27,7 @@ public sealed class RetryingTests : IDisposable
     }
 
     [Fact]
-    public void AJobWhoseLastRunEndedWellDoesNotCountHoweverOftenItFailedBefore()
+    public void AJobWhoseLastRunSucceededDoesNotCountAsRetrying()
     {
         _shard.Enqueue("q", _job);
         _shard.Run(CommandType.Nack, Bodies.Nack(_shard.Lease("q")));

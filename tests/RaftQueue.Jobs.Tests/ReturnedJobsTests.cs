@@ -10,7 +10,7 @@ public sealed class ReturnedJobsTests
     [InlineData(new[] { 0, 1, 2, 3 })]
     [InlineData(new[] { 3, 2, 1, 0 })]
     [InlineData(new[] { 2, 0, 3, 1 })]
-    public void WhoeverReturnsFirstTheOldOrderIsKept(int[] order)
+    public void TheOriginalOrderIsKeptRegardlessOfReleaseOrder(int[] order)
     {
         using var shard = new Shard();
         List<JobId> ids = shard.Enqueue("q", [.. Enumerable.Range(0, 6).Select(_ => new PlainJob())]);
@@ -21,7 +21,7 @@ public sealed class ReturnedJobsTests
     }
 
     [Fact]
-    public void PriorityCountsFirstAndDueTimeBeforeEnqueue()
+    public void ReleasedJobsAreOrderedByPriorityThenDueTimeThenEnqueueOrder()
     {
         using var shard = new Shard();
         List<JobId> ids = shard.Enqueue(
@@ -46,7 +46,7 @@ public sealed class ReturnedJobsTests
     }
 
     [Fact]
-    public void APurgeFindsThem()
+    public void APurgeRemovesReleasedJobs()
     {
         using var shard = new Shard();
         shard.Enqueue("q", [.. Enumerable.Range(0, 20).Select(i => new PlainJob { Priority = i % 3 })]);

@@ -6,7 +6,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Tests recurring schedules. <see cref="Tell"/> plays the role of the leader, which proposes the fire times.</summary>
+/// <summary>Tests recurring schedules. <see cref="ProposeTimes"/> plays the role of the leader, which proposes the fire times.</summary>
 public sealed class ScheduleTests : IDisposable
 {
     private const long Minute = 60_000;
@@ -18,12 +18,12 @@ public sealed class ScheduleTests : IDisposable
     public void Dispose() => _shard.Dispose();
 
     [Fact]
-    public void EachTimeIsFiredOnceAndTheJobSaysForWhich()
+    public void EachTimeFiresOnceAndIsRecordedInTheJob()
     {
         Put(new PlainSchedule { EveryMs = Minute });
-        Tell(Start, Start + Minute, Start + (2 * Minute), Start + (3 * Minute));
+        ProposeTimes(Start, Start + Minute, Start + (2 * Minute), Start + (3 * Minute));
         // A duplicate, as if two leaders had sent it.
-        Tell(Start, Start + Minute, Start + (2 * Minute), Start + (3 * Minute));
+        ProposeTimes(Start, Start + Minute, Start + (2 * Minute), Start + (3 * Minute));
         for (int i = 0; i < 5; i++) Advance(30_000);
         Assert.Equal([(Start + Minute, Start + Minute), (Start + (2 * Minute), Start + (2 * Minute))], _fired);
     }
@@ -32,12 +32,12 @@ public sealed class ScheduleTests : IDisposable
     [InlineData(MissedChoice.Skip, "")]
     [InlineData(MissedChoice.One, "20")]
     [InlineData(MissedChoice.All, "1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20")]
-    public void AfterAnOutageLongerThanTheKnownTimesMissedOnesAreFiredAsWished(MissedChoice missed, string expected)
+    public void MissedTimesFollowThePolicyAfterALongOutage(MissedChoice missed, string expected)
     {
         Put(new PlainSchedule { EveryMs = 10 * Minute, Missed = missed });
-        Tell(Start, Times(1, 10));
+        ProposeTimes(Start, Times(1, 10));
         Advance(205 * Minute);
-        Tell(Start + (100 * Minute), Times(11, 24));
+        ProposeTimes(Start + (100 * Minute), Times(11, 24));
         Assert.Equal(expected, string.Join(' ', _fired.Select(fired => (fired.ScheduledFor - Start) / (10 * Minute))));
         Assert.All(_fired, fired => Assert.Equal(Start + (205 * Minute), fired.CreatedAt));
     }
@@ -46,7 +46,7 @@ public sealed class ScheduleTests : IDisposable
     public void WithOverlapSkipNothingIsFiredWhileTheLastJobIsUnfinished()
     {
         Put(new PlainSchedule { EveryMs = Minute, SkipsOverlap = true });
-        Tell(Start, Times(1, 16, Minute));
+        ProposeTimes(Start, Times(1, 16, Minute));
         Advance(Minute);
         Advance(Minute);
         Assert.Single(_fired);
@@ -63,7 +63,7 @@ public sealed class ScheduleTests : IDisposable
     public void WithOverlapSkipAnyUnfinishedJobOfTheScheduleCounts()
     {
         Put(new PlainSchedule { EveryMs = Minute });
-        Tell(Start, Times(1, 16, Minute));
+        ProposeTimes(Start, Times(1, 16, Minute));
         Advance(Minute);
         Advance(Minute);
         Put(new PlainSchedule { EveryMs = Minute, SkipsOverlap = true });
@@ -77,11 +77,11 @@ public sealed class ScheduleTests : IDisposable
             _shard.Run(CommandType.Ack, Bodies.Ack([leases[left]]));
         }
 
-        _shard.Run(CommandType.Retry, Bodies.Steer(leases[0].Job));
+        _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(leases[0].Job));
         Advance(Minute);
         Assert.Equal(2, _fired.Count);
         _shard.Replica.Reopen();
-        _shard.Run(CommandType.Cancel, Bodies.Steer(leases[0].Job));
+        _shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(leases[0].Job));
         Advance(Minute);
         Assert.Equal(3, _fired.Count);
 
@@ -89,7 +89,7 @@ public sealed class ScheduleTests : IDisposable
         _shard.Run(CommandType.DeleteSchedule, Bodies.Schedule("s"));
         Put(new PlainSchedule { EveryMs = Minute, SkipsOverlap = true });
         long now = _shard.Now;
-        Tell(now, now + Minute, now + (2 * Minute), now + (3 * Minute), now + (4 * Minute));
+        ProposeTimes(now, now + Minute, now + (2 * Minute), now + (3 * Minute), now + (4 * Minute));
         Advance(Minute);
         Assert.Equal(4, _fired.Count);
         _shard.Run(CommandType.Ack, Bodies.Ack(_shard.Lease("a")));
@@ -101,21 +101,21 @@ public sealed class ScheduleTests : IDisposable
     }
 
     [Fact]
-    public void ARefusedFireIsSkippedAndStandsAsAnError()
+    public void ARejectedFireIsSkippedAndRecordedAsAnError()
     {
         Put(new PlainSchedule { EveryMs = Minute, Job = new PlainJob { Key = "k", OnConflict = ConflictChoice.Reject } });
         _shard.Enqueue("a", new PlainJob { Key = "k" });
-        Tell(Start, Times(1, 16, Minute));
+        ProposeTimes(Start, Times(1, 16, Minute));
         Advance(Minute);
         Assert.Empty(_fired);
         Assert.EndsWith($"error {Start + Minute} UniqueConflict", Assert.Single(_shard.Replica.Schedules()), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void AQueueThatIsGoneComesBackWithTheNextFire()
+    public void ARemovedQueueIsRecreatedByTheNextFire()
     {
         Put(new PlainSchedule { EveryMs = Minute, Job = new PlainJob { KeepMs = 0 } });
-        Tell(Start, Times(1, 16, Minute));
+        ProposeTimes(Start, Times(1, 16, Minute));
         Advance(Minute);
         _shard.Run(CommandType.Ack, Bodies.Ack(_shard.Lease("a")));
         Assert.Null(_shard.Replica.Queue("a"));
@@ -127,7 +127,7 @@ public sealed class ScheduleTests : IDisposable
     public void APutThatChangesNoTimesKeepsThem()
     {
         Put(new PlainSchedule { EveryMs = Minute });
-        Tell(Start, Times(1, 16, Minute));
+        ProposeTimes(Start, Times(1, 16, Minute));
         Advance(Minute / 2);
         Put(new PlainSchedule { EveryMs = Minute, Job = new PlainJob { Payload = "2" } });
         Advance(Minute / 2);
@@ -139,15 +139,15 @@ public sealed class ScheduleTests : IDisposable
     }
 
     [Fact]
-    public void AScheduleForEachCustomerWorks()
+    public void OneSchedulePerCustomerScales()
     {
         const int Customers = 20_000;
         using var shard = new Shard(new Replica(checkReads: false));
         for (int i = 0; i < Customers; i++)
         {
             string name = $"customer-{i * 7_919L % Customers}";
-            string answer = shard.Run(CommandType.PutSchedule, Bodies.PutSchedule(name, new PlainSchedule { EveryMs = Minute }));
-            Assert.Contains("True", answer, StringComparison.Ordinal); // "True" means that the schedule was created.
+            string response = shard.Run(CommandType.PutSchedule, Bodies.PutSchedule(name, new PlainSchedule { EveryMs = Minute }));
+            Assert.Contains("True", response, StringComparison.Ordinal); // "True" means that the schedule was created.
         }
 
         shard.Replica.Reopen();
@@ -172,27 +172,27 @@ public sealed class ScheduleTests : IDisposable
 
     private void Put(PlainSchedule schedule)
     {
-        string answer = _shard.Run(CommandType.PutSchedule, Bodies.PutSchedule("s", schedule));
-        _number = ulong.Parse(answer.Split('\n')[1].Trim().Split(' ')[2], System.Globalization.CultureInfo.InvariantCulture);
+        string response = _shard.Run(CommandType.PutSchedule, Bodies.PutSchedule("s", schedule));
+        _number = ulong.Parse(response.Split('\n')[1].Trim().Split(' ')[2], System.Globalization.CultureInfo.InvariantCulture);
     }
 
-    private void Tell(long after, params long[] times)
+    private void ProposeTimes(long after, params long[] times)
     {
         _shard.Run(CommandType.ScheduleTimes, Bodies.ScheduleTimes("s", _number, after, times));
-        NoteFired();
+        RecordFired();
     }
 
     private void Advance(long milliseconds)
     {
         _shard.Advance(milliseconds);
-        NoteFired();
+        RecordFired();
     }
 
-    private void NoteFired()
+    private void RecordFired()
     {
         foreach (JobId id in _shard.Replica.Output.Created!)
         {
-            JobShot job = _shard.Replica.Shot(id)!;
+            JobShot job = _shard.Replica.Snapshot(id)!;
             Assert.Equal("s", job.Schedule);
             _fired.Add((job.ScheduledFor, job.CreatedAt));
         }

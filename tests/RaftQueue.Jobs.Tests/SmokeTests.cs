@@ -6,7 +6,7 @@ namespace RaftQueue.Jobs.Tests;
 public sealed class SmokeTests
 {
     [Fact]
-    public void AJobGoesInIsLeasedAndAcked()
+    public void AJobIsEnqueuedLeasedAndAcked()
     {
         using var shard = new Shard();
         JobId id = Assert.Single(shard.Enqueue("email", new PlainJob { Payload = "{\"a\":1.0}" }));

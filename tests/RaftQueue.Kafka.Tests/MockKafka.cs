@@ -16,7 +16,7 @@ internal sealed class MockKafka : IDisposable
         config.Set("test.mock.num.brokers", "3");
         _brokers = new ProducerBuilder<Null, Null>(config).Build();
         _admin = new DependentAdminClientBuilder(_brokers.Handle).Build();
-        Brokers = string.Join(',', _admin.GetMetadata(Run.Patience).Brokers.Select(broker => $"{broker.Host}:{broker.Port}"));
+        Brokers = string.Join(',', _admin.GetMetadata(Run.DefaultTimeout).Brokers.Select(broker => $"{broker.Host}:{broker.Port}"));
     }
 
     public string Brokers { get; }
@@ -32,7 +32,7 @@ internal sealed class MockKafka : IDisposable
     {
         var config = new ConsumerConfig { BootstrapServers = Brokers, GroupId = "test" };
         using IConsumer<string, string> consumer = new ConsumerBuilder<string, string>(config).Build();
-        consumer.Assign(_admin.GetMetadata(topic, Run.Patience).Topics[0].Partitions.Select(partition => new TopicPartitionOffset(topic, partition.PartitionId, Offset.Beginning)));
+        consumer.Assign(_admin.GetMetadata(topic, Run.DefaultTimeout).Topics[0].Partitions.Select(partition => new TopicPartitionOffset(topic, partition.PartitionId, Offset.Beginning)));
         var records = new List<Message<string, string>>();
         await Run.UntilAsync($"{topic} contains all expected records", () =>
         {

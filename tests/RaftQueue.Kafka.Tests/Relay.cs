@@ -8,16 +8,16 @@ namespace RaftQueue.Kafka.Tests;
 internal sealed class Relay : IDisposable
 {
     private readonly Process _process;
-    private readonly ConcurrentQueue<string> _said = new();
+    private readonly ConcurrentQueue<string> _output = new();
 
     public Relay(LocalCluster cluster, params string[] arguments)
     {
         _process = Run.StartProgram(Path.Combine(AppContext.BaseDirectory, "raftqueue-kafka"), cluster.Environment, arguments);
-        _process.ErrorDataReceived += (_, line) => _said.Enqueue(line.Data ?? "");
+        _process.ErrorDataReceived += (_, line) => _output.Enqueue(line.Data ?? "");
         _process.BeginErrorReadLine();
     }
 
-    public async Task HasSaidAsync(string text)
+    public async Task WaitForOutputAsync(string text)
     {
         try
         {
@@ -25,14 +25,14 @@ internal sealed class Relay : IDisposable
         }
         finally
         {
-            Assert.True(Count(text) > 0, $"The relay never logged '{text}'. Its output was:\n{string.Join('\n', _said)}");
+            Assert.True(Count(text) > 0, $"The relay never logged '{text}'. Its output was:\n{string.Join('\n', _output)}");
         }
     }
 
-    public int Count(string text) => _said.Count(line => line.Contains(text, StringComparison.Ordinal));
+    public int Count(string text) => _output.Count(line => line.Contains(text, StringComparison.Ordinal));
 
     /// <summary>Sends a signal, waits for the process to exit, and returns its exit code.</summary>
-    public Task<int> EndAsync(int signal)
+    public Task<int> StopAsync(int signal)
     {
         Run.Signal(_process.Id, signal);
         return Run.ExitAsync(_process);

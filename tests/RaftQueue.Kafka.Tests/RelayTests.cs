@@ -9,7 +9,7 @@ namespace RaftQueue.Kafka.Tests;
 public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluster>, IDisposable
 {
     private readonly MockKafka _kafka = new();
-    private readonly RaftQueueClient _client = new(new RaftQueueClientOptions { Servers = [cluster.Http(1), cluster.Http(2), cluster.Http(3)], RetryFor = Run.Patience });
+    private readonly RaftQueueClient _client = new(new RaftQueueClientOptions { Servers = [cluster.Http(1), cluster.Http(2), cluster.Http(3)], RetryFor = Run.DefaultTimeout });
 
     public void Dispose()
     {
@@ -21,7 +21,7 @@ public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluste
     public async Task JobsArriveUnderTheirKeysWithoutTheirPayloads()
     {
         using Relay relay = Start("ends", "--queue", "ends");
-        await relay.HasSaidAsync("no earlier position");
+        await relay.WaitForOutputAsync("no earlier position");
         string[] jobs = await FinishAsync("ends", 2, job => job == 1);
         await FinishAsync("others", 1);
         await FinishAsync("ends", 1);
@@ -34,19 +34,19 @@ public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluste
         Assert.False(value.TryGetProperty("payload", out _));
         Assert.Equal((jobs[1], "dead"), (MockKafka.Header(dead, "job"), MockKafka.Header(dead, "state")));
         Assert.Equal(value.GetProperty("version").GetRawText(), MockKafka.Header(dead, "version"));
-        Assert.Equal(0, await relay.EndAsync(Run.SigTerm));
+        Assert.Equal(0, await relay.StopAsync(Run.SigTerm));
     }
 
     [Fact]
-    public async Task NothingIsMissingWhenItIsKilledInTheMiddle()
+    public async Task NoJobIsLostWhenTheRelayIsKilled()
     {
         Task<string[]> finishing;
         using (Relay relay = Start("killed", "--queue", "killed"))
         {
-            await relay.HasSaidAsync("no earlier position");
+            await relay.WaitForOutputAsync("no earlier position");
             finishing = FinishAsync("killed", 1000);
             await _kafka.ReadAsync("killed", records => records.Count > 0);
-            await relay.EndAsync(Run.SigKill);
+            await relay.StopAsync(Run.SigKill);
         }
 
         string[] finished = await finishing;
@@ -56,14 +56,14 @@ public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluste
     }
 
     [Fact]
-    public async Task AfterAGapJobsComeFromTheList()
+    public async Task AfterAGapJobsAreRecoveredFromTheListing()
     {
         using (Relay relay = Start("gap", "--queue", "gap"))
         {
-            await relay.HasSaidAsync("no earlier position");
+            await relay.WaitForOutputAsync("no earlier position");
             await FinishAsync("gap", 1);
             await _kafka.ReadAsync("gap", records => records.Count > 0);
-            await relay.EndAsync(Run.SigTerm);
+            await relay.StopAsync(Run.SigTerm);
         }
 
         string[] missed = await FinishAsync("gap", 10);
@@ -71,30 +71,30 @@ public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluste
         await cluster.StopAsync();
         await cluster.StartAsync();
         using Relay next = Start("gap", "--queue", "gap", "--payload");
-        await next.HasSaidAsync("Sent all 11 finished jobs that the cluster retains, 10 of them from that period");
+        await next.WaitForOutputAsync("Sent all 11 finished jobs that the cluster retains, 10 of them from that period");
         IReadOnlyList<Message<string, string>> records = await _kafka.ReadAsync("gap", records => records.Count >= 12);
         Assert.Empty(missed.Except(records.Select(record => record.Key["gap/".Length..])));
         Assert.Equal("""{"n":1.0}""", JsonDocument.Parse(records[^1].Value).RootElement.GetProperty("payload").GetRawText());
         using Relay first = Start("gap-from-the-beginning", "--queue", "gap");
-        await first.HasSaidAsync("11 jobs that finished before");
+        await first.WaitForOutputAsync("11 jobs that finished before");
     }
 
     [Fact]
-    public async Task AClusterThatIsAwayIsWaitedFor()
+    public async Task TheRelayWaitsForAnUnavailableCluster()
     {
         using Relay relay = Start("away");
-        await relay.HasSaidAsync("no earlier position");
+        await relay.WaitForOutputAsync("no earlier position");
         await cluster.StopAsync();
-        await relay.HasSaidAsync("The cluster is not responding");
+        await relay.WaitForOutputAsync("The cluster is not responding");
         await cluster.StartAsync();
-        await relay.HasSaidAsync("The cluster is responding again");
+        await relay.WaitForOutputAsync("The cluster is responding again");
         string[] jobs = await FinishAsync("away", 1);
         await _kafka.ReadAsync("away", records => records.Any(record => record.Key == $"away/{jobs[0]}"));
         Assert.Equal(1, relay.Count("The cluster is not responding"));
     }
 
     [Fact]
-    public async Task AJobThatIsTooLargeComesWithoutItsContent()
+    public async Task AnOversizedJobIsSentWithoutItsContent()
     {
         using var scratch = new Scratch();
         await File.WriteAllTextAsync(scratch.Path("settings"), "# smaller than an error\nmessage.max.bytes = 3000\n");
@@ -104,7 +104,7 @@ public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluste
         Assert.Equal(
             ["finishedAt", "id", "queue", "state", "version"],
             JsonDocument.Parse(records.First(record => record.Key == $"large/{jobs[1]}").Value).RootElement.EnumerateObject().Select(member => member.Name).Order());
-        await relay.HasSaidAsync($"job {jobs[1]} of queue large is too large");
+        await relay.WaitForOutputAsync($"job {jobs[1]} of queue large is too large");
     }
 
     private Relay Start(string topic, params string[] arguments) => new(cluster, [$"kafka://{_kafka.Brokers}/{topic}", .. arguments]);

@@ -15,20 +15,20 @@ public sealed class FuzzTests
     }
 
     [Fact]
-    public void DamagedValuesNeverThrowMoveBackOrAllocate()
+    public void CorruptedValuesNeverThrowMoveBackOrAllocate()
     {
-        Gen<byte[]> damaged =
+        Gen<byte[]> corrupted =
             from value in Values.Any
             let bytes = value.Encode()
             from at in Gen.Choose(0, Math.Max(0, bytes.Length - 1))
             from replacement in Gen.Choose(0, 255)
             from cut in Gen.Choose(0, bytes.Length)
             from doCut in Gen.Elements(true, false, false)
-            select Damage(bytes, at, (byte)replacement, doCut ? cut : bytes.Length);
-        Prop.ForAll(damaged.ToArbitrary(), bytes => Survives(bytes)).Check(s_config);
+            select Corrupt(bytes, at, (byte)replacement, doCut ? cut : bytes.Length);
+        Prop.ForAll(corrupted.ToArbitrary(), bytes => Survives(bytes)).Check(s_config);
     }
 
-    private static byte[] Damage(byte[] bytes, int at, byte replacement, int cut)
+    private static byte[] Corrupt(byte[] bytes, int at, byte replacement, int cut)
     {
         bytes[at] = replacement;
         return bytes[..cut];

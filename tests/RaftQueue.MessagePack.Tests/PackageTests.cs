@@ -11,21 +11,21 @@ public sealed class PackageTests
     private static readonly Config s_config = Config.QuickThrowOnFailure.WithMaxTest(1_000);
 
     [Fact]
-    public void PackageReadsWhatThisWriterMakes() => Prop.ForAll(Values.Any.ToArbitrary(), value =>
+    public void ThePackageReadsThisWritersOutput() => Prop.ForAll(Values.Any.ToArbitrary(), value =>
     {
         var reader = new Package.MessagePackReader(value.Encode());
         return value.Equals(Read(ref reader)) && reader.End;
     }).Check(s_config);
 
     [Fact]
-    public void ThisReaderReadsWhatThePackageMakes() => Prop.ForAll(Values.Any.ToArbitrary(), value =>
+    public void ThisReaderReadsThePackagesOutput() => Prop.ForAll(Values.Any.ToArbitrary(), value =>
     {
         var reader = new MessagePackReader(Encode(value));
         return value.Equals(Value.Read(ref reader)) && reader.IsAtEnd;
     }).Check(s_config);
 
     [Fact]
-    public void BothWritersMakeTheSameBytes()
+    public void BothWritersProduceTheSameBytes()
     {
         foreach (Int128 edge in Values.Edges()) Assert.Equal(Encode(new Value.Integer(edge)), new Value.Integer(edge).Encode());
         foreach (int length in new[] { 65_535, 65_536 })

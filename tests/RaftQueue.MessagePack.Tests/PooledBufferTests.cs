@@ -6,7 +6,7 @@ namespace RaftQueue.MessagePack.Tests;
 public sealed class PooledBufferTests
 {
     [Fact]
-    public void GrowsAndKeepsWhatWasWritten()
+    public void GrowingPreservesTheContent()
     {
         using var buffer = new PooledBuffer(initialBytes: 0);
         for (int i = 0; i < 100_000; i++) buffer.Write([(byte)i]);
@@ -21,8 +21,8 @@ public sealed class PooledBufferTests
     {
         using var buffer = new PooledBuffer(initialBytes: 0, maxBytes: 10);
         buffer.Write(new byte[6]);
-        Assert.True(buffer.HasRoomFor(4));
-        Assert.False(buffer.HasRoomFor(5));
+        Assert.True(buffer.HasCapacityFor(4));
+        Assert.False(buffer.HasCapacityFor(5));
         Assert.Throws<InvalidOperationException>(() => buffer.Write(new byte[5]));
         Assert.Equal(6, buffer.Length);
         buffer.Write(new byte[4]);
@@ -32,7 +32,7 @@ public sealed class PooledBufferTests
     }
 
     [Fact]
-    public void AnEmptyWriteToAFullBufferIsNothing()
+    public void AnEmptyWriteToAFullBufferSucceeds()
     {
         using var buffer = new PooledBuffer(initialBytes: 0, maxBytes: 256);
         buffer.Write(new byte[256]);
@@ -45,7 +45,7 @@ public sealed class PooledBufferTests
     [InlineData(100, 100)]
     [InlineData(2_000_000, 2_000_000)] // The array itself is handed over.
     [InlineData(100, 2_000_000)]       // Too much of the array is unused to hand it over.
-    public void WhatIsDetachedStaysAsItIs(int length, int reserved)
+    public void DetachedMemoryIsNotOverwritten(int length, int reserved)
     {
         using var buffer = new PooledBuffer(initialBytes: 0);
         buffer.Reserve(reserved);
@@ -73,7 +73,7 @@ public sealed class PooledBufferTests
     }
 
     [Fact]
-    public void ADisposedBufferTakesNothingMore()
+    public void ADisposedBufferRejectsWrites()
     {
         var buffer = new PooledBuffer();
         buffer.Write([1]);
@@ -128,7 +128,7 @@ public sealed class PooledBufferTests
     }
 
     [Fact]
-    public void WhatWasWrittenStaysWhenItGrowsBeyondThePool()
+    public void GrowingBeyondThePoolPreservesTheContent()
     {
         using var buffer = new PooledBuffer();
         for (int i = 0; i < 3_000_000; i++) buffer.Write([(byte)(i % 251)]);
@@ -138,7 +138,7 @@ public sealed class PooledBufferTests
     }
 
     [Fact]
-    public void ReservedRoomIsMadeOnceAndStaysTheSameArray()
+    public void ReservedCapacityIsAllocatedOnce()
     {
         using var buffer = new PooledBuffer(16);
         buffer.Write([1, 2, 3]);
@@ -159,12 +159,12 @@ public sealed class PooledBufferTests
         using var buffer = new PooledBuffer(4096);
         buffer.Write(new byte[4000]);
         byte[] small = ArrayOf(buffer);
-        buffer.Clear(keptBytes: 4096);
+        buffer.Clear(maxRetainedBytes: 4096);
         buffer.Write([1]);
         Assert.Same(small, ArrayOf(buffer));
 
         buffer.Write(new byte[2_000_000]);
-        buffer.Clear(keptBytes: 4096);
+        buffer.Clear(maxRetainedBytes: 4096);
         Assert.Equal(0, buffer.Length);
         buffer.Write([7]);
         Assert.Equal(7, Assert.Single(buffer.WrittenSpan.ToArray()));

@@ -67,7 +67,7 @@ public sealed class ReaderTests
     [InlineData("C900000003FF000000")]
     [InlineData("CA3FC00000")]
     [InlineData("CB3FF8000000000000")]
-    public void ExtensionsAndFloatsAreSkippedWholeOrNotAtAll(string hex)
+    public void ExtensionsAndFloatsAreSkippedCompletelyOrNotAtAll(string hex)
     {
         byte[] bytes = Convert.FromHexString(hex);
         var whole = new MessagePackReader(bytes);
@@ -91,7 +91,7 @@ public sealed class ReaderTests
     [InlineData("81C0")]
     [InlineData("DC")]
     [InlineData("")]
-    public void WhatCannotBeAValueIsRefusedByEveryMethod(string hex)
+    public void MalformedInputIsRejectedByEveryMethod(string hex)
     {
         byte[] bytes = Convert.FromHexString(hex);
         var reader = new MessagePackReader(bytes);
@@ -112,7 +112,7 @@ public sealed class ReaderTests
     }
 
     [Fact]
-    public void IntegersOutOfRangeAreRefusedAndStay()
+    public void OutOfRangeIntegersAreRejectedAndNotConsumed()
     {
         var big = new MessagePackReader(Convert.FromHexString("CFFFFFFFFFFFFFFFFF"));
         Assert.False(big.TryReadInt64(out _));
@@ -130,7 +130,7 @@ public sealed class ReaderTests
     }
 
     [Fact]
-    public void TextThatIsNotUtf8IsRefusedAsTextButReadAsBytes()
+    public void InvalidUtf8IsRejectedAsTextButReadAsBytes()
     {
         var reader = new MessagePackReader([0xa2, 0xc3, 0x28]);
         Assert.False(reader.TryReadText(out _));
@@ -151,7 +151,7 @@ public sealed class ReaderTests
     }
 
     [Fact]
-    public void NilStandsForNotGiven()
+    public void NilIsReadAsAnAbsentValue()
     {
         var nils = new MessagePackReader([0xc0, 0xc0, 0xc0, 0xc0, 0xc0]);
         Assert.True(nils.TryReadInt64OrNil(out long? signed) && signed is null);

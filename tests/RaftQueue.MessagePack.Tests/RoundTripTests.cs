@@ -8,7 +8,7 @@ public sealed class RoundTripTests
     private static readonly Config s_config = Config.QuickThrowOnFailure.WithMaxTest(1_000);
 
     [Fact]
-    public void EveryValueReadsBackAndIsReadWhole() => Prop.ForAll(Values.Any.ToArbitrary(), value =>
+    public void EveryValueRoundTripsAndIsFullyConsumed() => Prop.ForAll(Values.Any.ToArbitrary(), value =>
     {
         byte[] bytes = value.Encode();
         var reader = new MessagePackReader(bytes);
@@ -17,7 +17,7 @@ public sealed class RoundTripTests
     }).Check(s_config);
 
     [Fact]
-    public void SkippingAndTakingRawPassOverExactlyOneValue() => Prop.ForAll(Values.Any.ToArbitrary(), value =>
+    public void SkipAndReadRawConsumeExactlyOneValue() => Prop.ForAll(Values.Any.ToArbitrary(), value =>
     {
         byte[] bytes = value.Encode();
         var skipping = new MessagePackReader([.. bytes, 0x01]);

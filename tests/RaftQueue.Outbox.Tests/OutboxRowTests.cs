@@ -21,13 +21,13 @@ public sealed class OutboxRowTests
         var row = new OutboxRow(1, "7", "mail", job);
         Assert.Equal(sent, Encoding.UTF8.GetString(row.Json));
         Assert.False(row.HasOwnUnique);
-        Assert.Null(row.Refusal);
+        Assert.Null(row.RejectionReason);
     }
 
     [Theory]
     [InlineData("""{"payload":1,"unique":{"key":"k"}}""")]
     [InlineData("""{"\u0075nique":{"key":"k"}}""")]
-    public void AJobWithAUniqueKeyIsSentAsItIs(string job)
+    public void AJobWithAUniqueKeyIsSentUnchanged(string job)
     {
         var row = new OutboxRow(1, "7", "mail", job);
         Assert.Equal(job, Encoding.UTF8.GetString(row.Json));
@@ -42,10 +42,10 @@ public sealed class OutboxRowTests
     [InlineData("{}{}")]
     [InlineData("""{"payload":1,}""")]
     [InlineData("""{"\ud800nique":1}""")]
-    public void WhatIsNoJobIsRefused(string job) => Assert.NotNull(new OutboxRow(1, "7", "mail", job).Refusal);
+    public void AnInvalidJobIsRejected(string job) => Assert.NotNull(new OutboxRow(1, "7", "mail", job).RejectionReason);
 
     [Theory]
     [InlineData("")]
     [InlineData("..")]
-    public void AQueueThatNoAddressCanNameIsRefused(string queue) => Assert.NotNull(new OutboxRow(1, "7", queue, "{}").Refusal);
+    public void AQueueNameThatIsInvalidInAUrlIsRejected(string queue) => Assert.NotNull(new OutboxRow(1, "7", queue, "{}").RejectionReason);
 }

@@ -16,34 +16,34 @@ public sealed class RowSenderTests
     [InlineData(415, "unsupported_media_type")]
     [InlineData(401, "unauthorized")]
     [InlineData(403, "forbidden")]
-    public async Task WhatIsNotTheRowsFaultLeavesThemAlone(int status, string code)
+    public async Task ErrorsNotCausedByTheRowsLeaveThemUnchanged(int status, string code)
     {
         RaftQueueException? failure = await SendAsync(_ => (status, code));
         Assert.Equal(code, failure?.Code);
-        Assert.All(_rows, row => Assert.True(row is { Refusal: null, IsEnqueued: false }));
+        Assert.All(_rows, row => Assert.True(row is { RejectionReason: null, IsEnqueued: false }));
     }
 
     [Fact]
     public async Task AQueueIsFilledInOrder()
     {
-        int room = 3;
+        int capacity = 3;
         RaftQueueException? failure = await SendAsync(jobs =>
         {
-            if (jobs.Count > room) return (429, "queue_full");
-            room -= jobs.Count;
+            if (jobs.Count > capacity) return (429, "queue_full");
+            capacity -= jobs.Count;
             return (201, "");
         });
         Assert.Equal("queue_full", failure?.Code);
         Assert.Equal([1, 2, 3], _rows.Where(row => row.IsEnqueued).Select(row => row.Id));
-        Assert.All(_rows, row => Assert.Null(row.Refusal));
+        Assert.All(_rows, row => Assert.Null(row.RejectionReason));
     }
 
     /// <summary>If the response does not identify the invalid job, the sender searches for it.</summary>
     [Fact]
-    public async Task OneBadJobStopsNoOther()
+    public async Task OneInvalidJobDoesNotBlockTheOthers()
     {
         Assert.Null(await SendAsync(jobs => jobs.Contains(7) ? (413, "payload_too_large") : (201, "")));
-        Assert.Equal(7, _rows.Single(row => row.Refusal is not null).Id);
+        Assert.Equal(7, _rows.Single(row => row.RejectionReason is not null).Id);
         Assert.Equal(9, _rows.Count(row => row.IsEnqueued));
     }
 
@@ -55,13 +55,13 @@ public sealed class RowSenderTests
     [InlineData("""{"dependsOn":["0123",["x"],"\u0023a"],"payload":0}""")]
     [InlineData("""{"payload":0,"unique":{"key":"k"},"ref":"a"}""")]
     public void ARowWithARefIsRejectedBeforeItIsBatched(string job) =>
-        Assert.Contains("ref", new OutboxRow(1, "1", "mail", job).Refusal, StringComparison.Ordinal);
+        Assert.Contains("ref", new OutboxRow(1, "1", "mail", job).RejectionReason, StringComparison.Ordinal);
 
     [Theory]
     [InlineData("""{"payload":{"ref":"a","dependsOn":["#a"]},"tags":["#a"],"headers":{"ref":"a"}}""")]
     [InlineData("""{"ref":null,"dependsOn":null}""")]
     [InlineData("""{"dependsOn":["0123"],"tags":["#a"]}""")]
-    public void OtherUsesOfTheWordRefAreAccepted(string job) => Assert.Null(new OutboxRow(1, "1", "mail", job).Refusal);
+    public void OtherUsesOfTheWordRefAreAccepted(string job) => Assert.Null(new OutboxRow(1, "1", "mail", job).RejectionReason);
 
     [Fact]
     public async Task AJobWithAReferenceIsNotWrittenToTheOutbox()
@@ -71,20 +71,20 @@ public sealed class RowSenderTests
             () => new JobOutbox(client).ToTextAsync("mail", new NewJob { DependsOn = ["#a"] }));
     }
 
-    private async Task<RaftQueueException?> SendAsync(Func<List<int>, (int Status, string Code)> answer)
+    private async Task<RaftQueueException?> SendAsync(Func<List<int>, (int Status, string Code)> respond)
     {
-        using var cluster = new FakeCluster(answer);
+        using var cluster = new FakeCluster(respond);
         using var client = new RaftQueueClient(new RaftQueueClientOptions { Servers = [new Uri("http://cluster.test")], Handler = cluster });
         return await new RowSender(client).TrySendAsync(_rows, CancellationToken.None, CancellationToken.None);
     }
 
     /// <summary>Responds to each batch request with the result of a callback that receives the batch's payloads.</summary>
-    private sealed class FakeCluster(Func<List<int>, (int Status, string Code)> answer) : HttpMessageHandler
+    private sealed class FakeCluster(Func<List<int>, (int Status, string Code)> respond) : HttpMessageHandler
     {
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
             using JsonDocument batch = JsonDocument.Parse(await request.Content!.ReadAsStringAsync(cancellationToken));
-            (int status, string code) = answer([.. batch.RootElement.GetProperty("jobs").EnumerateArray().Select(job => job.GetProperty("payload").GetInt32())]);
+            (int status, string code) = respond([.. batch.RootElement.GetProperty("jobs").EnumerateArray().Select(job => job.GetProperty("payload").GetInt32())]);
             return new HttpResponseMessage((HttpStatusCode)status) { Content = new StringContent($$"""{"code":"{{code}}","detail":"why"}""", Encoding.UTF8, "application/json") };
         }
     }

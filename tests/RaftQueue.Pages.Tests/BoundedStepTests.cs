@@ -20,7 +20,7 @@ public sealed class BoundedStepTests
         }
 
         while (world.Store.Counters.Evictions == 0) world.Store.Allocate();
-        Assert.InRange(world.Store.MostVisits, 1, 20 * 1024 + 1);
+        Assert.InRange(world.Store.MaxVisits, 1, 20 * 1024 + 1);
         Assert.InRange(world.Store.Counters.ResidentPages, 1, Resident);
     }
 
@@ -28,7 +28,7 @@ public sealed class BoundedStepTests
     /// A caller that needs one page waits for only one eviction search, regardless of how many frames should be free.
     /// </summary>
     [Fact]
-    public void ATakenFrameSendsOneBatchOnItsWay()
+    public void EachFrameAllocationSubmitsOneEvictionBatch()
     {
         const int Resident = 30_000;
         CheckpointWorld world = new(65, residentPages: Resident);
@@ -56,29 +56,29 @@ public sealed class BoundedStepTests
         SlotFile slots = file.Slots;
         while (slots.Slots < Slots) slots.TryGrow(slots.Slots);
         var kept = new SlotMap();
-        for (uint slot = Superblock.Places; slot < Slots; slot++) kept.Add(slot);
+        for (uint slot = Superblock.SlotCount; slot < Slots; slot++) kept.Add(slot);
         slots.SetKept([kept]);
         slots.Sweep();
         long free = slots.FreeSlots;
         slots.SetKept([]);
         int block = 0;
         Assert.True(slots.SweepNext(ref block));
-        Assert.Equal(free + BlockSlots - Superblock.Places, slots.FreeSlots);
+        Assert.Equal(free + BlockSlots - Superblock.SlotCount, slots.FreeSlots);
         Assert.True(slots.Busy.Contains(BlockSlots));
         Assert.True(slots.TryTake(null, SlotUse.Checkpoint, 1, out uint taken, out _));
-        Assert.Equal((uint)Superblock.Places, taken);
+        Assert.Equal((uint)Superblock.SlotCount, taken);
         while (slots.SweepNext(ref block))
         {
         }
 
-        Assert.Equal(slots.Slots - Superblock.Places - 1, slots.FreeSlots);
+        Assert.Equal(slots.Slots - Superblock.SlotCount - 1, slots.FreeSlots);
         Assert.Equal(1, slots.Busy.Count());
         slots.Release(null, taken, SlotUse.Checkpoint);
         Assert.Equal(0, slots.Busy.Count());
     }
 
     [Fact]
-    public void WhatACheckpointLeftIsFreeAgainInOneStepHoweverMuchItIs()
+    public void FramesOfACommittedCheckpointAreFreedInOneStep()
     {
         const int Pages = 20_000;
         CheckpointWorld world = new(62);
@@ -89,15 +89,15 @@ public sealed class BoundedStepTests
 
         writer.Commit();
         Assert.Equal(2 * Pages, world.Store.Counters.ResidentPages);
-        Assert.False(world.Store.Settle());
+        Assert.False(world.Store.CleanUpStep());
         Assert.Equal(Pages, world.Store.Counters.ResidentPages);
-        Assert.False(world.Store.IsUnsettled);
+        Assert.False(world.Store.NeedsCleanup);
         world.Checkpoint();
         Assert.Equal(Pages, world.Store.Counters.ResidentPages);
     }
 
     [Fact]
-    public void WhatACheckpointGivenUpLeftIsReleasedABoundedPartAtATime()
+    public void FramesOfAnAbortedCheckpointAreReleasedIncrementally()
     {
         const int Pages = 20_000;
         CheckpointWorld world = new(62);
@@ -106,7 +106,7 @@ public sealed class BoundedStepTests
         writer.Abort();
         int steps = 0;
         long before = world.Store.Counters.ResidentPages;
-        while (world.Store.Settle())
+        while (world.Store.CleanUpStep())
         {
             long now = world.Store.Counters.ResidentPages;
             // The frames that were already copied are all released in the first step.
@@ -120,7 +120,7 @@ public sealed class BoundedStepTests
 
     /// <summary>When memory is short, no page is evicted as long as such frames are available.</summary>
     [Fact]
-    public void FramesThatTheWriterCopiedAreUsedAgainWhileItWrites()
+    public void FramesThatTheWriterCopiedAreReusedWhileItWrites()
     {
         const int Resident = 600;
         CheckpointWorld world = new(65, residentPages: Resident);
@@ -156,7 +156,7 @@ public sealed class BoundedStepTests
 
         world.Model.AssertHeldBy(world.Store);
         Assert.Equal(world.Store.ComputeRootHash(), world.Checkpoint());
-        while (world.Store.Settle())
+        while (world.Store.CleanUpStep())
         {
         }
 
@@ -170,7 +170,7 @@ public sealed class BoundedStepTests
     [Theory]
     [InlineData(0)]
     [InlineData(40)]
-    public void ChangesOfACheckpointGivenUpComeBackPieceByPiece(int residentPages)
+    public void ChangesOfAnAbortedCheckpointAreMergedBackIncrementally(int residentPages)
     {
         var world = new CheckpointWorld(64, residentPages: residentPages, stepPages: 2);
         for (int i = 0; i < 120; i++)
@@ -182,15 +182,15 @@ public sealed class BoundedStepTests
                 writer.Abort();
             }
 
-            Assert.True(world.Store.Settle() || world.Store.DirtyPages < 4);
-            for (int step = 0; step < 30 && world.Store.Settle(); step++) world.Churn(4, 200);
+            Assert.True(world.Store.CleanUpStep() || world.Store.DirtyPages < 4);
+            for (int step = 0; step < 30 && world.Store.CleanUpStep(); step++) world.Churn(4, 200);
             world.Model.AssertHeldBy(world.Store);
             if (i % 3 != 0) continue;
             ulong hash = world.Store.ComputeRootHash();
             Assert.Equal(hash, world.Checkpoint());
         }
 
-        while (world.Store.Settle())
+        while (world.Store.CleanUpStep())
         {
         }
 
@@ -200,7 +200,7 @@ public sealed class BoundedStepTests
     }
 
     [Fact]
-    public void AfterAPurgeTheEndIsGivenBackABoundedPartAtATime()
+    public void AfterAPurgeTrailingPagesAreReleasedIncrementally()
     {
         const int Pages = 50_000;
         using PageStore store = PageStore.Create(new PageStoreOptions());

@@ -12,11 +12,11 @@ public sealed class BufferPoolTests : IDisposable
     public void Dispose() => _pool.Dispose();
 
     [Fact]
-    public void OnlyWholeChunksGoBack()
+    public void OnlyCompleteChunksAreReleased()
     {
         for (uint frame = 0; frame < 4 * Chunk; frame++) Assert.Equal(frame, _pool.Take());
         for (uint frame = 0; frame < 100; frame++) _pool.Return(frame);
-        _pool.Keep((2 * Chunk) + 1);
+        _pool.LowerLimit((2 * Chunk) + 1);
         for (uint frame = 3 * Chunk; frame < (4 * Chunk) - 1; frame++) _pool.Return(frame);
         Assert.Equal((4 * Chunk, (3 * Chunk) + 1 - 100), (_pool.Filled, _pool.Taken));
         _pool.Return((4 * Chunk) - 1);
@@ -30,10 +30,10 @@ public sealed class BufferPoolTests : IDisposable
     }
 
     [Fact]
-    public void FramesThatComeBackInAChainGoBackAsWell()
+    public void FramesReturnedInAChainAreReleasedToo()
     {
         for (int i = 0; i < 3 * Chunk; i++) _pool.Take();
-        _pool.Keep(Chunk);
+        _pool.LowerLimit(Chunk);
         var chain = new FrameChain();
         for (uint frame = 0; frame < 2 * Chunk; frame++) chain.Add(frame);
         _pool.Return(chain);

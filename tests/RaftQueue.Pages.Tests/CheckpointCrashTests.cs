@@ -10,7 +10,7 @@ public sealed class CheckpointCrashTests
     [Theory]
     [InlineData(0)]
     [InlineData(16)]
-    public void ACrashAtAnyOperationLeavesAWholeCheckpoint(int residentPages)
+    public void ACrashAtAnyOperationLeavesAnIntactCheckpoint(int residentPages)
     {
         long operations = RunScript(1, null, out _, residentPages);
         Assert.InRange(operations, 40, 2000);
@@ -22,7 +22,7 @@ public sealed class CheckpointCrashTests
     }
 
     [Fact]
-    public void WhatWasReadAfterAKilledProcessIsThereAfterAPowerLossToo()
+    public void ACheckpointRecoveredAfterAKillAlsoSurvivesAPowerLoss()
     {
         long operations = RunScript(2, null, out _);
         for (long at = 1; at <= operations; at++)
@@ -41,23 +41,23 @@ public sealed class CheckpointCrashTests
     }
 
     [Fact]
-    public void ACrashAtAnyOperationOfAnAdoptionLeavesTheOldOrTheNew()
+    public void ACrashDuringAnInstallLeavesTheOldOrTheNewCheckpoint()
     {
         CheckpointWorld sender = Sender();
         foreach (bool repairs in new[] { false, true })
         {
-            long operations = Adopt(sender, repairs, 1, null, out _);
+            long operations = Install(sender, repairs, 1, null, out _);
             Assert.InRange(operations, 8, 500);
             for (long at = 1; at <= operations + 1; at++)
             {
-                AdoptAndCrash(sender, repairs, at, 1, CrashMode.ProcessDeath);
-                for (ulong seed = 1; seed <= PowerLosses; seed++) AdoptAndCrash(sender, repairs, at, seed, CrashMode.PowerLoss);
+                InstallAndCrash(sender, repairs, at, 1, CrashMode.ProcessDeath);
+                for (ulong seed = 1; seed <= PowerLosses; seed++) InstallAndCrash(sender, repairs, at, seed, CrashMode.PowerLoss);
             }
         }
     }
 
     [Fact]
-    public void AFailedSyncLeavesTheWriterAndTheNextProcessIsSafe()
+    public void AFailedSyncThrowsAndTheNextProcessRecovers()
     {
         RunScript(3, null, out CheckpointWorld counted);
         long syncs = counted.Disk.CountOf(DiskOperation.DataSync);
@@ -122,7 +122,7 @@ public sealed class CheckpointCrashTests
         world.Reopen();
         world.Churn(60);
         world.Checkpoint();
-        world.File.ReserveAhead();
+        world.File.Preallocate();
         world.Churn(60);
         world.Checkpoint();
     }
@@ -139,9 +139,9 @@ public sealed class CheckpointCrashTests
         return sender;
     }
 
-    private static void AdoptAndCrash(CheckpointWorld sender, bool repairs, long at, ulong seed, CrashMode mode)
+    private static void InstallAndCrash(CheckpointWorld sender, bool repairs, long at, ulong seed, CrashMode mode)
     {
-        bool finished = Adopt(sender, repairs, seed, at, out CheckpointWorld world) < at;
+        bool finished = Install(sender, repairs, seed, at, out CheckpointWorld world) < at;
         world.Disk.Crash(mode);
         world.File.Dispose();
         CheckpointFile file = CheckpointFile.OpenOrCreate(world.Disk, CheckpointWorld.Path, world.Options);
@@ -155,13 +155,13 @@ public sealed class CheckpointCrashTests
 
         // The recovered checkpoint survives another crash, and the same installation then succeeds.
         world.Disk.Crash(CrashMode.PowerLoss);
-        world.Continue();
+        world.ReopenFile();
         Assert.Equal(found, world.File.Newest!.Index.Value);
-        Adoption.Run(sender, world, repairs);
-        CheckpointAdoptionTests.AssertSame(sender, world);
+        CheckpointTransfer.Run(sender, world, repairs);
+        CheckpointInstallTests.AssertSame(sender, world);
     }
 
-    private static long Adopt(CheckpointWorld sender, bool repairs, ulong seed, long? crashAt, out CheckpointWorld world)
+    private static long Install(CheckpointWorld sender, bool repairs, ulong seed, long? crashAt, out CheckpointWorld world)
     {
         world = new CheckpointWorld(seed);
         for (int i = 0; i < 3; i++)
@@ -174,7 +174,7 @@ public sealed class CheckpointCrashTests
         long start = world.Disk.Operations;
         try
         {
-            Adoption.Run(sender, world, repairs);
+            CheckpointTransfer.Run(sender, world, repairs);
         }
         catch (SimulatedCrashException)
         {

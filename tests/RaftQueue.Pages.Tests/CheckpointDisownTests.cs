@@ -14,12 +14,12 @@ public sealed class CheckpointDisownTests
     [Theory]
     [InlineData(2)]
     [InlineData(3)]
-    public void ACrashWhileAnOwnCheckpointIsWritten(int checkpoints) => CrashEverywhere(checkpoints, WriteOwn);
+    public void ACrashWhileWritingALocalCheckpointIsSafe(int checkpoints) => CrashAtEveryOperation(checkpoints, WriteOwn);
 
     [Theory]
     [InlineData(2)]
     [InlineData(3)]
-    public void ACrashWhileAPeersCheckpointIsTakenOver(int checkpoints) => CrashEverywhere(checkpoints, Adopt);
+    public void ACrashWhileInstallingAPeersCheckpointIsSafe(int checkpoints) => CrashAtEveryOperation(checkpoints, Install);
 
     /// <summary>
     /// After a rollback, the older checkpoint replaces the newest one. A crash at any operation must leave the older checkpoint,
@@ -28,20 +28,20 @@ public sealed class CheckpointDisownTests
     [Theory]
     [InlineData(2)]
     [InlineData(3)]
-    public void ACrashWhileACheckpointIsWrittenAfterGoingBack(int checkpoints)
+    public void ACrashWhileWritingACheckpointAfterARollbackIsSafe(int checkpoints)
     {
-        CheckpointWorld counted = GoneBack(checkpoints, out long start);
-        WriteOn(counted);
+        CheckpointWorld counted = RolledBack(checkpoints, out long start);
+        WriteNextCheckpoint(counted);
         Assert.InRange(counted.Disk.Operations - start, 5, 500);
         for (long at = start + 1; at <= counted.Disk.Operations; at++)
         {
             foreach (CrashMode mode in new[] { CrashMode.ProcessDeath, CrashMode.PowerLoss })
             {
-                CheckpointWorld world = GoneBack(checkpoints, out _);
+                CheckpointWorld world = RolledBack(checkpoints, out _);
                 world.Disk.CrashAtOperation = at;
-                Assert.Throws<SimulatedCrashException>(() => WriteOn(world));
+                Assert.Throws<SimulatedCrashException>(() => WriteNextCheckpoint(world));
                 world.Disk.Crash(mode);
-                world.Continue();
+                world.ReopenFile();
                 world.File.Verify();
                 long found = world.File.Newest!.Index.Value;
                 Assert.True(found == checkpoints - 1 || found == checkpoints || found == NewIndex, $"operation {at - start}, {mode}: {found}");
@@ -52,21 +52,21 @@ public sealed class CheckpointDisownTests
     }
 
     [Fact]
-    public void NobodyGoesBackWhereThereIsNothingToGoBackToButTheEmptyState()
+    public void WithoutAnOlderCheckpointOnlyARollbackToTheEmptyStateWorks()
     {
         var world = new CheckpointWorld(12);
         WriteOwn(world);
-        world.Continue();
-        world.File.GoBackTo(new LogIndex(NewIndex - 1));
+        world.ReopenFile();
+        world.File.RollBackTo(new LogIndex(NewIndex - 1));
         Assert.Equal(NewIndex, world.File.Newest!.Index.Value);
-        world.File.GoBackTo(LogIndex.Zero);
+        world.File.RollBackTo(LogIndex.Zero);
         Assert.Null(world.File.Newest);
-        world.Continue();
+        world.ReopenFile();
         Assert.Null(world.File.Newest);
-        Assert.Empty(world.File.Damage);
+        Assert.Empty(world.File.Corruptions);
     }
 
-    private static CheckpointWorld GoneBack(int checkpoints, out long operations)
+    private static CheckpointWorld RolledBack(int checkpoints, out long operations)
     {
         var world = new CheckpointWorld(11);
         for (int i = 0; i < checkpoints; i++)
@@ -75,15 +75,15 @@ public sealed class CheckpointDisownTests
             world.Checkpoint();
         }
 
-        world.Continue();
-        world.File.GoBackTo(new LogIndex(checkpoints - 1));
+        world.ReopenFile();
+        world.File.RollBackTo(new LogIndex(checkpoints - 1));
         Assert.Equal(checkpoints - 1, world.File.Newest!.Index.Value);
         Assert.Null(world.File.Older);
         operations = world.Disk.Operations;
         return world;
     }
 
-    private static void WriteOn(CheckpointWorld world)
+    private static void WriteNextCheckpoint(CheckpointWorld world)
     {
         using PageStore store = world.File.Load(world.StoreOptions);
         world.ByIndex[world.File.Newest!.Index.Value].AssertHeldBy(store);
@@ -96,7 +96,7 @@ public sealed class CheckpointDisownTests
         writer.Commit();
     }
 
-    private static void CrashEverywhere(int checkpoints, Action<CheckpointWorld> replace)
+    private static void CrashAtEveryOperation(int checkpoints, Action<CheckpointWorld> replace)
     {
         CheckpointWorld counted = Disowned(checkpoints, out long start);
         replace(counted);
@@ -109,8 +109,8 @@ public sealed class CheckpointDisownTests
                 world.Disk.CrashAtOperation = at;
                 Assert.Throws<SimulatedCrashException>(() => replace(world));
                 world.Disk.Crash(mode);
-                world.Continue();
-                Assert.True(world.File.Newest is not null, $"operation {at - start}, {mode}: {string.Join("; ", world.File.Damage)}");
+                world.ReopenFile();
+                Assert.True(world.File.Newest is not null, $"operation {at - start}, {mode}: {string.Join("; ", world.File.Corruptions)}");
                 long found = world.File.Newest.Index.Value;
                 Assert.True(found == checkpoints || found == NewIndex, $"operation {at - start}, {mode}: {found}");
                 world.File.Verify();
@@ -131,8 +131,8 @@ public sealed class CheckpointDisownTests
             world.Checkpoint();
         }
 
-        world.Continue();
-        world.File.Disown(isOnlyDamaged: false);
+        world.ReopenFile();
+        world.File.Invalidate(isOnlyCorrupt: false);
         operations = world.Disk.Operations;
         return world;
     }
@@ -149,11 +149,11 @@ public sealed class CheckpointDisownTests
         writer.Commit();
     }
 
-    private static void Adopt(CheckpointWorld world)
+    private static void Install(CheckpointWorld world)
     {
         var sender = new CheckpointWorld(10);
         WriteOwn(sender);
-        Adoption.Run(sender, world);
+        CheckpointTransfer.Run(sender, world);
     }
 
     private static void Write(PageStore store)

@@ -14,7 +14,7 @@ public sealed class CheckpointModelTests
     [InlineData(40, false)]
     [InlineData(16, true)]
     [InlineData(40, true)]
-    public void WhatIsLoadedIsWhatWasCommitted(int residentPages, bool writesAhead) =>
+    public void TheLoadedStateEqualsTheCommittedState(int residentPages, bool writesAhead) =>
         Prop.ForAll(ArbMap.Default.ArbFor<ushort[]>(), steps => Run(steps, residentPages, writesAhead))
             .Check(Config.QuickThrowOnFailure.WithMaxTest(TestRuns.Times(30)).WithStartSize(50).WithEndSize(600));
 
@@ -120,20 +120,20 @@ public sealed class CheckpointModelTests
     {
         var world = new CheckpointWorld(7);
         long unsynced = 0;
-        long most = 0;
+        long maxUnsynced = 0;
         world.Disk.OnOperation = (kind, _) =>
         {
             if (kind is DiskOperation.DataSync or DiskOperation.Allocate) unsynced = 0;
             if (kind != DiskOperation.Write) return;
 
             // Count every write as a full slice, which is the largest possible write.
-            most = Math.Max(most, unsynced += world.Options.SliceBytes);
+            maxUnsynced = Math.Max(maxUnsynced, unsynced += world.Options.SliceBytes);
         };
         for (int i = 0; i < 2000; i++) world.Model.Allocate(world.Store);
         world.Checkpoint();
         for (uint page = 1; page <= 2000; page++) world.Model.Write(world.Store, page, world.Random);
         world.Checkpoint();
-        Assert.InRange(most, 1, world.Options.SyncBytes);
+        Assert.InRange(maxUnsynced, 1, world.Options.SyncBytes);
     }
 
     // Each number seeds one step, including its kind and the pages it touches, so that a shorter list is a simpler case.
@@ -150,7 +150,7 @@ public sealed class CheckpointModelTests
             if (kind < 30)
             {
                 world.Model.Step(world.Store, random, 60);
-                world.WorkSomeAhead();
+                world.RunBackgroundWork();
                 world.AssertBounded();
             }
             else if (kind < 37 && writer is null)

@@ -9,7 +9,7 @@ public sealed class CheckpointReaderTests
     [InlineData(1)]
     [InlineData(7)]
     [InlineData(64)]
-    public void AllPagesAreNamedInTheirOrder(int atATime)
+    public void AllPagesAreEnumeratedInOrder(int batchSize)
     {
         var world = new CheckpointWorld(90);
         for (int i = 1; i < 1_500; i++) world.Model.Allocate(world.Store);
@@ -20,13 +20,13 @@ public sealed class CheckpointReaderTests
 
         world.Checkpoint();
         using CheckpointReader reader = world.File.OpenReader()!;
-        var names = new PageName[atATime];
+        var names = new PageName[batchSize];
         var pages = new List<uint>();
         uint next = 0;
-        int count = atATime;
-        while (count == atATime)
+        int count = batchSize;
+        while (count == batchSize)
         {
-            count = reader.NameNext(ref next, names);
+            count = reader.ListNext(ref next, names);
             foreach (PageName name in names.AsSpan(0, count))
             {
                 Assert.True(reader.Has(name));

@@ -7,165 +7,165 @@ namespace RaftQueue.Pages.Tests;
 public sealed class CheckpointRepairTests
 {
     [Fact]
-    public void OnlyDamagedPagesAreFetchedAgain()
+    public void OnlyCorruptedPagesAreFetchedAgain()
     {
         for (ulong seed = 1; seed <= 12; seed++)
         {
-            (CheckpointWorld sender, CheckpointWorld damaged) = Twins(seed);
+            (CheckpointWorld sender, CheckpointWorld corrupted) = Twins(seed);
             var random = new SplitMix64(seed);
             var hit = new HashSet<uint>();
-            foreach ((uint page, uint slot) in PagesOf(damaged))
+            foreach ((uint page, uint slot) in PagesOf(corrupted))
             {
                 if (random.NextBelow(9) > 0) continue;
-                damaged.Disk.FlipBit(CheckpointWorld.Path, (slot * (long)PageStore.PageSize) + random.NextBelow(PageStore.PageSize), 3);
+                corrupted.Disk.FlipBit(CheckpointWorld.Path, (slot * (long)PageStore.PageSize) + random.NextBelow(PageStore.PageSize), 3);
                 hit.Add(page);
             }
 
-            InstallProgress progress = Adoption.Run(sender, damaged, verifyOwn: true);
+            InstallProgress progress = CheckpointTransfer.Run(sender, corrupted, verifyOwn: true);
             Assert.Equal(hit.Count, progress.PagesFetched);
-            CheckpointAdoptionTests.AssertSame(sender, damaged);
+            CheckpointInstallTests.AssertSame(sender, corrupted);
         }
     }
 
     [Fact]
-    public void APageIsMendedWhereItStandsByNothingButItself()
+    public void APageIsRepairedInPlaceOnlyWithItsExactContent()
     {
-        (CheckpointWorld sender, CheckpointWorld damaged) = Twins(5);
-        (uint page, uint slot) = PagesOf(damaged).ElementAt(3);
-        var name = new PageName(0, page, PageHash.OfPage(damaged.Disk.ReadAll(CheckpointWorld.Path).AsSpan((int)slot * PageStore.PageSize, PageStore.PageSize)));
-        damaged.Disk.FlipBit(CheckpointWorld.Path, (slot * (long)PageStore.PageSize) + 77, 3);
+        (CheckpointWorld sender, CheckpointWorld corrupted) = Twins(5);
+        (uint page, uint slot) = PagesOf(corrupted).ElementAt(3);
+        var name = new PageName(0, page, PageHash.OfPage(corrupted.Disk.ReadAll(CheckpointWorld.Path).AsSpan((int)slot * PageStore.PageSize, PageStore.PageSize)));
+        corrupted.Disk.FlipBit(CheckpointWorld.Path, (slot * (long)PageStore.PageSize) + 77, 3);
         using CheckpointReader good = sender.File.OpenReader()!;
-        using CheckpointReader own = damaged.File.OpenReader()!;
+        using CheckpointReader own = corrupted.File.OpenReader()!;
         byte[] content = new byte[PageStore.PageSize];
         bool[] found = new bool[1];
         Assert.Equal(0, own.Read([name], found, content));
-        Assert.Equal([name], own.TakeDamaged());
-        Assert.Empty(own.TakeDamaged());
+        Assert.Equal([name], own.TakeCorruptPages());
+        Assert.Empty(own.TakeCorruptPages());
 
         Assert.True(own.Has(name));
         Assert.False(own.Has(name with { Hash = name.Hash + 1 }));
         Assert.Equal(PageStore.PageSize, good.Read([name], found, content));
-        Assert.False(own.TryMend(name, content.AsSpan(1)));
-        Assert.False(own.TryMend(name with { Number = page + 1 }, content));
+        Assert.False(own.TryRepair(name, content.AsSpan(1)));
+        Assert.False(own.TryRepair(name with { Number = page + 1 }, content));
         content[5] ^= 1;
-        Assert.False(own.TryMend(name, content));
+        Assert.False(own.TryRepair(name, content));
         content[5] ^= 1;
-        Assert.False(damaged.Check().IsClean);
-        Assert.True(own.TryMend(name, content));
-        Assert.True(damaged.Check().IsClean);
+        Assert.False(corrupted.Check().IsClean);
+        Assert.True(own.TryRepair(name, content));
+        Assert.True(corrupted.Check().IsClean);
         Assert.Equal(PageStore.PageSize, own.Read([name], found, content));
 
         own.Revoke();
-        Assert.False(own.TryMend(name, content));
+        Assert.False(own.TryRepair(name, content));
     }
 
     [Fact]
-    public void OneSyncMakesAllThatWasMendedDurable()
+    public void OneSyncMakesAllRepairsDurable()
     {
         for (ulong seed = 1; seed <= 10; seed++)
         {
-            (CheckpointWorld sender, CheckpointWorld damaged) = Twins(5);
+            (CheckpointWorld sender, CheckpointWorld corrupted) = Twins(5);
             using CheckpointReader good = sender.File.OpenReader()!;
-            using CheckpointReader own = damaged.File.OpenReader()!;
-            List<(uint Page, uint Slot)> pages = [.. PagesOf(damaged)];
-            byte[] file = damaged.Disk.ReadAll(CheckpointWorld.Path);
+            using CheckpointReader own = corrupted.File.OpenReader()!;
+            List<(uint Page, uint Slot)> pages = [.. PagesOf(corrupted)];
+            byte[] file = corrupted.Disk.ReadAll(CheckpointWorld.Path);
             PageName[] names = [.. pages.Select(page => new PageName(0, page.Page, PageHash.OfPage(file.AsSpan((int)page.Slot * PageStore.PageSize, PageStore.PageSize))))];
-            foreach ((_, uint slot) in pages) damaged.Disk.FlipBit(CheckpointWorld.Path, (slot * (long)PageStore.PageSize) + 77, 3);
+            foreach ((_, uint slot) in pages) corrupted.Disk.FlipBit(CheckpointWorld.Path, (slot * (long)PageStore.PageSize) + 77, 3);
             byte[] content = new byte[PageStore.PageSize];
-            long syncs = damaged.Disk.CountOf(DiskOperation.DataSync);
+            long syncs = corrupted.Disk.CountOf(DiskOperation.DataSync);
             foreach (PageName name in names)
             {
                 good.Read([name], new bool[1], content);
-                Assert.True(own.TryMend(name, content));
+                Assert.True(own.TryRepair(name, content));
             }
 
-            own.SyncMended();
-            Assert.Equal(syncs + 1, damaged.Disk.CountOf(DiskOperation.DataSync));
-            damaged.Disk.Crash(CrashMode.PowerLoss, new SplitMix64(seed));
-            Assert.True(damaged.Check().IsClean);
+            own.SyncRepairs();
+            Assert.Equal(syncs + 1, corrupted.Disk.CountOf(DiskOperation.DataSync));
+            corrupted.Disk.Crash(CrashMode.PowerLoss, new SplitMix64(seed));
+            Assert.True(corrupted.Check().IsClean);
         }
     }
 
     [Fact]
-    public void DamageOfAnySlotIsRepairedAlsoOfTheTable()
+    public void CorruptionOfAnySlotIsRepairedIncludingTheTable()
     {
         (CheckpointWorld sender, CheckpointWorld counted) = Twins(3);
         long slots = counted.File.FileBytes / PageStore.PageSize;
         for (long slot = 0; slot < slots; slot++)
         {
-            (_, CheckpointWorld damaged) = Twins(3);
-            damaged.Disk.FlipBit(CheckpointWorld.Path, (slot * PageStore.PageSize) + 40, 5);
-            damaged.Continue();
-            InstallProgress progress = Adoption.Run(sender, damaged, verifyOwn: true);
+            (_, CheckpointWorld corrupted) = Twins(3);
+            corrupted.Disk.FlipBit(CheckpointWorld.Path, (slot * PageStore.PageSize) + 40, 5);
+            corrupted.ReopenFile();
+            InstallProgress progress = CheckpointTransfer.Run(sender, corrupted, verifyOwn: true);
             Assert.InRange(progress.PagesFetched, 0, 1 + sender.Model.Pages.Count);
-            CheckpointAdoptionTests.AssertSame(sender, damaged);
+            CheckpointInstallTests.AssertSame(sender, corrupted);
         }
     }
 
     [Fact]
-    public void WhatIsLeftOfATableWithADamagedLeafIsUsed()
+    public void TheIntactPartOfATableWithACorruptedLeafIsReused()
     {
         var sender = new CheckpointWorld(21);
-        var damaged = new CheckpointWorld(21);
-        foreach (CheckpointWorld world in new[] { sender, damaged })
+        var corrupted = new CheckpointWorld(21);
+        foreach (CheckpointWorld world in new[] { sender, corrupted })
         {
             for (int i = 0; i < 600; i++) world.Model.Allocate(world.Store);
             world.Churn(2000, 700);
             world.Checkpoint();
         }
 
-        using (CheckpointReader reader = damaged.File.OpenReader()!)
+        using (CheckpointReader reader = corrupted.File.OpenReader()!)
         {
             // The last slots written are the leaves, their parent and the root.
             uint leaf = reader.State.Superblock.Root.Slot - 2;
-            damaged.Disk.FlipBit(CheckpointWorld.Path, (leaf * (long)PageStore.PageSize) + 9, 1);
+            corrupted.Disk.FlipBit(CheckpointWorld.Path, (leaf * (long)PageStore.PageSize) + 9, 1);
         }
 
-        damaged.Continue();
-        Assert.Null(damaged.File.Newest);
-        InstallProgress progress = Adoption.Run(sender, damaged);
+        corrupted.ReopenFile();
+        Assert.Null(corrupted.File.Newest);
+        InstallProgress progress = CheckpointTransfer.Run(sender, corrupted);
         Assert.InRange(progress.PagesFetched, 1, 256);
-        CheckpointAdoptionTests.AssertSame(sender, damaged);
+        CheckpointInstallTests.AssertSame(sender, corrupted);
     }
 
     [Fact]
     public void AFileOfNothingButGarbageIsAnEmptyNode()
     {
-        (CheckpointWorld sender, CheckpointWorld damaged) = Twins(4);
-        long bytes = damaged.File.FileBytes;
-        for (long at = 0; at < bytes; at += 64) damaged.Disk.FlipBit(CheckpointWorld.Path, at, 2);
-        damaged.Continue();
-        Assert.Equal(sender.Model.Pages.Count, Adoption.Run(sender, damaged).PagesFetched);
-        CheckpointAdoptionTests.AssertSame(sender, damaged);
+        (CheckpointWorld sender, CheckpointWorld corrupted) = Twins(4);
+        long bytes = corrupted.File.FileBytes;
+        for (long at = 0; at < bytes; at += 64) corrupted.Disk.FlipBit(CheckpointWorld.Path, at, 2);
+        corrupted.ReopenFile();
+        Assert.Equal(sender.Model.Pages.Count, CheckpointTransfer.Run(sender, corrupted).PagesFetched);
+        CheckpointInstallTests.AssertSame(sender, corrupted);
     }
 
     [Fact]
-    public void ASenderGivesNoDamagedPage()
+    public void ASenderNeverSendsACorruptedPage()
     {
-        (CheckpointWorld sender, CheckpointWorld whole) = Twins(5);
+        (CheckpointWorld sender, CheckpointWorld intact) = Twins(5);
         (uint page, uint slot) = PagesOf(sender).ElementAt(7);
         sender.Disk.FlipBit(CheckpointWorld.Path, (slot * (long)PageStore.PageSize) + 100, 0);
         var receiver = new CheckpointWorld(6);
-        using CheckpointInstaller adopter = receiver.File.BeginAdopt(verifyOwn: false);
+        using CheckpointInstaller installer = receiver.File.BeginInstall(verifyOwn: false);
         using (CheckpointReader reader = sender.File.OpenReader()!)
         {
-            adopter.AimAt(reader);
-            Adoption.FetchAll(reader, adopter);
-            Assert.Equal(new PageNumber(page), reader.Damage!.Page);
+            installer.SetTargetFrom(reader);
+            CheckpointTransfer.FetchAll(reader, installer);
+            Assert.Equal(new PageNumber(page), reader.Corruption!.Page);
         }
 
-        Assert.False(adopter.HasAll);
-        Assert.Equal(adopter.Progress.PagesNeeded - 1, adopter.Progress.PagesFetched);
-        using CheckpointReader other = whole.File.OpenReader()!;
-        adopter.AimAt(other);
-        Adoption.FetchAll(other, adopter);
-        Assert.Equal(CheckpointOutcome.Ready, adopter.Assemble());
-        adopter.Commit();
-        CheckpointAdoptionTests.AssertSame(whole, receiver);
+        Assert.False(installer.HasAll);
+        Assert.Equal(installer.Progress.PagesNeeded - 1, installer.Progress.PagesFetched);
+        using CheckpointReader other = intact.File.OpenReader()!;
+        installer.SetTargetFrom(other);
+        CheckpointTransfer.FetchAll(other, installer);
+        Assert.Equal(CheckpointOutcome.Ready, installer.Assemble());
+        installer.Commit();
+        CheckpointInstallTests.AssertSame(intact, receiver);
     }
 
     [Fact]
-    public void AReaderGivesOnlyWhatIsNamed()
+    public void AReaderReturnsOnlyPagesThatMatchTheRequest()
     {
         (CheckpointWorld sender, _) = Twins(7);
         using CheckpointReader reader = sender.File.OpenReader()!;
@@ -199,7 +199,7 @@ public sealed class CheckpointRepairTests
     {
         using CheckpointReader reader = world.File.OpenReader()!;
         (TableNode? root, _) = TableReader.Read(
-            world.Disk.Open(CheckpointWorld.Path, create: false), reader.State.Superblock, damage => Assert.Fail(damage.ToString()));
+            world.Disk.Open(CheckpointWorld.Path, create: false), reader.State.Superblock, corruption => Assert.Fail(corruption.ToString()));
         var found = new List<(uint, uint)>();
         foreach ((TableNode leaf, uint firstPage) in root!.Leaves())
         {

@@ -22,7 +22,7 @@ public sealed class CheckpointSpaceTests
 
         // The file needs the newest checkpoint, at most 60 pages and 4 nodes each for the older and the next checkpoint, and one
         // preallocated extent. If pages are evicted, the file also grows within its bound so that they can be written in runs.
-        long needed = largest + 5 + (2 * (60 + 5)) + (world.Options.ExtentBytes / PageStore.PageSize) + Superblock.Places;
+        long needed = largest + 5 + (2 * (60 + 5)) + (world.Options.ExtentBytes / PageStore.PageSize) + Superblock.SlotCount;
         long bound = residentPages == 0 ? needed : 3 * (largest + 5);
         Assert.InRange(world.File.FileBytes / PageStore.PageSize, 1, bound);
         CheckpointCheckReport report = world.Check();
@@ -31,20 +31,20 @@ public sealed class CheckpointSpaceTests
     }
 
     [Fact]
-    public void TheFileIsCutInSmallSteps()
+    public void TheFileIsTruncatedInSmallSteps()
     {
         CheckpointWorld world = Purged(residentPages: 0);
         for (int i = 0; i < 4; i++) world.Checkpoint();
-        long most = 0;
+        long largestStep = 0;
         int steps = 0;
         for (bool more = true; more; steps++)
         {
             long before = world.File.FileBytes;
             more = world.File.Trim();
-            most = Math.Max(most, before - world.File.FileBytes);
+            largestStep = Math.Max(largestStep, before - world.File.FileBytes);
         }
 
-        Assert.Equal(16 * world.Options.ExtentBytes, most);
+        Assert.Equal(16 * world.Options.ExtentBytes, largestStep);
         Assert.True(steps > 2, $"{steps} steps");
         world.Model.AssertHeldBy(world.Store);
     }
@@ -70,7 +70,7 @@ public sealed class CheckpointSpaceTests
         long live = world.Store.AllocatedPages + 8;
         Assert.InRange(world.File.FileBytes / PageStore.PageSize, 1, (3 * live) + (7 * extent));
         Assert.True(world.Check().IsClean);
-        Assert.Equal(world.File.Slots.Slots - Superblock.Places - world.File.Slots.Busy.Count(), world.File.Slots.FreeSlots);
+        Assert.Equal(world.File.Slots.Slots - Superblock.SlotCount - world.File.Slots.Busy.Count(), world.File.Slots.FreeSlots);
         world.Reopen();
         world.Churn(50, 60);
         world.Checkpoint();
@@ -80,7 +80,7 @@ public sealed class CheckpointSpaceTests
     [Theory]
     [InlineData(0)]
     [InlineData(16)]
-    public void ACrashAtAnyOperationOfMovingLeavesAWholeCheckpoint(int residentPages)
+    public void ACrashDuringCompactionLeavesAnIntactCheckpoint(int residentPages)
     {
         for (long at = 1; at < 400; at++)
         {
@@ -123,19 +123,19 @@ public sealed class CheckpointSpaceTests
     /// The file has grown so that pages can be evicted in runs. Other files then use nearly all remaining disk space.
     /// </summary>
     [Fact]
-    public void WithLittleLeftOnTheDiskTheEndOfTheFileIsGivenBack()
+    public void OnANearlyFullDiskTheFileIsTruncated()
     {
         const int Pages = 900;
         const long LogReserve = 400 * PageStore.PageSize;
-        const long Worth = (Pages + (Pages / 100) + 4) * (long)PageStore.PageSize;
+        const long CopyBytes = (Pages + (Pages / 100) + 4) * (long)PageStore.PageSize;
         var world = new CheckpointWorld(29, CheckpointWorld.Small with { LogReserveBytes = LogReserve }, residentPages: 200);
         for (int i = 1; i < Pages; i++) world.Model.Allocate(world.Store);
         for (int i = 0; i < 12; i++) Round(300);
-        Assert.True(world.File.FileBytes > 2 * Worth, $"{world.File.FileBytes / PageStore.PageSize} slots");
+        Assert.True(world.File.FileBytes > 2 * CopyBytes, $"{world.File.FileBytes / PageStore.PageSize} slots");
         world.Disk.CapacityBytes = world.Disk.UsedBytes + (LogReserve / 4);
         for (int i = 0; i < 4; i++) Round(30);
         long tooLittleForACall = 2 * world.Options.ExtentBytes;
-        Assert.InRange(world.Disk.CapacityBytes.Value - world.Disk.UsedBytes, LogReserve - tooLittleForACall, 2 * Worth);
+        Assert.InRange(world.Disk.CapacityBytes.Value - world.Disk.UsedBytes, LogReserve - tooLittleForACall, 2 * CopyBytes);
         world.Model.AssertHeldBy(world.Store);
         Assert.True(world.Check().IsClean);
 
@@ -183,7 +183,7 @@ public sealed class CheckpointSpaceTests
     }
 
     [Fact]
-    public void AReaderKeepsItsCheckpointAndGivesTheSpaceBack()
+    public void AReaderPinsItsCheckpointUntilDisposed()
     {
         var world = new CheckpointWorld(22);
         world.Churn(200, 100);
@@ -198,10 +198,10 @@ public sealed class CheckpointSpaceTests
 
         long withReader = world.File.FileBytes;
         var receiver = new CheckpointWorld(23);
-        using (CheckpointInstaller adopter = receiver.File.BeginAdopt(verifyOwn: false))
+        using (CheckpointInstaller adopter = receiver.File.BeginInstall(verifyOwn: false))
         {
-            adopter.AimAt(reader);
-            Adoption.FetchAll(reader, adopter);
+            adopter.SetTargetFrom(reader);
+            CheckpointTransfer.FetchAll(reader, adopter);
             Assert.Equal(CheckpointOutcome.Ready, adopter.Assemble());
             adopter.Commit();
         }
@@ -219,7 +219,7 @@ public sealed class CheckpointSpaceTests
     }
 
     [Fact]
-    public void AFullDiskIsAnOutcomeAndLosesNothing()
+    public void AFullDiskIsReportedAndLosesNothing()
     {
         var world = new CheckpointWorld(23);
         world.Churn(150);
@@ -248,7 +248,7 @@ public sealed class CheckpointSpaceTests
     [Theory]
     [InlineData(DiskOperation.Write)]
     [InlineData(DiskOperation.Allocate)]
-    public void NoSpaceAtAnyCallOfAWriterIsTheOutcome(DiskOperation kind)
+    public void NoSpaceAtAnyWriterCallIsReportedAsDiskFull(DiskOperation kind)
     {
         const int NoSpace = 28;
         for (int nth = 1; ; nth++)
@@ -278,19 +278,19 @@ public sealed class CheckpointSpaceTests
     }
 
     [Fact]
-    public void SpaceTakenAheadLetsTheNextCheckpointFinishOnAFullDisk()
+    public void PreallocatedSpaceLetsTheNextCheckpointFinishOnAFullDisk()
     {
         var world = new CheckpointWorld(24);
         for (int i = 0; i < 100; i++) world.Model.Allocate(world.Store);
         world.Checkpoint();
-        while (world.File.ReserveAhead())
+        while (world.File.Preallocate())
         {
         }
 
         world.Disk.CapacityBytes = world.File.FileBytes;
         for (uint page = 1; page <= 101; page++) world.Model.Write(world.Store, page, world.Random);
         world.Checkpoint();
-        Assert.False(world.File.ReserveAhead());
+        Assert.False(world.File.Preallocate());
         world.Reopen();
         Assert.Equal(2, world.File.Newest!.Index.Value);
     }

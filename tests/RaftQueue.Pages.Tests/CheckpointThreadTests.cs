@@ -14,19 +14,19 @@ public sealed class CheckpointThreadTests
     {
         const int Rounds = 60;
         var world = new CheckpointWorld(41, new CheckpointOptions { SliceBytes = 4 * 4096, ExtentBytes = 1 << 20 }, residentPages);
-        var still = new CheckpointWorld(41);
+        var reference = new CheckpointWorld(41);
         for (int i = 0; i < 600; i++)
         {
             world.Model.Allocate(world.Store);
-            still.Model.Allocate(still.Store);
+            reference.Model.Allocate(reference.Store);
         }
 
         var writing = new List<(ulong Expected, ulong Written)>();
         for (int round = 0; round < Rounds; round++)
         {
             world.Churn(300, 700);
-            still.Churn(300, 700);
-            ulong expected = still.Store.ComputeRootHash();
+            reference.Churn(300, 700);
+            ulong expected = reference.Store.ComputeRootHash();
             CheckpointWriter writer = world.Begin();
             var thread = new Thread(() =>
             {
@@ -46,13 +46,13 @@ public sealed class CheckpointThreadTests
             }
 
             thread.Join();
-            still.Churn(applied, 700);
+            reference.Churn(applied, 700);
             if (writer.Outcome == CheckpointOutcome.Committed) writing.Add((expected, writer.RootHash));
         }
 
         Assert.Equal(Rounds - (Rounds / 5), writing.Count);
         Assert.All(writing, pair => Assert.Equal(pair.Expected, pair.Written));
-        Assert.Equal(still.Store.ComputeRootHash(), world.Store.ComputeRootHash());
+        Assert.Equal(reference.Store.ComputeRootHash(), world.Store.ComputeRootHash());
         world.Model.AssertHeldBy(world.Store);
         world.Checkpoint();
         world.Reopen();

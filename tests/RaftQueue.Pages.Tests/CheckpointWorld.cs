@@ -69,7 +69,7 @@ internal sealed class CheckpointWorld
         for (int i = 0; i < steps; i++)
         {
             Model.Step(Store, Random, pages);
-            WorkSomeAhead();
+            RunBackgroundWork();
             AssertBounded();
         }
     }
@@ -115,18 +115,18 @@ internal sealed class CheckpointWorld
     }
 
     /// <summary>Reopens the file without comparing it with the model, because it may hold another world's state.</summary>
-    public void Continue()
+    public void ReopenFile()
     {
         File.Dispose();
         File = CheckpointFile.OpenOrCreate(Disk, Path, Options);
     }
 
     /// <summary>Randomly performs the work of the background loops that run concurrently with the apply loop.</summary>
-    public void WorkSomeAhead()
+    public void RunBackgroundWork()
     {
         if (_ahead is null) return;
-        if (_ahead.NextBelow(3) == 0) Store.WriteNextAhead();
-        if (_ahead.NextBelow(4) == 0) Store.CollectAhead();
+        if (_ahead.NextBelow(3) == 0) Store.WriteNextBatch();
+        if (_ahead.NextBelow(4) == 0) Store.CollectWrittenBatches();
     }
 
     private void Attach()

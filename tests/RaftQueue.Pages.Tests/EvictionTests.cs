@@ -7,7 +7,7 @@ namespace RaftQueue.Pages.Tests;
 public sealed class EvictionTests
 {
     [Fact]
-    public void AListingLongerThanMemoryDoesNotThrowOutWhatEveryStepTouches()
+    public void AScanLargerThanMemoryDoesNotEvictHotPages()
     {
         const int Hot = 12;
         CheckpointWorld world = Filled(51, pages: 2000, residentPages: 100);
@@ -27,7 +27,7 @@ public sealed class EvictionTests
 
     /// <summary>The per-page metadata is charged to the memory budget for pages.</summary>
     [Fact]
-    public void AStateThatGrowsGivesMemoryOfPagesBack()
+    public void AGrowingStateReleasesPageMemory()
     {
         const int ChunkPages = 512;
         CheckpointWorld world = Filled(54, pages: 8_000, residentPages: 4_096);
@@ -61,25 +61,25 @@ public sealed class EvictionTests
     }
 
     [Fact]
-    public void APageThatReadsBackWrongIsToldAndNotServed()
+    public void ACorruptedPageIsReportedAndNotServed()
     {
         CheckpointWorld world = Filled(53, pages: 60, residentPages: 16);
-        var told = new List<Exception>();
-        using PageStore store = world.File.Load(new PageStoreOptions { MaxResidentPages = 16, OnUnreadable = told.Add });
+        var reported = new List<Exception>();
+        using PageStore store = world.File.Load(new PageStoreOptions { MaxResidentPages = 16, OnUnreadable = reported.Add });
         using (IDiskFile raw = world.Disk.Open(CheckpointWorld.Path, create: false))
         {
             for (long at = 2; at < raw.Length / PageStore.PageSize; at++)
                 world.Disk.FlipBit(CheckpointWorld.Path, (at * PageStore.PageSize) + 9, 1);
         }
 
-        CheckpointDamagedException thrown = Assert.Throws<CheckpointDamagedException>(() => Touch(store, 17));
-        Assert.Equal(new PageNumber(17), thrown.Damage.Page);
-        Assert.Same(thrown, Assert.Single(told));
+        CheckpointCorruptedException thrown = Assert.Throws<CheckpointCorruptedException>(() => Touch(store, 17));
+        Assert.Equal(new PageNumber(17), thrown.Corruption.Page);
+        Assert.Same(thrown, Assert.Single(reported));
         Assert.Equal(0, store.LivePins);
     }
 
     [Fact]
-    public void AnEvictedPageThatChangedReadsBackWrongOnlyIfItsSlotDoes()
+    public void CorruptionOfAnEvictedDirtyPageIsDetected()
     {
         CheckpointWorld world = Filled(54, pages: 60, residentPages: 16);
         for (uint page = 1; page <= 60; page++) world.Model.Write(world.Store, page, world.Random);
@@ -87,24 +87,24 @@ public sealed class EvictionTests
         world.Model.AssertHeldBy(world.Store);
         long slots = world.File.FileBytes / PageStore.PageSize;
         for (long at = 2; at < slots; at++) world.Disk.FlipBit(CheckpointWorld.Path, (at * PageStore.PageSize) + 9, 1);
-        Assert.Throws<CheckpointDamagedException>(() =>
+        Assert.Throws<CheckpointCorruptedException>(() =>
         {
             for (uint page = 1; page <= 60; page++) Touch(world.Store, page);
         });
     }
 
     [Fact]
-    public void AReadErrorIsNotDamage()
+    public void AReadErrorIsNotCorruption()
     {
         CheckpointWorld world = Filled(55, pages: 60, residentPages: 16);
         world.File.Dispose();
-        var told = new List<Exception>();
+        var reported = new List<Exception>();
         var disk = new CountingDisk(world.Disk) { FailReads = false };
         CheckpointFile file = CheckpointFile.OpenOrCreate(disk, CheckpointWorld.Path, world.Options);
-        using PageStore store = file.Load(new PageStoreOptions { MaxResidentPages = 16, OnUnreadable = told.Add });
+        using PageStore store = file.Load(new PageStoreOptions { MaxResidentPages = 16, OnUnreadable = reported.Add });
         disk.FailReads = true;
         Assert.Throws<DiskException>(() => Touch(store, 17));
-        Assert.IsType<DiskException>(Assert.Single(told));
+        Assert.IsType<DiskException>(Assert.Single(reported));
     }
 
     /// <summary>All resident pages are dirty, a checkpoint is being written, and every page changes again.</summary>
@@ -142,7 +142,7 @@ public sealed class EvictionTests
     /// was aborted.
     /// </summary>
     [Fact]
-    public void TheHashInPlaceIsThatOfAllPagesAndTouchesNone()
+    public void TheInPlaceHashCoversAllPagesWithoutLoadingAny()
     {
         CheckpointWorld world = Filled(58, pages: 300, residentPages: 32);
         for (int round = 0; round < 40; round++)
@@ -171,7 +171,7 @@ public sealed class EvictionTests
     }
 
     [Fact]
-    public void SlotsOfEvictedPagesComeBack()
+    public void SlotsOfEvictedPagesAreReclaimed()
     {
         CheckpointWorld world = Filled(57, pages: 300, residentPages: 32);
         for (int round = 0; round < 60; round++)
@@ -182,7 +182,7 @@ public sealed class EvictionTests
         }
 
         // The newest checkpoint, the older one, the evicted dirty pages, and one preallocated extent.
-        long bound = (3 * 306) + (world.Options.ExtentBytes / PageStore.PageSize) + Superblock.Places;
+        long bound = (3 * 306) + (world.Options.ExtentBytes / PageStore.PageSize) + Superblock.SlotCount;
         Assert.InRange(world.File.FileBytes / PageStore.PageSize, 1, bound);
         world.Checkpoint();
         Assert.True(world.Check().IsClean);
@@ -192,7 +192,7 @@ public sealed class EvictionTests
     }
 
     [Fact]
-    public void AFullDiskLetsMemoryGrowToItsNamedEnd()
+    public void OnAFullDiskMemoryGrowsOnlyUpToTheOvershootLimit()
     {
         CheckpointWorld world = Filled(58, pages: 100, residentPages: 32);
         while (world.File.Slots.FreeSlots > 0) world.File.Slots.TryTake(null, SlotUse.Checkpoint, 64, out _, out _);
@@ -212,7 +212,7 @@ public sealed class EvictionTests
     }
 
     [Fact]
-    public void SpaceThatComesBackBringsMemoryBackUnderItsBound()
+    public void MemoryReturnsToItsBoundWhenSpaceIsAvailableAgain()
     {
         CheckpointWorld world = Filled(59, pages: 100, residentPages: 32);
         while (world.File.Slots.FreeSlots > 0) world.File.Slots.TryTake(null, SlotUse.Checkpoint, 64, out _, out _);
@@ -228,7 +228,7 @@ public sealed class EvictionTests
 
     /// <summary>The apply loop can stop between two entries and resume when space is available.</summary>
     [Fact]
-    public void WhoIsOutOfSpaceKnowsItBeforeTheEnd()
+    public void OutOfSpaceIsReportedBeforeTheHardLimit()
     {
         CheckpointWorld world = Filled(60, pages: 200, residentPages: 32);
         while (world.File.Slots.FreeSlots > 0) world.File.Slots.TryTake(null, SlotUse.Checkpoint, 64, out _, out _);
@@ -237,11 +237,11 @@ public sealed class EvictionTests
         uint page = 1;
         for (; !store.IsOutOfSpace; page++) Touch(store, page, PageIntent.Write);
         Assert.InRange(store.Counters.ResidentPages, 32, 62);
-        store.MakeRoomAgain();
+        store.RetryEviction();
         Assert.True(store.IsOutOfSpace);
 
         world.Disk.CapacityBytes = null;
-        store.MakeRoomAgain();
+        store.RetryEviction();
         Assert.False(store.IsOutOfSpace);
         for (; page <= 200; page++) Touch(store, page, PageIntent.Write);
     }
@@ -250,19 +250,19 @@ public sealed class EvictionTests
     /// The replaced state stays in use until the apply loop switches over, so its slots must not overlap those of the new state.
     /// </summary>
     [Fact]
-    public void AStoreGoesOnReadingWhatAnAdoptedCheckpointReplaced()
+    public void AStoreStaysUsableAfterAnInstalledCheckpointReplacesIt()
     {
         CheckpointWorld world = Filled(63, pages: 100, residentPages: 16);
         PageStore old = world.Store;
         for (uint page = 1; page <= 50; page++) world.Model.Write(old, page, world.Random);
         CheckpointWorld sender = Filled(64, pages: 120, residentPages: 0);
         using (CheckpointReader reader = sender.File.OpenReader()!)
-        using (CheckpointInstaller adopter = world.File.BeginAdopt(verifyOwn: false))
+        using (CheckpointInstaller installer = world.File.BeginInstall(verifyOwn: false))
         {
-            adopter.AimAt(reader);
-            Adoption.FetchAll(reader, adopter);
-            Assert.Equal(CheckpointOutcome.Ready, adopter.Assemble());
-            adopter.Commit();
+            installer.SetTargetFrom(reader);
+            CheckpointTransfer.FetchAll(reader, installer);
+            Assert.Equal(CheckpointOutcome.Ready, installer.Assemble());
+            installer.Commit();
         }
 
         using PageStore fresh = world.File.Load(world.StoreOptions);
@@ -277,7 +277,7 @@ public sealed class EvictionTests
     }
 
     [Fact]
-    public void TheLeastMemoryIsNamed()
+    public void InvalidMemoryLimitsAreRejected()
     {
         var world = new CheckpointWorld(62);
         Assert.Throws<InvariantViolationException>(() =>

@@ -24,7 +24,7 @@ public sealed class FailedSyncTests
         Assert.Throws<DiskException>(() => world.Checkpoint()); // The checkpoint loop is still running at this point.
         world.Disk.Crash(CrashMode.PowerLoss);
         CheckpointCheckReport report = world.Check();
-        Assert.True(report.IsClean, $"{report.DamageCount} corruptions found");
+        Assert.True(report.IsClean, $"{report.CorruptionCount} corruptions found");
         Assert.Equal(new LogIndex(1), CheckpointFile.OpenOrCreate(world.Disk, CheckpointWorld.Path, world.Options).Newest?.Index);
     }
 }

@@ -17,13 +17,13 @@ public sealed class FullDiskTests
     [InlineData(2, false)]
     [InlineData(3, true)]
     [InlineData(4, true)]
-    public void WhatIsThereIsChangedOnForEver(ulong seed, bool writesAhead)
+    public void ExistingPagesCanBeChangedIndefinitelyOnAFullDisk(ulong seed, bool writesAhead)
     {
         var world = new CheckpointWorld(seed, residentPages: Resident, writesAhead: writesAhead);
         var random = new SplitMix64(seed * 31);
         world.Disk.CapacityBytes = 2_500L * PageStore.PageSize;
         uint pages = 1;
-        while (!world.File.IsShort)
+        while (!world.File.IsLowOnSpace)
         {
             for (int i = 0; i < 50; i++) world.Model.Allocate(world.Store);
             pages += 50;
@@ -37,7 +37,7 @@ public sealed class FullDiskTests
 
         world.Disk.CapacityBytes = null;
         Checkpoint(world, random, pages, changes: 50);
-        Assert.False(world.File.IsShort);
+        Assert.False(world.File.IsLowOnSpace);
     }
 
     /// <summary>
@@ -45,7 +45,7 @@ public sealed class FullDiskTests
     /// consume part of the reserve.
     /// </summary>
     [Fact]
-    public void StartsDoNotUseUpTheReserve()
+    public void RestartsDoNotUseUpTheReserve()
     {
         var world = new CheckpointWorld(7, residentPages: Resident);
         var random = new SplitMix64(7);
@@ -53,7 +53,7 @@ public sealed class FullDiskTests
         uint pages = 1;
         for (int start = 0; start < 40; start++)
         {
-            while (!world.File.IsShort)
+            while (!world.File.IsLowOnSpace)
             {
                 for (int i = 0; i < 50; i++) world.Model.Allocate(world.Store);
                 pages += 50;
@@ -74,7 +74,7 @@ public sealed class FullDiskTests
     [Theory]
     [InlineData(5, false)]
     [InlineData(6, true)]
-    public void WhatOthersLeaveIsEnough(ulong seed, bool writesAhead)
+    public void TheReserveSufficesWhenOthersFillTheDisk(ulong seed, bool writesAhead)
     {
         var world = new CheckpointWorld(seed, residentPages: Resident, writesAhead: writesAhead);
         var random = new SplitMix64(seed * 31);
@@ -86,7 +86,7 @@ public sealed class FullDiskTests
             Checkpoint(world, random, pages, changes: 50);
         }
 
-        Assert.False(world.File.IsShort);
+        Assert.False(world.File.IsLowOnSpace);
         world.Disk.CapacityBytes = world.Disk.UsedBytes;
         for (int i = 0; i < 50; i++) Checkpoint(world, random, pages, changes: (int)pages / 2);
         world.Model.AssertHeldBy(world.Store);
@@ -100,12 +100,12 @@ public sealed class FullDiskTests
         for (int left = changes; writer.RunOnce(); left -= 8) Change(world, random, pages, Math.Clamp(left, 0, 8));
         Assert.Equal(CheckpointOutcome.Ready, writer.Outcome);
         writer.Commit();
-        Tend(world);
+        RunMaintenance(world);
         while (world.File.Trim())
         {
         }
 
-        while (world.File.ReserveAhead())
+        while (world.File.Preallocate())
         {
         }
     }
@@ -116,16 +116,16 @@ public sealed class FullDiskTests
         {
             world.Store.BeginStep();
             world.Model.Write(world.Store, 1 + (uint)random.NextBelow(pages), random);
-            world.WorkSomeAhead();
+            world.RunBackgroundWork();
             Assert.False(world.Store.IsOutOfSpace);
-            if (i % 16 == 0) Tend(world);
+            if (i % 16 == 0) RunMaintenance(world);
         }
     }
 
-    private static void Tend(CheckpointWorld world)
+    private static void RunMaintenance(CheckpointWorld world)
     {
-        if (world.File.WantsTending) world.File.Tend();
-        world.Store.Settle();
-        if (world.Store.IsShortOfSpace) world.Store.MakeRoomAgain();
+        if (world.File.NeedsMaintenance) world.File.Maintain();
+        world.Store.CleanUpStep();
+        if (world.Store.IsShortOfSpace) world.Store.RetryEviction();
     }
 }

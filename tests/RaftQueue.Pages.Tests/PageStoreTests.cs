@@ -16,7 +16,7 @@ public sealed class PageStoreTests
     }
 
     [Fact]
-    public void TheLowestFreeNumberIsGivenFirstAndComesBackZeroed()
+    public void TheLowestFreePageIsAllocatedFirstAndIsZeroed()
     {
         using PageStore store = PageStore.Create(Checked);
         for (uint i = 2; i < 700; i++)
@@ -37,7 +37,7 @@ public sealed class PageStoreTests
     }
 
     [Fact]
-    public void FreePagesAtTheEndAreNoHoles()
+    public void TrailingFreePagesAreNotCountedAsHoles()
     {
         using PageStore store = PageStore.Create(Checked);
         for (int i = 0; i < 10; i++) store.Allocate();
@@ -48,7 +48,7 @@ public sealed class PageStoreTests
     }
 
     [Fact]
-    public void MisuseIsABrokenInvariant()
+    public void MisuseThrowsAnInvariantViolation()
     {
         using PageStore store = PageStore.Create(Checked);
         PageNumber page = store.Allocate();
@@ -106,7 +106,7 @@ public sealed class PageStoreTests
     }
 
     [Fact]
-    public void FramesOfAFinishedFreezeAreUsedAgain()
+    public void FramesOfAFinishedFreezeAreReused()
     {
         using PageStore store = PageStore.Create(Checked);
         for (int i = 0; i < 511; i++) store.Allocate();

@@ -9,7 +9,7 @@ public sealed class ReaderRevocationTests
     private const int Pages = 60;
 
     [Fact]
-    public void WhatAReaderReadsIsNobodyElsesUntilItIsRevoked()
+    public void AReadersSlotsAreNotReusedUntilItIsRevoked()
     {
         var world = new CheckpointWorld(81);
         var disk = new CountingDisk(world.Disk);
@@ -24,26 +24,26 @@ public sealed class ReaderRevocationTests
         long busy = file.Slots.Busy.Count();
 
         using var reading = new ManualResetEventSlim();
-        using var goOn = new ManualResetEventSlim();
+        using var resume = new ManualResetEventSlim();
         disk.BeforeRead = () =>
         {
             reading.Set();
-            goOn.Wait();
+            resume.Wait();
         };
         var name = new PageName(0, 5, PageHash.OfPage(Content(1)));
         bool[] found = new bool[1];
-        var reads = new Thread(() => reader.Read([name], found, new byte[PageStore.PageSize]));
-        var makesSpace = new Thread(() => file.TryMakeSpace());
-        reads.Start();
+        var readerThread = new Thread(() => reader.Read([name], found, new byte[PageStore.PageSize]));
+        var reclaimThread = new Thread(() => file.TryReclaimSpace());
+        readerThread.Start();
         reading.Wait();
         disk.BeforeRead = null;
-        makesSpace.Start();
-        SpinWait.SpinUntil(() => makesSpace.ThreadState.HasFlag(ThreadState.WaitSleepJoin));
+        reclaimThread.Start();
+        SpinWait.SpinUntil(() => reclaimThread.ThreadState.HasFlag(ThreadState.WaitSleepJoin));
         file.OpenReader()!.Dispose(); // This recomputes which slots are retained.
         long whileReading = file.Slots.Busy.Count();
-        goOn.Set();
-        reads.Join();
-        makesSpace.Join();
+        resume.Set();
+        readerThread.Join();
+        reclaimThread.Join();
 
         Assert.Equal(busy, whileReading);
         Assert.True(found[0]);

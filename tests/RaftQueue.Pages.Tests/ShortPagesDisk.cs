@@ -12,7 +12,7 @@ internal sealed class ShortPagesDisk(int blocks) : IDisk, IDiskFile
     private const int Short = 16;
 
     private readonly byte[] _short = new byte[(long)blocks * Short];
-    private readonly nint[] _whole = new nint[blocks];
+    private readonly nint[] _fullBlocks = new nint[blocks];
 
     public long Length { get; private set; }
 
@@ -44,9 +44,9 @@ internal sealed class ShortPagesDisk(int blocks) : IDisk, IDiskFile
         {
             int block = (int)((offset + done) / PageStore.PageSize);
             Span<byte> to = buffer.Slice(done, PageStore.PageSize);
-            if (_whole[block] != 0)
+            if (_fullBlocks[block] != 0)
             {
-                new ReadOnlySpan<byte>((void*)_whole[block], PageStore.PageSize).CopyTo(to);
+                new ReadOnlySpan<byte>((void*)_fullBlocks[block], PageStore.PageSize).CopyTo(to);
                 continue;
             }
 
@@ -66,14 +66,14 @@ internal sealed class ShortPagesDisk(int blocks) : IDisk, IDiskFile
             int block = (int)((offset + done) / PageStore.PageSize);
             ReadOnlySpan<byte> from = data.Slice(done, PageStore.PageSize);
             bool isShort = from[Short..].IndexOfAnyExcept((byte)0) < 0;
-            if (isShort && _whole[block] == 0)
+            if (isShort && _fullBlocks[block] == 0)
             {
                 from[..Short].CopyTo(_short.AsSpan(block * Short));
                 continue;
             }
 
-            if (_whole[block] == 0) _whole[block] = (nint)NativeMemory.Alloc(PageStore.PageSize);
-            from.CopyTo(new Span<byte>((void*)_whole[block], PageStore.PageSize));
+            if (_fullBlocks[block] == 0) _fullBlocks[block] = (nint)NativeMemory.Alloc(PageStore.PageSize);
+            from.CopyTo(new Span<byte>((void*)_fullBlocks[block], PageStore.PageSize));
         }
 
         Length = Math.Max(Length, offset + data.Length);
@@ -97,7 +97,7 @@ internal sealed class ShortPagesDisk(int blocks) : IDisk, IDiskFile
 
     public unsafe void Dispose()
     {
-        foreach (nint block in _whole) NativeMemory.Free((void*)block);
-        Array.Clear(_whole);
+        foreach (nint block in _fullBlocks) NativeMemory.Free((void*)block);
+        Array.Clear(_fullBlocks);
     }
 }

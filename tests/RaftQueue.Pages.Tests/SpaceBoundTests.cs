@@ -11,7 +11,7 @@ namespace RaftQueue.Pages.Tests;
 public sealed class SpaceBoundTests
 {
     /// <summary>The number of checkpoints needed after a purge to compact the remaining pages and truncate the file.</summary>
-    private const int Late = 6;
+    private const int RecentCheckpoints = 6;
 
     private const int SlackExtents = 16;
 
@@ -28,7 +28,7 @@ public sealed class SpaceBoundTests
     /// The worst case: every page changes and is evicted before a checkpoint, between two checkpoints, and while one is written.
     /// </summary>
     [Fact]
-    public void TheOlderCheckpointIsGivenUpBeforeTheFileGrowsOn()
+    public void TheOlderCheckpointIsDiscardedBeforeTheFileGrowsFurther()
     {
         CheckpointWorld world = FourCopies(null, out _);
         Assert.Null(world.File.Older);
@@ -41,12 +41,12 @@ public sealed class SpaceBoundTests
     }
 
     [Fact]
-    public void ACrashWhileTheOlderIsGivenUpLeavesTheNewest()
+    public void ACrashWhileTheOlderIsDiscardedLeavesTheNewest()
     {
-        FourCopies(null, out long givenUp);
+        FourCopies(null, out long discardedAt);
         bool gone = false;
         bool kept = false;
-        for (long at = givenUp - 12; at <= givenUp + 4; at++)
+        for (long at = discardedAt - 12; at <= discardedAt + 4; at++)
         {
             foreach (CrashMode mode in new[] { CrashMode.PowerLoss, CrashMode.ProcessDeath })
             {
@@ -54,7 +54,7 @@ public sealed class SpaceBoundTests
                 world.Disk.Crash(mode);
                 world.Reopen();
                 Assert.Equal(2, world.File.Newest!.Index.Value);
-                Assert.DoesNotContain(world.File.Damage, damage => damage.CheckpointIndex is not null);
+                Assert.DoesNotContain(world.File.Corruptions, corruption => corruption.CheckpointIndex is not null);
                 gone |= world.File.Older is null;
                 kept |= world.File.Older is not null;
             }
@@ -67,7 +67,7 @@ public sealed class SpaceBoundTests
     /// Slots that only a reader retains are reclaimed when space is needed. The reader must never return other data instead.
     /// </summary>
     [Fact]
-    public void AReaderIsToldThatItsCheckpointIsGone()
+    public void AReaderIsRevokedWhenItsCheckpointIsDiscarded()
     {
         var world = new CheckpointWorld(71, residentPages: 24);
         for (int i = 1; i < 900; i++) world.Model.Allocate(world.Store);
@@ -76,9 +76,9 @@ public sealed class SpaceBoundTests
         var names = new PageName[1];
         bool[] found = new bool[1];
         byte[] content = new byte[PageStore.PageSize];
-        using (CheckpointInstaller adopter = new CheckpointWorld(72).File.BeginAdopt(verifyOwn: false))
+        using (CheckpointInstaller installer = new CheckpointWorld(72).File.BeginInstall(verifyOwn: false))
         {
-            adopter.AimAt(reader);
+            installer.SetTargetFrom(reader);
             names[0] = PageName.Root(reader.RootHash);
         }
 
@@ -100,10 +100,10 @@ public sealed class SpaceBoundTests
 
     /// <summary>Runs a workload that would need four copies of the state.</summary>
     /// <param name="crashAt">The disk operation at which to crash, or null to run to completion.</param>
-    /// <param name="givenUpAt">The number of disk operations when the older checkpoint was first seen to be discarded.</param>
-    private static CheckpointWorld FourCopies(long? crashAt, out long givenUpAt)
+    /// <param name="discardedAt">The number of disk operations when the older checkpoint was first seen to be discarded.</param>
+    private static CheckpointWorld FourCopies(long? crashAt, out long discardedAt)
     {
-        givenUpAt = 0;
+        discardedAt = 0;
         var world = new CheckpointWorld(73, residentPages: 24);
         world.Disk.CrashAtOperation = crashAt;
         try
@@ -119,7 +119,7 @@ public sealed class SpaceBoundTests
                 world.Store.BeginStep();
                 world.Model.Write(world.Store, page, world.Random);
                 if (page % 8 == 0 && writer.Outcome == CheckpointOutcome.Writing) writer.RunOnce();
-                if (givenUpAt == 0 && world.File.Older is null) givenUpAt = world.Disk.Operations;
+                if (discardedAt == 0 && world.File.Older is null) discardedAt = world.Disk.Operations;
             }
 
             while (writer.Outcome == CheckpointOutcome.Writing && writer.RunOnce())
@@ -148,13 +148,13 @@ public sealed class SpaceBoundTests
     /// <summary>Applies random operations of all kinds to a store. Each page stores the number of times it was changed.</summary>
     private sealed class Churn(ulong seed, int residentPages)
     {
-        private const int MostPages = 2_500;
+        private const int MaxPages = 2_500;
 
         private readonly CheckpointWorld _world = new(seed, residentPages: residentPages);
         private readonly SplitMix64 _random = new(seed * 77);
         private readonly Dictionary<uint, int> _changes = [];
         private readonly List<uint> _pages = [];
-        private readonly Queue<long> _late = new();
+        private readonly Queue<long> _recentSizes = new();
         private readonly List<CheckpointReader> _readers = [];
         private CheckpointWriter? _writer;
         private long _frozenPages;
@@ -167,8 +167,8 @@ public sealed class SpaceBoundTests
             for (int i = 0; i < actions; i++)
             {
                 Act(_random.NextBelow(16));
-                _world.File.Tend();
-                _world.Store.Settle();
+                _world.File.Maintain();
+                _world.Store.CleanUpStep();
                 _largest = Math.Max(_largest, _world.Store.AllocatedPages);
                 AssertBounded($"seed {seed}, action {i}");
             }
@@ -184,7 +184,7 @@ public sealed class SpaceBoundTests
             switch (kind)
             {
                 case 0:
-                    Grow((int)Math.Min(600, MostPages - _pages.Count));
+                    Grow((int)Math.Min(600, MaxPages - _pages.Count));
                     break;
                 case 1 when _random.NextBelow(3) == 0:
                     while (_pages.Count > 60) Free((int)_random.NextBelow(_pages.Count));
@@ -229,14 +229,14 @@ public sealed class SpaceBoundTests
             if (commits)
             {
                 _writer!.Commit();
-                _late.Enqueue(Math.Max(_frozenPages, _largest));
+                _recentSizes.Enqueue(Math.Max(_frozenPages, _largest));
                 _largest = 0;
-                if (_late.Count > Late) _late.Dequeue();
+                if (_recentSizes.Count > RecentCheckpoints) _recentSizes.Dequeue();
                 while (_world.File.Trim())
                 {
                 }
 
-                while (_world.File.ReserveAhead())
+                while (_world.File.Preallocate())
                 {
                 }
             }
@@ -247,12 +247,12 @@ public sealed class SpaceBoundTests
 
         private void AssertBounded(string where)
         {
-            long largest = Math.Max(_largest, _late.Count > 0 ? _late.Max() : 0);
+            long largest = Math.Max(_largest, _recentSizes.Count > 0 ? _recentSizes.Max() : 0);
             if (_writer is not null) largest = Math.Max(largest, _frozenPages);
             long withTable = largest + (largest / 100) + 4;
             long slack = SlackExtents * (_world.Options.ExtentBytes / PageStore.PageSize);
             long slots = _world.File.FileBytes / PageStore.PageSize;
-            Assert.True(slots <= Superblock.Places + (3 * withTable) + slack, $"{where}: {slots} slots for states of at most {largest} pages");
+            Assert.True(slots <= Superblock.SlotCount + (3 * withTable) + slack, $"{where}: {slots} slots for states of at most {largest} pages");
         }
 
         private void Grow(int pages)

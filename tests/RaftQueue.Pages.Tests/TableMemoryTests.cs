@@ -16,7 +16,7 @@ public sealed class TableMemoryTests(ITestOutputHelper output)
     /// changed.
     /// </summary>
     [Fact]
-    public void APageCostsNoMoreThanSaidWhileAllChangeDuringACheckpoint()
+    public void PageMetadataStaysWithinItsEstimateWhenAllPagesChangeDuringACheckpoint()
     {
         using var disk = new ShortPagesDisk(5 * Pages);
         var graph = new ObjectGraph();
@@ -35,7 +35,7 @@ public sealed class TableMemoryTests(ITestOutputHelper output)
             first.Commit();
         }
 
-        while (store.Settle())
+        while (store.CleanUpStep())
         {
         }
 

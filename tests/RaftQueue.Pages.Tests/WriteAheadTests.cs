@@ -11,7 +11,7 @@ public sealed class WriteAheadTests
     private const int Resident = 80;
 
     [Fact]
-    public void WhoeverNeedsAPageWritesNoneWhileTheWriterKeepsUp()
+    public void TheApplyLoopWritesNoPagesWhileTheWriterKeepsUp()
     {
         (CheckpointWorld world, Queue<int> wakes) = Filled(71);
         long before = world.Store.Counters.EvictionWaits;
@@ -25,7 +25,7 @@ public sealed class WriteAheadTests
                 world.Model.Write(world.Store, page, world.Random);
                 world.Disk.OnOperation = null;
                 world.AssertBounded();
-                while (wakes.TryDequeue(out _)) world.Store.WriteNextAhead();
+                while (wakes.TryDequeue(out _)) world.Store.WriteNextBatch();
             }
 
             writes = world.Store.Counters.EvictionWrites;
@@ -59,7 +59,7 @@ public sealed class WriteAheadTests
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]
-    public void WhatChangesWhileItIsWrittenIsNotReadBackAsItWas(int change)
+    public void APageChangedWhileItIsWrittenIsNotReadBackStale(int change)
     {
         (CheckpointWorld world, Queue<int> wakes) = Filled(73);
         for (uint page = 1; wakes.Count < 3; page++)
@@ -75,11 +75,11 @@ public sealed class WriteAheadTests
             if (change != 1) world.Model.Write(world.Store, page, world.Random);
         }
 
-        while (world.Store.WriteNextAhead())
+        while (world.Store.WriteNextBatch())
         {
         }
 
-        Assert.False(world.Store.CollectAhead());
+        Assert.False(world.Store.CollectWrittenBatches());
         for (int round = 0; round < 3; round++) world.Model.AssertHeldBy(world.Store);
         Assert.Equal(world.Store.ComputeRootHash(), world.Checkpoint());
         world.Reopen();
@@ -95,25 +95,25 @@ public sealed class WriteAheadTests
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(true, true)]
-    public void AFreezeWhilePagesAreWrittenTakesThemAsTheyWere(bool changesAfter, bool aborts)
+    public void AFreezeDuringWriteAheadCapturesThePagesAsOfTheFreeze(bool changesAfter, bool aborts)
     {
         (CheckpointWorld world, Queue<int> wakes) = Filled(74);
         for (uint page = 1; page <= Pages; page++)
         {
             world.Store.BeginStep();
             world.Model.Write(world.Store, page, world.Random);
-            if (wakes.Count > 3) world.Store.WriteNextAhead();
+            if (wakes.Count > 3) world.Store.WriteNextBatch();
         }
 
         ulong expected = world.Store.ComputeRootHash();
         CheckpointWriter writer = world.Begin();
         for (uint page = 1; changesAfter && page <= Pages; page++) world.Model.Write(world.Store, page, world.Random);
-        while (world.Store.WriteNextAhead())
+        while (world.Store.WriteNextBatch())
         {
         }
 
         if (aborts) writer.Abort();
-        world.Store.CollectAhead();
+        world.Store.CollectWrittenBatches();
         while (writer.Outcome == CheckpointOutcome.Writing) writer.RunOnce();
         if (!aborts)
         {
@@ -129,7 +129,7 @@ public sealed class WriteAheadTests
     }
 
     [Fact]
-    public void AFullDiskIsFoundOutAndForgottenByWhoeverNeedsAPage()
+    public void TheApplyLoopDetectsAFullDiskAndRecoversFromIt()
     {
         (CheckpointWorld world, Queue<int> wakes) = Filled(75);
         while (world.File.Slots.FreeSlots > 0) world.File.Slots.TryTake(null, SlotUse.Checkpoint, 64, out _, out _);
@@ -137,12 +137,12 @@ public sealed class WriteAheadTests
         for (uint page = 1; page <= Resident + 20; page++)
         {
             world.Model.Write(world.Store, page, world.Random);
-            while (wakes.TryDequeue(out _)) world.Store.WriteNextAhead();
+            while (wakes.TryDequeue(out _)) world.Store.WriteNextBatch();
         }
 
         Assert.True(world.Store.IsShortOfSpace);
         world.Disk.CapacityBytes = null;
-        world.Store.MakeRoomAgain();
+        world.Store.RetryEviction();
         Assert.False(world.Store.IsShortOfSpace);
         world.Model.AssertHeldBy(world.Store);
         world.AssertBounded();
@@ -155,7 +155,7 @@ public sealed class WriteAheadTests
         for (uint page = 1; wakes.Count < 3; page++) world.Model.Write(world.Store, page, world.Random);
         world.Store.Dispose();
         world.Disk.OnOperation = (kind, _) => Assert.NotEqual(DiskOperation.Write, kind);
-        Assert.False(world.Store.WriteNextAhead());
+        Assert.False(world.Store.WriteNextBatch());
         Assert.Equal(0, world.File.Slots.EvictedSlots);
     }
 

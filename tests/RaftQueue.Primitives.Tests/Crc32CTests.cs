@@ -5,11 +5,11 @@ namespace RaftQueue.Primitives.Tests;
 public sealed class Crc32CTests
 {
     [Fact]
-    public void TheCheckValueOfTheCatalogueComesOut() =>
+    public void MatchesTheStandardCheckValue() =>
         Assert.Equal(0xE3069283u, Crc32C.Compute(Encoding.ASCII.GetBytes("123456789")));
 
     [Fact]
-    public void PartsGiveTheSameAsTheWhole()
+    public void AppendingPartsEqualsComputingAllAtOnce()
     {
         byte[] data = new byte[1000];
         var random = new SplitMix64(7);
@@ -27,7 +27,7 @@ public sealed class Crc32CTests
     [InlineData(2048)]
     [InlineData(4096)]
     [InlineData(9001)]
-    public void LongDataGivesWhatItsBytesGiveOneByOne(int length)
+    public void LongInputEqualsAppendingByteByByte(int length)
     {
         byte[] data = new byte[length];
         var random = new SplitMix64((ulong)length);

@@ -3,12 +3,12 @@ namespace RaftQueue.Primitives.Tests;
 public sealed class EntryFormatTests
 {
     [Fact]
-    public void AnEntryReadsBackAsItWasWritten()
+    public void AnEntryRoundTrips()
     {
         byte[] entry = Build(out EntryHeader written);
         Assert.True(EntryHeader.TryRead(entry, out EntryHeader read));
         Assert.Equal(written, read);
-        Assert.True(EntryHeader.ChecksumHolds(entry));
+        Assert.True(EntryHeader.HasValidChecksum(entry));
         ReadOnlySpan<byte> commands = entry.AsSpan(EntryHeader.Size);
         Assert.True(CommandFrame.TryTake(ref commands, out CommandFrame first));
         Assert.Equal(17, first.Type);
@@ -22,7 +22,7 @@ public sealed class EntryFormatTests
     }
 
     [Fact]
-    public void EveryFlippedBitIsSeen()
+    public void EveryFlippedBitIsDetected()
     {
         byte[] entry = Build(out _);
         for (int bit = 0; bit < entry.Length * 8; bit++)
@@ -30,7 +30,7 @@ public sealed class EntryFormatTests
             entry[bit / 8] ^= (byte)(1 << (bit % 8));
             bool intact = EntryHeader.TryRead(entry, out EntryHeader header)
                 && header.Length == entry.Length - EntryHeader.Size
-                && EntryHeader.ChecksumHolds(entry);
+                && EntryHeader.HasValidChecksum(entry);
             Assert.False(intact, $"bit {bit}");
             entry[bit / 8] ^= (byte)(1 << (bit % 8));
         }

@@ -14,7 +14,7 @@ public sealed class BackupTests
     private static readonly string[] s_queues = ["a", "b", "c", "d"];
 
     [Fact]
-    public void ANewClusterGoesOnWithAllThatWasConfirmed()
+    public void ARestoredClusterHasEverythingThatWasAcknowledged()
     {
         using SimulatedCluster old = Started(71);
         List<CommandOutcome> confirmed = [.. s_queues.SelectMany(queue => Enumerable.Range(0, 40).Select(i => old.Enqueue(old[1], queue, $"{i}")))];
@@ -47,7 +47,7 @@ public sealed class BackupTests
     }
 
     [Fact]
-    public void NobodyBeginsBeforeAllHaveTheSameBackup()
+    public void NoLeaderIsElectedUntilAllNodesHaveTheSameBackup()
     {
         using SimulatedCluster old = Started(73);
         old.Enqueue(old[1], "a", "1");
@@ -63,24 +63,24 @@ public sealed class BackupTests
         Assert.All(fresh.Nodes, node => Assert.True(node.Node!.Status().Shards[0].Leader.IsNone));
         Assert.Contains("were not restored from the same backup", fresh.History, StringComparison.Ordinal);
 
-        Again(fresh, fresh[3], second);
+        WipeAndRestore(fresh, fresh[3], second);
         fresh.RunFor(10_000);
         Assert.All(fresh.Nodes, node => Assert.True(node.Node!.Status().Shards[0].Leader.IsNone));
 
-        Again(fresh, fresh[3], first);
+        WipeAndRestore(fresh, fresh[3], first);
         fresh.AwaitLeader();
         fresh.AwaitSameState();
     }
 
     [Fact]
-    public void ACheckpointIsThereWhenAllThatCanBeReachedHaveWrittenIt()
+    public void ACheckpointIsCompleteWhenAllReachableNodesHaveWrittenIt()
     {
         using SimulatedCluster cluster = Started(84);
-        foreach (bool isOneAway in new[] { false, true })
+        foreach (bool isOneDown in new[] { false, true })
         {
-            if (isOneAway) cluster.Crash(cluster[3], CrashMode.ProcessDeath);
+            if (isOneDown) cluster.Crash(cluster[3], CrashMode.ProcessDeath);
             cluster.Enqueue(cluster[2], "a", "1");
-            LogIndex index = cluster.Await(cluster[2].Node!.NameCheckpointAsync(default), "a checkpoint is requested").Index;
+            LogIndex index = cluster.Await(cluster[2].Node!.RequestCheckpointAsync(default), "a checkpoint is requested").Index;
             Assert.False(cluster.Await(new ValueTask<bool>(cluster[2].Node!.IsCheckpointedAsync(default, index.Next)), "an answer"));
             cluster.RunUntil(() => cluster.Await(new ValueTask<bool>(cluster[2].Node!.IsCheckpointedAsync(default, index)), "an answer"), "all nodes have written the checkpoint");
             Assert.All(cluster.Nodes.Where(node => node.IsRunning), node => Assert.True(node.Node!.Parts.Files[default].Newest!.Index >= index));
@@ -111,7 +111,7 @@ public sealed class BackupTests
     }
 
     [Fact]
-    public void ANodeDoesNotStartWithAPartOfABackup()
+    public void ANodeDoesNotStartAfterAnInterruptedRestore()
     {
         using SimulatedCluster old = Started(82);
         old.Enqueue(old[1], "a", "1");
@@ -139,7 +139,7 @@ public sealed class BackupTests
         cluster.Enqueue(cluster[1], "a", "1");
         byte[] own = BackUp(cluster, cluster[1]);
         for (int i = 0; i < 20; i++) cluster.Enqueue(cluster[1], "a", "2");
-        Again(cluster, cluster[3], own);
+        WipeAndRestore(cluster, cluster[3], own);
         // The node discards the backup by itself and restarts empty.
         Assert.Throws<StateDivergedException>(() => AwaitVoter(cluster, cluster[3]));
         cluster.Crash(cluster[3], CrashMode.ProcessDeath);
@@ -152,7 +152,7 @@ public sealed class BackupTests
     /// The foreign state has the same log indexes for different entries, so it must never be counted as a replica.
     /// </summary>
     [Fact]
-    public void NorDoesItWithTheBackupOfAnotherCluster()
+    public void ANodeRestoredFromAnotherClustersBackupDoesNoHarm()
     {
         using SimulatedCluster other = Started(76);
         for (int i = 0; i < 2; i++)
@@ -176,39 +176,39 @@ public sealed class BackupTests
             return true;
         };
         cluster.Enqueue(cluster[1], "a", "1");
-        Again(cluster, victim, foreign);
+        WipeAndRestore(cluster, victim, foreign);
         cluster.RunFor(10_000);
         Assert.False(IsVoter(cluster, victim));
 
         for (int i = 0; i < 300; i++) cluster.Enqueue(cluster[1], "a", "4");
-        for (int i = 0; i < 3; i++) MakeCheckpoints(cluster, cluster[1]);
+        for (int i = 0; i < 3; i++) WriteCheckpoints(cluster, cluster[1]);
         if (!victim.IsRunning) cluster.Start(victim);
         AwaitVoter(cluster, victim);
         cluster.AwaitSameState();
     }
 
     [Fact]
-    public void WhatIsNotWholeIsRefused()
+    public void AnIncompleteOrCorruptedBackupIsRejected()
     {
         using SimulatedCluster old = Started(79);
         old.Enqueue(old[1], "a", "1");
         byte[] backup = BackUp(old, old[1]);
-        using (var whole = new BackupFile(new MemoryStream(backup), "x")) Assert.Equal((Shards, "test"), (whole.Shards, whole.ClusterId));
-        Assert.Equal("'x' is incomplete: it ends after 5000 bytes. Use another backup.", WhyNot(backup[..5000]));
-        Assert.Contains("'x' is incomplete", WhyNot(backup[..^1]), StringComparison.Ordinal);
-        Assert.Contains("'x' is incomplete", WhyNot(backup[..^16]), StringComparison.Ordinal);
-        Assert.Contains("'x' is corrupt at byte", WhyNot([.. backup, 0]), StringComparison.Ordinal);
-        Assert.Contains("'x' is not a backup", WhyNot("{\"jobs\":[]} and so on"u8.ToArray()), StringComparison.Ordinal);
-        Assert.Contains("'x' is not a backup", WhyNot([]), StringComparison.Ordinal);
+        using (var intact = new BackupFile(new MemoryStream(backup), "x")) Assert.Equal((Shards, "test"), (intact.Shards, intact.ClusterId));
+        Assert.Equal("'x' is incomplete: it ends after 5000 bytes. Use another backup.", RejectionMessage(backup[..5000]));
+        Assert.Contains("'x' is incomplete", RejectionMessage(backup[..^1]), StringComparison.Ordinal);
+        Assert.Contains("'x' is incomplete", RejectionMessage(backup[..^16]), StringComparison.Ordinal);
+        Assert.Contains("'x' is corrupt at byte", RejectionMessage([.. backup, 0]), StringComparison.Ordinal);
+        Assert.Contains("'x' is not a backup", RejectionMessage("{\"jobs\":[]} and so on"u8.ToArray()), StringComparison.Ordinal);
+        Assert.Contains("'x' is not a backup", RejectionMessage([]), StringComparison.Ordinal);
         for (int at = 0; at < backup.Length; at += 997)
         {
-            byte[] damaged = [.. backup];
-            damaged[at] ^= 4;
-            Assert.Contains("'x' is ", WhyNot(damaged), StringComparison.Ordinal);
+            byte[] corrupted = [.. backup];
+            corrupted[at] ^= 4;
+            Assert.Contains("'x' is ", RejectionMessage(corrupted), StringComparison.Ordinal);
         }
     }
 
-    private static string WhyNot(byte[] content) => Assert.Throws<BackupDamagedException>(() => new BackupFile(new MemoryStream(content), "x")).Message;
+    private static string RejectionMessage(byte[] content) => Assert.Throws<BackupCorruptException>(() => new BackupFile(new MemoryStream(content), "x")).Message;
 
     private static SimulatedCluster Started(ulong seed)
     {
@@ -226,7 +226,7 @@ public sealed class BackupTests
         return stream.ToArray();
     }
 
-    private static void MakeCheckpoints(SimulatedCluster cluster, SimulatedNode node)
+    private static void WriteCheckpoints(SimulatedCluster cluster, SimulatedNode node)
     {
         for (ushort shard = 0; shard < Shards; shard++)
         {
@@ -234,7 +234,7 @@ public sealed class BackupTests
             cluster.RunUntil(
                 () =>
                 {
-                    LogIndex index = cluster.Await(node.Node!.NameCheckpointAsync(id), "a checkpoint is requested").Index;
+                    LogIndex index = cluster.Await(node.Node!.RequestCheckpointAsync(id), "a checkpoint is requested").Index;
                     cluster.RunFor(500);
                     return node.Node!.Parts.Files[id].Newest?.Index >= index;
                 },
@@ -245,7 +245,7 @@ public sealed class BackupTests
     private static void Restore(SimulatedCluster cluster, SimulatedNode node, byte[] content) =>
         Assert.True(cluster.Restore(node, content) > 0);
 
-    private static void Again(SimulatedCluster cluster, SimulatedNode node, byte[] content)
+    private static void WipeAndRestore(SimulatedCluster cluster, SimulatedNode node, byte[] content)
     {
         cluster.Crash(node, CrashMode.PowerLoss);
         cluster.Wipe(node);
@@ -259,7 +259,7 @@ public sealed class BackupTests
     private static bool IsVoter(SimulatedCluster cluster, SimulatedNode node)
     {
         Consensus.MembershipRecord? membership = cluster.Leader()?.Node!.Parts.Replica.Shard(default).Raft.Membership;
-        return membership is { IsJoint: false } && membership.IsVoter(node.Id) && membership.Names(node.Id, node.Node!.Parts.Shared.Incarnation);
+        return membership is { IsJoint: false } && membership.IsVoter(node.Id) && membership.Contains(node.Id, node.Node!.Parts.Shared.Incarnation);
     }
 
     private static JobId IdOf(in CommandOutcome enqueued)

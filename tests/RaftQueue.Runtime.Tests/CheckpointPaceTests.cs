@@ -14,26 +14,26 @@ public sealed class CheckpointPaceTests
     private const long WriteMicroseconds = 2_000;
 
     [Fact]
-    public void TheWriterRestsThreeTimesAsLongAsItWorked()
+    public void TheWriterPausesThreeTimesAsLongAsItWorked()
     {
-        long[] rests = RestsOfAWriter(isBusy: true);
+        long[] pauses = MeasureWriterPauses(isBusy: true);
         // A megabyte is four slices of 256 KiB, and the last slice is followed by the superblock without a pause.
-        Assert.True(rests.Length >= 2, $"only {rests.Length} pauses");
-        Assert.All(rests, rest => Assert.True(rest >= 3 * WriteMicroseconds, $"the pause was only {rest} us"));
+        Assert.True(pauses.Length >= 2, $"only {pauses.Length} pauses");
+        Assert.All(pauses, pause => Assert.True(pause >= 3 * WriteMicroseconds, $"the pause was only {pause} us"));
     }
 
     /// <summary>A node that restarts soon afterwards then has little log to replay.</summary>
     [Fact]
-    public void ItDoesNotWhileNobodyUsesTheLog() => Assert.True(RestsOfAWriter(isBusy: false).Length <= 1, "the writer may pause only once, until it has seen that the log is idle");
+    public void TheWriterDoesNotPauseWhileTheLogIsIdle() => Assert.True(MeasureWriterPauses(isBusy: false).Length <= 1, "the writer may pause only once, until it has seen that the log is idle");
 
-    private static long[] RestsOfAWriter(bool isBusy)
+    private static long[] MeasureWriterPauses(bool isBusy)
     {
         var cluster = new SimulatedCluster(3, 1, seed: 97, options => options with { CheckpointLogMiB = 1, WalSegmentBytes = 16 << 20, ResidentPagesPerShard = 0 });
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode follower = cluster.Nodes.Find(node => node != leader)!;
         var writes = new List<(long Began, long Ended)>();
-        var asked = new List<Task<CommandOutcome>>();
+        var requests = new List<Task<CommandOutcome>>();
         follower.Loops!.Hold("checkpoint", ManualLoopHost.Forever);
         string big = $"\"{new string('x', 300_000)}\"";
         for (int i = 0; i < 10; i++) cluster.Enqueue(leader, "work", big);
@@ -49,13 +49,13 @@ public sealed class CheckpointPaceTests
         cluster.RunUntil(
             () =>
             {
-                if (isBusy) asked.Add(cluster.EnqueueAsync(leader, "work", "1").AsTask());
+                if (isBusy) requests.Add(cluster.EnqueueAsync(leader, "work", "1").AsTask());
                 return follower.Node!.Status().Shards[0].Checkpoint.Index > LogIndex.Zero;
             },
             "a checkpoint is written",
             10_000,
             1);
-        return [.. writes.Zip(writes.Skip(1), (one, next) => next.Began - one.Ended).Where(rest => rest > 0)];
+        return [.. writes.Zip(writes.Skip(1), (one, next) => next.Began - one.Ended).Where(pause => pause > 0)];
     }
 
     /// <summary>
@@ -63,7 +63,7 @@ public sealed class CheckpointPaceTests
     /// checkpoint were committed too early, a power loss could leave the log ending before it.
     /// </summary>
     [Fact]
-    public void ACheckpointIsTheNewestOnlyWhenTheOwnLogReachesIt()
+    public void ACheckpointIsCommittedOnlyWhenTheLocalLogReachesIt()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 99, options => options with { CheckpointLogMiB = 1, WalSegmentBytes = 16 << 20 });
         cluster.StartAll();
@@ -75,12 +75,12 @@ public sealed class CheckpointPaceTests
         for (int i = 0; i < 6; i++) cluster.Enqueue(cluster.AwaitLeader(), "work", big);
         cluster.RunUntil(() => parts.Applies[0].Link.CheckpointIndex > LogIndex.Zero, "a checkpoint position is applied");
         cluster.RunFor(2_000);
-        LogIndex named = parts.Applies[0].Link.CheckpointIndex;
-        Assert.True(parts.Shared.Wal.DurableIndex(shard) < named);
+        LogIndex position = parts.Applies[0].Link.CheckpointIndex;
+        Assert.True(parts.Shared.Wal.DurableIndex(shard) < position);
         Assert.Null(parts.Files[shard].Newest);
         follower.Loops.Hold("log", cluster.Clock.MonotonicMicroseconds);
-        cluster.RunUntil(() => parts.Files[shard].Newest?.Index == named, "the checkpoint is committed", 1_000);
-        Assert.True(parts.Shared.Wal.DurableIndex(shard) >= named);
+        cluster.RunUntil(() => parts.Files[shard].Newest?.Index == position, "the checkpoint is committed", 1_000);
+        Assert.True(parts.Shared.Wal.DurableIndex(shard) >= position);
     }
 
     /// <summary>
@@ -88,7 +88,7 @@ public sealed class CheckpointPaceTests
     /// is checkpointed as soon as possible.
     /// </summary>
     [Fact]
-    public void WhatASkippedPositionWouldHaveCoveredIsCoveredWithoutAnyNewWork()
+    public void ASkippedPositionIsMadeUpForWithoutNewWork()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 100, options => options with { CheckpointLogMiB = 1, WalSegmentBytes = 16 << 20 });
         cluster.StartAll();
@@ -114,7 +114,7 @@ public sealed class CheckpointPaceTests
     [InlineData(1_200_000, 2_000, false)]
     [InlineData(2_400_000, 2_000, false)]
     [InlineData(500_000, 12_000, false)]
-    public void MuchAppliedIsAReasonAndLessIsOneOnceTheLoadHasCeased(long workMicroseconds, int withinMs, bool isNamed)
+    public void AppliedWorkTriggersACheckpointWithALowerThresholdWhenIdle(long workMicroseconds, int withinMs, bool isTriggered)
     {
         var cluster = new SimulatedCluster(3, 1, seed: 98);
         cluster.StartAll();
@@ -125,8 +125,8 @@ public sealed class CheckpointPaceTests
         LogIndex before = link.CheckpointIndex;
         link.AppliedMicroseconds = workMicroseconds;
         cluster.RunFor(withinMs);
-        Assert.Equal(isNamed, link.CheckpointIndex > before);
-        Assert.Equal(isNamed, link.AppliedMicroseconds < workMicroseconds);
+        Assert.Equal(isTriggered, link.CheckpointIndex > before);
+        Assert.Equal(isTriggered, link.AppliedMicroseconds < workMicroseconds);
     }
 
     /// <summary>Otherwise a machine that barely keeps up would write checkpoints continuously and become even slower.</summary>
@@ -134,20 +134,20 @@ public sealed class CheckpointPaceTests
     [InlineData(3_000_000, 6_500, false)]
     [InlineData(3_000_000, 8_500, true)]
     [InlineData(5_100_000, 6_500, true)]
-    public void AfterALongCheckpointThereIsAPauseUnlessTwiceAsMuchWasApplied(long workMicroseconds, int afterMs, bool isNamed)
+    public void AfterALongCheckpointThereIsAPauseUnlessTwiceAsMuchWasApplied(long workMicroseconds, int afterMs, bool isTriggered)
     {
         var cluster = new SimulatedCluster(3, 1, seed: 106, options => options with { CheckpointLogMiB = 64 });
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         cluster.Enqueue(leader, "work", "1");
         ShardLink link = leader.Node!.Parts.Applies[0].Link;
-        leader.Node.Parts.Replica.Post(new NameCheckpoint(new ShardId(0)));
+        leader.Node.Parts.Replica.Post(new ForceCheckpointPosition(new ShardId(0)));
         cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.Status().Shards[0].Checkpoint.Index > LogIndex.Zero), "all nodes have a checkpoint");
         LogIndex last = link.CheckpointIndex;
         link.CheckpointWritten(last, 4_000_000, 0, 0);
         link.AppliedMicroseconds = workMicroseconds;
         cluster.RunFor(afterMs);
-        Assert.Equal(isNamed, link.CheckpointIndex > last);
+        Assert.Equal(isTriggered, link.CheckpointIndex > last);
     }
 
     /// <summary>
@@ -158,19 +158,19 @@ public sealed class CheckpointPaceTests
     [Trait("Category", "Long")]
     [InlineData(false)]
     [InlineData(true)]
-    public void AfterAPurgeTheFileBecomesShorterThoughNobodyWorks(bool oneIsAway)
+    public void AfterAPurgeTheFileShrinksInAnIdleCluster(bool oneIsDown)
     {
         var cluster = new SimulatedCluster(3, 1, seed: 105, options => options with { CheckpointLogMiB = 1024, WalSegmentBytes = 64 << 20 });
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         string big = $"\"{new string('x', 300_000)}\"";
         for (int i = 0; i < 320; i++) cluster.Enqueue(leader, "work", big);
-        leader.Node!.Parts.Replica.Post(new NameCheckpoint(new ShardId(0)));
+        leader.Node!.Parts.Replica.Post(new ForceCheckpointPosition(new ShardId(0)));
         cluster.RunFor(10_000);
         Assert.All(cluster.Nodes, node => Assert.True(IsLong(node)));
         cluster.Await(leader.Node.SubmitAsync(new ShardId(0), CommandType.Purge, TestCommands.OfQueue("work"u8)), "a purge");
         SimulatedNode away = cluster.Nodes.Find(node => node != leader)!;
-        if (oneIsAway)
+        if (oneIsDown)
         {
             cluster.RunFor(100);
             cluster.Crash(away, CrashMode.ProcessDeath);
@@ -194,7 +194,7 @@ public sealed class CheckpointPaceTests
     /// An intermediate checkpoint would slow down the start and has little value, because the next position is near.
     /// </summary>
     [Fact]
-    public void WhoHasMuchToApplyAfterAStartSkipsThePositionsOnItsWay()
+    public void ANodeReplayingALongLogSkipsOldCheckpointPositions()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 101, options => options with { CheckpointLogMiB = 64 });
         cluster.StartAll();
@@ -202,7 +202,7 @@ public sealed class CheckpointPaceTests
         SimulatedNode follower = cluster.Nodes.Find(node => node != leader)!;
         follower.Loops!.Hold("checkpoint", ManualLoopHost.Forever);
         cluster.Enqueue(leader, "work", "1");
-        leader.Node!.Parts.Replica.Post(new NameCheckpoint(new ShardId(0)));
+        leader.Node!.Parts.Replica.Post(new ForceCheckpointPosition(new ShardId(0)));
         for (int i = 0; i < 400; i++) cluster.Enqueue(leader, "work", "1");
         LogIndex passed = leader.Node.Parts.Applies[0].Link.CheckpointIndex;
         Assert.True(passed > LogIndex.Zero);
@@ -211,7 +211,7 @@ public sealed class CheckpointPaceTests
         cluster.AwaitSameState();
         cluster.RunFor(1_000);
         Assert.Equal(LogIndex.Zero, follower.Node!.Status().Shards[0].Checkpoint.Index);
-        leader.Node.Parts.Replica.Post(new NameCheckpoint(new ShardId(0)));
+        leader.Node.Parts.Replica.Post(new ForceCheckpointPosition(new ShardId(0)));
         cluster.RunUntil(() => follower.Node.Status().Shards[0].Checkpoint.Index > passed, "the next checkpoint is written");
     }
 
@@ -248,7 +248,7 @@ public sealed class CheckpointPaceTests
     /// checkpoint until it has caught up.
     /// </summary>
     [Fact]
-    public void APositionNamedAfterTheStartIsWrittenHoweverMuchIsBehindIt()
+    public void APositionChosenAfterTheStartIsWrittenDespiteABacklog()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 103, options => options with { CheckpointLogMiB = 64 });
         cluster.StartAll();
@@ -259,12 +259,12 @@ public sealed class CheckpointPaceTests
         cluster.Start(follower);
         cluster.RunUntil(() => follower.Node!.Parts.Replica.Shards[0].Raft.CommitIndex > LogIndex.Zero, "the follower knows the commit index", 5_000, 1);
         follower.Loops!.Hold("apply", ManualLoopHost.Forever);
-        leader.Node!.Parts.Replica.Post(new NameCheckpoint(new ShardId(0)));
+        leader.Node!.Parts.Replica.Post(new ForceCheckpointPosition(new ShardId(0)));
         for (int i = 0; i < 400; i++) cluster.Enqueue(leader, "work", "1");
-        LogIndex named = leader.Node.Parts.Applies[0].Link.CheckpointIndex;
-        Assert.True(named > LogIndex.Zero);
+        LogIndex position = leader.Node.Parts.Applies[0].Link.CheckpointIndex;
+        Assert.True(position > LogIndex.Zero);
         follower.Loops.Hold("apply", 0);
-        cluster.RunUntil(() => follower.Node!.Status().Shards[0].Checkpoint.Index == named, "it is written");
+        cluster.RunUntil(() => follower.Node!.Status().Shards[0].Checkpoint.Index == position, "it is written");
     }
 
     /// <summary>
@@ -272,7 +272,7 @@ public sealed class CheckpointPaceTests
     /// more and more to replay.
     /// </summary>
     [Fact]
-    public void TheNextPositionDoesNotWaitForWhoHasJustStarted()
+    public void TheNextPositionDoesNotWaitForARestartedNode()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 104, options => options with { CheckpointLogMiB = 64, WalSegmentBytes = 16 << 20, ResidentPagesPerShard = 0 });
         cluster.StartAll();
@@ -280,10 +280,10 @@ public sealed class CheckpointPaceTests
         SimulatedNode restarted = cluster.Nodes.Find(node => node != leader)!;
         foreach (SimulatedNode node in cluster.Nodes) node.Loops!.Slow("checkpoint", 400_000, ManualLoopHost.Forever);
         ShardLink link = leader.Node!.Parts.Applies[0].Link;
-        LogIndex first = NameOne();
+        LogIndex first = TriggerCheckpoint();
         cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.Status().Shards[0].Checkpoint.Index == first), "all nodes have the first checkpoint", 60_000);
         long took = link.Checkpoint.Microseconds;
-        LogIndex second = NameOne();
+        LogIndex second = TriggerCheckpoint();
         long begun = cluster.Clock.MonotonicMicroseconds;
         for (int i = 0; i < 300; i++) cluster.Enqueue(leader, "work", "1");
         cluster.Crash(restarted, CrashMode.ProcessDeath);
@@ -295,12 +295,12 @@ public sealed class CheckpointPaceTests
         Assert.True(took > 2_000_000, $"the checkpoint took only {took} us, which is too short for this test");
         Assert.True(waited < 2 * took, $"the next position was chosen after {waited} us, but the leader's checkpoint took only {took} us");
 
-        LogIndex NameOne()
+        LogIndex TriggerCheckpoint()
         {
             LogIndex before = link.CheckpointIndex;
             string big = $"\"{new string('x', 300_000)}\"";
             for (int i = 0; i < 6; i++) cluster.Enqueue(leader, "work", big);
-            leader.Node!.Parts.Replica.Post(new NameCheckpoint(new ShardId(0)));
+            leader.Node!.Parts.Replica.Post(new ForceCheckpointPosition(new ShardId(0)));
             cluster.RunUntil(() => link.CheckpointIndex > before, "a position is chosen");
             return link.CheckpointIndex;
         }

@@ -43,9 +43,9 @@ public sealed class ClusterChangeTests
         SimulatedNode down = cluster.Nodes.Find(node => node != leader)!;
         cluster.Crash(down, CrashMode.ProcessDeath);
         cluster.RunFor(1_000);
-        SimulatedNode asked = cluster.Nodes.Find(node => node != leader && node != down)!;
-        Assert.Equal(ClusterChangeResult.CannotLead, Change(cluster, asked, ClusterChangeKind.Lead, down.Id));
-        Assert.Equal(ClusterChangeResult.NotAMember, Change(cluster, asked, ClusterChangeKind.Lead, new NodeId(7)));
+        SimulatedNode via = cluster.Nodes.Find(node => node != leader && node != down)!;
+        Assert.Equal(ClusterChangeResult.CannotLead, Change(cluster, via, ClusterChangeKind.Lead, down.Id));
+        Assert.Equal(ClusterChangeResult.NotAMember, Change(cluster, via, ClusterChangeKind.Lead, new NodeId(7)));
         Assert.Equal(leader, cluster.Leader());
     }
 
@@ -56,7 +56,7 @@ public sealed class ClusterChangeTests
     [InlineData(3, false)]
     public void ANewNodeBecomesAVoterOfEveryShard(int shards, bool isStartedFirst)
     {
-        SimulatedCluster cluster = Three(shards);
+        SimulatedCluster cluster = StartThreeOfFour(shards);
         if (isStartedFirst) cluster.Start(cluster[4]);
         cluster.RunFor(2_000);
         for (int shard = 0; shard < shards; shard++) Assert.Equal(ClusterChangeResult.Done, Add(cluster, cluster[(shard % 3) + 1], 4, shard));
@@ -74,7 +74,7 @@ public sealed class ClusterChangeTests
     [Fact]
     public void ADeadNodeIsReplaced()
     {
-        SimulatedCluster cluster = Three(1);
+        SimulatedCluster cluster = StartThreeOfFour(1);
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster[1], "work", "old").Kind);
         cluster.Crash(cluster[2], CrashMode.ProcessDeath);
         cluster.Start(cluster[4]);
@@ -96,7 +96,7 @@ public sealed class ClusterChangeTests
     [Fact]
     public void ARemovedNodeIsAddedAgainWithAnEmptyDirectoryOnly()
     {
-        SimulatedCluster cluster = Three(1);
+        SimulatedCluster cluster = StartThreeOfFour(1);
         cluster.Crash(cluster[2], CrashMode.ProcessDeath);
         Assert.Equal(ClusterChangeResult.Done, Change(cluster, cluster[1], ClusterChangeKind.Remove, new NodeId(2)));
         Assert.Equal(ClusterChangeResult.Done, Add(cluster, cluster[1], 2));
@@ -111,9 +111,9 @@ public sealed class ClusterChangeTests
 
     /// <summary>The node returns after the members it knows are gone, so it must admit the new node as its leader.</summary>
     [Fact]
-    public void ANodeThatWasDownFollowsOneThatItHasNeverHeardOf()
+    public void ANodeThatWasDownFollowsAnUnknownNewLeader()
     {
-        SimulatedCluster cluster = Three(1);
+        SimulatedCluster cluster = StartThreeOfFour(1);
         cluster.Crash(cluster[3], CrashMode.ProcessDeath);
         cluster.Start(cluster[4]);
         Assert.Equal(ClusterChangeResult.Done, Add(cluster, cluster[1], 4));
@@ -131,9 +131,9 @@ public sealed class ClusterChangeTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void ARemovedNodeAnswersFirst(bool leads)
+    public void ARemovedNodeFinishesItsRequestsFirst(bool leads)
     {
-        SimulatedCluster cluster = Three(1);
+        SimulatedCluster cluster = StartThreeOfFour(1);
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode gone = leads ? leader : cluster.Nodes.Find(node => node != leader)!;
         Task<ClusterChangeResult> removal = gone.Node!.ChangeAsync(new ShardId(0), new ClusterChange(ClusterChangeKind.Remove, gone.Id));
@@ -155,7 +155,7 @@ public sealed class ClusterChangeTests
     [Fact]
     public void ARemovalThatLeavesNoMajorityIsRefused()
     {
-        SimulatedCluster cluster = Three(1);
+        SimulatedCluster cluster = StartThreeOfFour(1);
         cluster.Crash(cluster[2], CrashMode.ProcessDeath);
         Assert.Equal(ClusterChangeResult.NoMajority, Change(cluster, cluster[1], ClusterChangeKind.Remove, new NodeId(3)));
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster[1], "work", "1").Kind);
@@ -164,9 +164,9 @@ public sealed class ClusterChangeTests
 
     /// <summary>The voter responds, but no entry could be committed with its help.</summary>
     [Fact]
-    public void AVoterThatStoresNothingIsNotCountedOn()
+    public void AVoterWithAFullDiskDoesNotCountTowardTheMajority()
     {
-        SimulatedCluster cluster = Three(1);
+        SimulatedCluster cluster = StartThreeOfFour(1);
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode[] others = [.. cluster.Nodes.Take(3).Where(node => node != leader)];
         others[0].Disk.CapacityBytes = others[0].Disk.UsedBytes;
@@ -180,7 +180,7 @@ public sealed class ClusterChangeTests
     }
 
     /// <summary>Creates a cluster with three running nodes and a fourth, stopped node that is configured to join them.</summary>
-    private static SimulatedCluster Three(int shards)
+    private static SimulatedCluster StartThreeOfFour(int shards)
     {
         var cluster = new SimulatedCluster(4, shards, seed: 74, options => options.NodeId.Value == 4
             ? options with { Members = [.. options.Members.Take(3)], Join = true, HttpAdvertised = "" }
@@ -194,12 +194,12 @@ public sealed class ClusterChangeTests
         () => seenBy.Node!.Status().Shards.All(shard => shard.Members.Where(member => member.IsVoter).Select(member => member.Id.Value).SequenceEqual(voters)),
         $"{string.Join(", ", voters)} are the voters");
 
-    private static ClusterChangeResult Add(SimulatedCluster cluster, SimulatedNode asked, int id, int shard = 0) =>
-        Ask(cluster, asked, new ClusterChange(ClusterChangeKind.Add, new NodeId(id)) { Peer = $"new{id}:9090", Http = $"http://new{id}" }, shard);
+    private static ClusterChangeResult Add(SimulatedCluster cluster, SimulatedNode via, int id, int shard = 0) =>
+        RequestChange(cluster, via, new ClusterChange(ClusterChangeKind.Add, new NodeId(id)) { Peer = $"new{id}:9090", Http = $"http://new{id}" }, shard);
 
-    private static ClusterChangeResult Change(SimulatedCluster cluster, SimulatedNode asked, ClusterChangeKind kind, NodeId node, int shard = 0) =>
-        Ask(cluster, asked, new ClusterChange(kind, node), shard);
+    private static ClusterChangeResult Change(SimulatedCluster cluster, SimulatedNode via, ClusterChangeKind kind, NodeId node, int shard = 0) =>
+        RequestChange(cluster, via, new ClusterChange(kind, node), shard);
 
-    private static ClusterChangeResult Ask(SimulatedCluster cluster, SimulatedNode asked, ClusterChange change, int shard) =>
-        cluster.Await(new ValueTask<ClusterChangeResult>(asked.Node!.ChangeAsync(new ShardId((ushort)shard), change)), "an answer");
+    private static ClusterChangeResult RequestChange(SimulatedCluster cluster, SimulatedNode via, ClusterChange change, int shard) =>
+        cluster.Await(new ValueTask<ClusterChangeResult>(via.Node!.ChangeAsync(new ShardId((ushort)shard), change)), "an answer");
 }

@@ -12,7 +12,7 @@ public sealed class ClusterTests
     [InlineData(3, 1)]
     [InlineData(3, 3)]
     [InlineData(5, 1)]
-    public void ANewClusterTakesJobsThroughEveryNode(int nodes, int shards)
+    public void ANewClusterAcceptsJobsThroughEveryNode(int nodes, int shards)
     {
         var cluster = new SimulatedCluster(nodes, shards, seed: 11);
         cluster.StartAll();
@@ -26,7 +26,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void ADiskThatIsFullWhenTheClusterBeginsStopsNobody()
+    public void AFullDiskAtBootstrapStopsNoNode()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 22);
         cluster.StartAll();
@@ -52,7 +52,7 @@ public sealed class ClusterTests
     [Theory]
     [InlineData(CrashMode.ProcessDeath)]
     [InlineData(CrashMode.PowerLoss)]
-    public void AClusterThatWasAboutToBeginDoesSoWithoutOneOfItsMembers(CrashMode mode)
+    public void AnInterruptedBootstrapCompletesWithoutOneMember(CrashMode mode)
     {
         var cluster = new SimulatedCluster(3, 1, seed: 25);
         cluster.StartAll();
@@ -97,7 +97,7 @@ public sealed class ClusterTests
     [Theory]
     [InlineData(CrashMode.ProcessDeath)]
     [InlineData(CrashMode.PowerLoss)]
-    public void NothingAcknowledgedIsLostWhenTheLeaderDiesAgainAndAgain(CrashMode mode)
+    public void NothingAcknowledgedIsLostWhenTheLeaderDiesRepeatedly(CrashMode mode)
     {
         var cluster = new SimulatedCluster(3, 1, seed: 12);
         cluster.StartAll();
@@ -130,7 +130,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void AWipedNodeIsSwappedInAndCatchesUp()
+    public void AWipedNodeRejoinsAndCatchesUp()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 14);
         cluster.StartAll();
@@ -154,7 +154,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void AWipedNodeIsSwappedInByEveryShardThoughItStartsAgainMeanwhile()
+    public void AWipedNodeRejoinsEveryShardDespiteARestart()
     {
         var cluster = new SimulatedCluster(3, 3, seed: 21);
         cluster.StartAll();
@@ -175,12 +175,12 @@ public sealed class ClusterTests
             () => victim.Node!.Parts.Replica.Shards.All(shard =>
                 shard.Raft.Membership is { IsJoint: false } membership
                 && membership.IsVoter(victim.Id)
-                && membership.Names(victim.Id, victim.Node.Parts.Shared.Incarnation)),
+                && membership.Contains(victim.Id, victim.Node.Parts.Shared.Incarnation)),
             "the node is a voter of every shard");
     }
 
     [Fact]
-    public void AWipedNodeIsSwappedInThoughTheEntryThatNamedItWasLost()
+    public void AWipedNodeRejoinsAfterItsMembershipEntryWasLost()
     {
         var cluster = new SimulatedCluster(5, 1, seed: 41);
         cluster.StartAll();
@@ -241,7 +241,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void ANodeWithADamagedCheckpointIsRepairedByAPeer()
+    public void ANodeWithACorruptedCheckpointIsRepairedByAPeer()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 16, options => options with { CheckpointLogMiB = 1 });
         cluster.StartAll();
@@ -279,7 +279,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void WhatAnIsolatedLeaderTookIsUnknownAndNeverAppliedTwice()
+    public void ARequestAtAnIsolatedLeaderEndsAsUnknownAndIsNeverAppliedTwice()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 18);
         cluster.StartAll();
@@ -298,7 +298,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void ARequestThatMeetsAnElectionIsCarriedToTheNewLeaderOnce()
+    public void ARequestDuringAnElectionIsAppliedOnceByTheNewLeader()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 19);
         cluster.StartAll();
@@ -320,7 +320,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void AGracefulStopHandsOverBeforeItEnds()
+    public void AGracefulStopTransfersLeadershipFirst()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 20);
         cluster.StartAll();
@@ -355,12 +355,12 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void NoNodeSaysThatItAppliedWhatIsNotCommitted()
+    public void NoNodeReportsApplyingAnUncommittedEntry()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 24);
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
-        int looked = 0;
+        int checks = 0;
         cluster.AfterStep = () =>
         {
             foreach (SimulatedNode node in cluster.Nodes)
@@ -368,10 +368,10 @@ public sealed class ClusterTests
                 ShardStatus shard = node.Node!.Status().Shards[0];
                 Assert.True(shard.AppliedIndex <= shard.CommitIndex, $"applied {shard.AppliedIndex}, committed {shard.CommitIndex}");
                 Assert.True(shard.CommitIndex <= shard.LastIndex, $"committed {shard.CommitIndex}, the log ends at {shard.LastIndex}");
-                looked++;
+                checks++;
             }
         };
         for (int i = 0; i < 20; i++) cluster.Enqueue(leader, "work", $"{i}");
-        Assert.True(looked > 100);
+        Assert.True(checks > 100);
     }
 }

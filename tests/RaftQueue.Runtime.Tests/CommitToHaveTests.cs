@@ -10,37 +10,37 @@ public sealed class CommitToHaveTests
     private static readonly (NodeId, Term) Leader = (new NodeId(1), new Term(2));
 
     [Fact]
-    public void ItIsAllOfTheFirstContactAndLaterWhatWasASecondAgo()
+    public void TheTargetIsTheFirstKnownCommitAndThenTheCommitOfASecondAgo()
     {
-        var have = new CommitToHave();
-        have.Note(Leader, new LogIndex(100), 0);
-        Assert.Equal(new LogIndex(100), have.Index);
-        have.Note(Leader, new LogIndex(150), Second / 2);
-        Assert.Equal(new LogIndex(100), have.Index);
-        have.Note(Leader, new LogIndex(200), Second);
-        Assert.Equal(new LogIndex(100), have.Index);
-        have.Note(Leader, new LogIndex(300), 2 * Second);
-        Assert.Equal(new LogIndex(200), have.Index);
+        var target = new ReadinessIndex();
+        target.Update(Leader, new LogIndex(100), 0);
+        Assert.Equal(new LogIndex(100), target.Index);
+        target.Update(Leader, new LogIndex(150), Second / 2);
+        Assert.Equal(new LogIndex(100), target.Index);
+        target.Update(Leader, new LogIndex(200), Second);
+        Assert.Equal(new LogIndex(100), target.Index);
+        target.Update(Leader, new LogIndex(300), 2 * Second);
+        Assert.Equal(new LogIndex(200), target.Index);
     }
 
     /// <summary>A node that was disconnected lacks the entries committed since, even if it was ready before.</summary>
     [Fact]
-    public void ANewContactBeginsWithAllThatIsCommitted()
+    public void AfterReconnectingTheTargetIsTheCurrentCommit()
     {
-        var have = new CommitToHave();
-        have.Note(Leader, new LogIndex(100), 0);
-        have.Note((NodeId.None, new Term(2)), new LogIndex(100), Second / 4);
-        have.Note(Leader, new LogIndex(900), Second / 2);
-        Assert.Equal(new LogIndex(900), have.Index);
+        var target = new ReadinessIndex();
+        target.Update(Leader, new LogIndex(100), 0);
+        target.Update((NodeId.None, new Term(2)), new LogIndex(100), Second / 4);
+        target.Update(Leader, new LogIndex(900), Second / 2);
+        Assert.Equal(new LogIndex(900), target.Index);
     }
 
     [Fact]
-    public void NothingKnownIsNothingToHave()
+    public void TheTargetIsZeroUntilACommitIsKnown()
     {
-        var have = new CommitToHave();
-        have.Note(Leader, LogIndex.Zero, 0);
-        Assert.Equal(LogIndex.Zero, have.Index);
-        have.Note(Leader, new LogIndex(7), 1);
-        Assert.Equal(new LogIndex(7), have.Index);
+        var target = new ReadinessIndex();
+        target.Update(Leader, LogIndex.Zero, 0);
+        Assert.Equal(LogIndex.Zero, target.Index);
+        target.Update(Leader, new LogIndex(7), 1);
+        Assert.Equal(new LogIndex(7), target.Index);
     }
 }

@@ -58,7 +58,7 @@ public sealed class ConsistentBackupTests
         using SimulatedCluster cluster = BusyCluster(7, out _);
         cluster[2].Loops!.Hold(Loop.Checkpoint, cluster.Clock.MonotonicMicroseconds + 500_000);
         foreach (ShardId shard in cluster[2].Node!.Shards.Where(shard => shard.Value % 2 == 0))
-            cluster.Await(cluster[2].Node!.NameCheckpointAsync(shard), "a checkpoint");
+            cluster.Await(cluster[2].Node!.RequestCheckpointAsync(shard), "a checkpoint");
         using var backup = new MemoryStream();
         Task<NotAppliedReason> written = Start(cluster[2], backup);
         cluster.RunFor(900);
@@ -95,7 +95,7 @@ public sealed class ConsistentBackupTests
     {
         using SimulatedCluster cluster = BusyCluster(10, out _);
         cluster[2].Loops!.Hold(Loop.Checkpoint, ManualLoopHost.Forever);
-        cluster.Await(cluster[2].Node!.NameCheckpointAsync(default), "a checkpoint");
+        cluster.Await(cluster[2].Node!.RequestCheckpointAsync(default), "a checkpoint");
         using var backup = new MemoryStream();
         var written = new ValueTask<NotAppliedReason>(Start(cluster[2], backup));
         Assert.Equal(NotAppliedReason.CannotAnswer, cluster.Await(written, "the backup fails", 60_000));
@@ -118,7 +118,7 @@ public sealed class ConsistentBackupTests
         for (int i = 0; i < 3; i++)
         {
             foreach (ShardId shard in cluster[2].Node!.Shards)
-                cluster.Await(cluster[2].Node!.NameCheckpointAsync(shard), "a checkpoint");
+                cluster.Await(cluster[2].Node!.RequestCheckpointAsync(shard), "a checkpoint");
             cluster.RunFor(21_000);
         }
 
@@ -147,7 +147,7 @@ public sealed class ConsistentBackupTests
         cluster.StartAll();
         for (int shard = 0; shard < CrossShardFlows.Shards; shard++) cluster.AwaitLeader(shard);
         cluster.RunFor(6_000); // Leaders spread over the nodes.
-        cluster.Network.Weather = new NetworkWeather { LatePerMille = 200, LateMs = 20 };
+        cluster.Network.Conditions = new NetworkConditions { LatePerMille = 200, LateMs = 20 };
         CrossShardFlows started = flows = new CrossShardFlows(cluster);
         started.Enqueue();
         started.StartWorkers();

@@ -45,7 +45,7 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
     /// <summary>Enqueues all orders and starts the bulk move.</summary>
     public void Enqueue()
     {
-        var limit = new Limit(Permits, null, IsOfCluster: true);
+        var limit = new Limit(Permits, null, IsClusterWide: true);
         foreach (ShardId shard in Node.Shards)
             Submit(shard, CommandType.PutLimit, (in writer) => PutLimitCommand.Write(writer, default, Utf8(LimitName), limit));
         byte[] settings = Encode((in writer) =>

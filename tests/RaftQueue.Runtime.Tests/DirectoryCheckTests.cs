@@ -14,7 +14,7 @@ public sealed class DirectoryCheckTests
     private const string Checkpoint = "/data/shard-0/checkpoint";
 
     [Fact]
-    public void WhatANodeLeavesIsSound()
+    public void AStoppedNodesDirectoryHasNoProblems()
     {
         FakeDisk disk = Stopped();
         CheckReport report = DirectoryCheck.Check(disk, "/data", _ => { });
@@ -24,21 +24,21 @@ public sealed class DirectoryCheckTests
     }
 
     [Fact]
-    public void ALogThatBeginsBehindACheckpointThatIsGone()
+    public void ALogWithoutItsCheckpointIsReported()
     {
         FakeDisk disk = Stopped();
         disk.Delete(Checkpoint);
-        Assert.Matches("^shard 0: the log begins at [0-9]+, and no checkpoint precedes it$", TheProblem(disk));
+        Assert.Matches("^shard 0: the log begins at [0-9]+, and no checkpoint precedes it$", SingleProblem(disk));
         Assert.False(disk.FileExists(Checkpoint));
     }
 
     [Fact]
-    public void ALogThatBeginsBehindTheNewestCheckpoint()
+    public void AGapBetweenCheckpointAndLogIsReported()
     {
         FakeDisk disk = Stopped();
         byte[] early = Stopped(jobs: 6).ReadAll(Checkpoint);
         Replace(disk, Checkpoint, early);
-        Assert.Matches("^shard 0: the log begins at [0-9]+, and the newest checkpoint ends at [0-9]+$", TheProblem(disk));
+        Assert.Matches("^shard 0: the log begins at [0-9]+, and the newest checkpoint ends at [0-9]+$", SingleProblem(disk));
     }
 
     /// <summary>
@@ -46,29 +46,29 @@ public sealed class DirectoryCheckTests
     /// next failure.
     /// </summary>
     [Fact]
-    public void ACheckpointOfWhichNothingIsLeft()
+    public void ALostCheckpointIsReported()
     {
         FakeDisk disk = Stopped();
         byte[] content = disk.ReadAll(Checkpoint);
         int newest = BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(16)) > BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(4096 + 16)) ? 0 : 4096;
         content.AsSpan(newest, 4096).Clear();
         Replace(disk, Checkpoint, content);
-        Assert.Matches("^/data/shard-0/checkpoint: the checkpoint at index [0-9]+ is missing$", TheProblem(disk));
+        Assert.Matches("^/data/shard-0/checkpoint: the checkpoint at index [0-9]+ is missing$", SingleProblem(disk));
     }
 
     [Theory]
     [InlineData("damaged")]
     [InlineData("repair")]
     [InlineData("again-17")]
-    public void AMarkThatSaysNotToTrustIt(string mark)
+    public void AMarkerFileOfAnUntrustedStateIsReported(string mark)
     {
         FakeDisk disk = Stopped();
         disk.Open($"/data/shard-0/{mark}", create: true).Dispose();
-        Assert.StartsWith($"/data/shard-0/{mark}: ", TheProblem(disk), StringComparison.Ordinal);
+        Assert.StartsWith($"/data/shard-0/{mark}: ", SingleProblem(disk), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void ATransferThatWasUnderWayIsNoProblem()
+    public void AnInterruptedTransferIsNotAProblem()
     {
         FakeDisk disk = Stopped();
         disk.Open(Checkpoint + ".fetching", create: true).Dispose();
@@ -82,19 +82,19 @@ public sealed class DirectoryCheckTests
     [InlineData(12)] // the shard
     [InlineData(24)] // the index
     [InlineData(48)] // the state hash
-    public void ASuperblockOfAnotherState(int field)
+    public void ASuperblockOfAnotherStateIsReported(int field)
     {
         FakeDisk disk = Stopped();
         byte[] content = disk.ReadAll(Checkpoint);
-        int place = BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(16)) > BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(4096 + 16)) ? 0 : 4096;
-        content[place + field] ^= 1;
-        uint crc = Crc32C.Compute(content.AsSpan(place, 4092));
-        BinaryPrimitives.WriteUInt32LittleEndian(content.AsSpan(place + 4092), crc);
+        int superblockOffset = BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(16)) > BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(4096 + 16)) ? 0 : 4096;
+        content[superblockOffset + field] ^= 1;
+        uint crc = Crc32C.Compute(content.AsSpan(superblockOffset, 4092));
+        BinaryPrimitives.WriteUInt32LittleEndian(content.AsSpan(superblockOffset + 4092), crc);
         Replace(disk, Checkpoint, content);
-        Assert.Contains("the state does not match the superblock", TheProblem(disk), StringComparison.Ordinal);
+        Assert.Contains("the state does not match the superblock", SingleProblem(disk), StringComparison.Ordinal);
     }
 
-    private static string TheProblem(FakeDisk disk) => Assert.Single(DirectoryCheck.Check(disk, "/data", _ => { }).Problems);
+    private static string SingleProblem(FakeDisk disk) => Assert.Single(DirectoryCheck.Check(disk, "/data", _ => { }).Problems);
 
     private static void Replace(FakeDisk disk, string path, byte[] content)
     {

@@ -10,10 +10,10 @@ public sealed class EntriesAheadTests
     private const int Entries = 20_000;
 
     [Fact]
-    public void EachIsReadOnceAndGivenInOrderAsFarAsCommitted()
+    public void EachEntryIsReadOnceAndReturnedInOrderUpToTheCommitIndex()
     {
         var log = new MemoryLog(Entries);
-        var ahead = new EntriesAhead(log);
+        var ahead = new EntryReadAhead(log);
         long next = 1;
         for (int slice = 1; next <= Entries; slice++)
         {
@@ -24,14 +24,14 @@ public sealed class EntriesAheadTests
         }
 
         Assert.Null(ahead.Take(new LogIndex(Entries)));
-        Assert.Equal(Entries, log.Given);
+        Assert.Equal(Entries, log.EntriesRead);
     }
 
     [Fact]
-    public void WhatACheckpointTookThePlaceOfIsForgotten()
+    public void EntriesCoveredByACheckpointAreDiscarded()
     {
         var log = new MemoryLog(Entries);
-        var ahead = new EntriesAhead(log);
+        var ahead = new EntryReadAhead(log);
         Assert.True(ahead.TryRead(new LogIndex(1), new LogIndex(500)));
         Assert.Equal(1, ahead.Take(new LogIndex(500))!.Index.Value);
         Assert.True(ahead.TryRead(new LogIndex(400), new LogIndex(500)));
@@ -45,7 +45,7 @@ public sealed class EntriesAheadTests
     public void TheLastEntryThatWasTakenIsNotKept()
     {
         var log = new MemoryLog(Entries);
-        var ahead = new EntriesAhead(log);
+        var ahead = new EntryReadAhead(log);
         WeakReference last = TakeLast(ahead);
         GC.Collect();
         Assert.False(last.IsAlive);
@@ -54,7 +54,7 @@ public sealed class EntriesAheadTests
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static WeakReference TakeLast(EntriesAhead ahead)
+    private static WeakReference TakeLast(EntryReadAhead ahead)
     {
         Assert.True(ahead.TryRead(new LogIndex(1), new LogIndex(3)));
         for (int i = 0; i < 2; i++) Assert.NotNull(ahead.Take(new LogIndex(3)));
@@ -64,7 +64,7 @@ public sealed class EntriesAheadTests
     /// <summary>An in-memory log that counts the entries it returns.</summary>
     private sealed class MemoryLog(int entries) : IStoredLog
     {
-        public int Given { get; private set; }
+        public int EntriesRead { get; private set; }
 
         public LogIndex FirstIndex => new(1);
 
@@ -82,7 +82,7 @@ public sealed class EntriesAheadTests
                 into.Add(entry);
             }
 
-            Given += count;
+            EntriesRead += count;
             return count;
         }
     }

@@ -15,12 +15,12 @@ public sealed class EntryBuilderTests
     private static readonly NodeId s_node = new(2);
 
     [Fact]
-    public void ALongCommandOfAnotherNodeBecomesTheSameEntryWhereItStands()
+    public void ALongForwardedCommandBecomesTheSameEntryInPlace()
     {
         byte[] body = new byte[BodyBytes];
         new Random(1).NextBytes(body);
-        byte[] message = new byte[MessageJoiner.RoomInFront + 1 + CommandFrame.HeaderSize + body.Length];
-        int at = MessageJoiner.RoomInFront + 1; // After the byte that holds the frame kind.
+        byte[] message = new byte[MessageJoiner.Headroom + 1 + CommandFrame.HeaderSize + body.Length];
+        int at = MessageJoiner.Headroom + 1; // After the byte that holds the frame kind.
         CommandFrame.WriteHeader(message.AsSpan(at), (ushort)CommandType.Enqueue, s_origin, 5, body.Length);
         body.CopyTo(message, at + CommandFrame.HeaderSize);
         ReadOnlyMemory<byte> there = message.AsMemory(at + CommandFrame.HeaderSize);
@@ -32,7 +32,7 @@ public sealed class EntryBuilderTests
     }
 
     [Fact]
-    public void WhereThereIsNoRoomInFrontOfItOrOthersCameWithItItIsCopied()
+    public void ACommandIsCopiedIfItHasNoHeadroomOrSharesItsMessage()
     {
         byte[] message = new byte[200];
         ReadOnlyMemory<byte> first = message.AsMemory(CommandFrame.HeaderSize + 1, 50);

@@ -10,10 +10,10 @@ public sealed class FullDiskLeaderTests
     private readonly SimulatedCluster _cluster = new(3, 3, seed: 32);
 
     [Fact]
-    public void NoShardIsHandedToANodeWhoseDiskIsFull()
+    public void LeadershipIsNotTransferredToANodeWhoseDiskIsFull()
     {
         _cluster.StartAll();
-        AwaitSpread();
+        AwaitBalancedLeaders();
         SimulatedNode full = _cluster[2];
         Fill(full);
         _cluster.RunUntil(() => _cluster.Leader(1) is { } now && now != full, "the full node has transferred the leadership of shard 1", 20_000);
@@ -24,14 +24,14 @@ public sealed class FullDiskLeaderTests
 
         // Once space is available, the node leads its shard again.
         full.Disk.CapacityBytes = null;
-        AwaitSpread();
+        AwaitBalancedLeaders();
     }
 
     [Fact]
-    public void WhoHandsOverSeldomToSpreadTheLeadersMakesWayAtOnceWhenItsDiskIsFull()
+    public void AFullDiskTransfersLeadershipImmediatelyDespiteTheRebalancingBackoff()
     {
         _cluster.StartAll();
-        AwaitSpread();
+        AwaitBalancedLeaders();
 
         // Each transfer back to a shard's preferred leader lengthens the pause before the next one.
         SimulatedNode full = _cluster[2];
@@ -39,7 +39,7 @@ public sealed class FullDiskLeaderTests
         {
             _cluster[1].Node!.Parts.Replica.Post(new HandOver(new ShardId(0), full.Id));
             _cluster.RunUntil(() => _cluster.Leader(0) == full, "node 2 leads shard 0");
-            AwaitSpread();
+            AwaitBalancedLeaders();
         }
 
         _cluster[1].Node!.Parts.Replica.Post(new HandOver(new ShardId(0), full.Id));
@@ -53,7 +53,7 @@ public sealed class FullDiskLeaderTests
     /// and could not allocate a segment at their next start.
     /// </summary>
     [Fact]
-    public void WhereTwoOfThreeAreFullNewWorkIsRefusedThoughTheLeaderHasRoom()
+    public void NewWorkIsRejectedWhenBothFollowersAreFull()
     {
         using var cluster = new SimulatedCluster(3, 1, seed: 33);
         cluster.StartAll();
@@ -76,7 +76,7 @@ public sealed class FullDiskLeaderTests
         cluster.AwaitSameState();
     }
 
-    private void AwaitSpread() => _cluster.RunUntil(
+    private void AwaitBalancedLeaders() => _cluster.RunUntil(
         () => Enumerable.Range(0, 3).All(shard => _cluster.Leader(shard) == _cluster[shard + 1]), "the leaders are balanced", 300_000, 100);
 
     private void Fill(SimulatedNode node)

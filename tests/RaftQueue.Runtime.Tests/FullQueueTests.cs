@@ -31,22 +31,22 @@ public sealed class FullQueueTests
     }
 
     [Fact]
-    public void EachGetsInAsRoomComes()
+    public void EachEnqueueSucceedsAsCapacityIsFreed()
     {
         List<Task<CommandOutcome>> calls = [];
         for (int i = 0; i < 30; i++) calls.Add(Enqueue(_cluster.Nodes[i % 3], LongMs, [$"{i}"]));
         _cluster.RunFor(SoonMs);
         List<string> done = [];
-        for (; done.Count < calls.Count - 2; done.AddRange(WorkOff(_cluster.Nodes[done.Count % 3], 1)))
+        for (; done.Count < calls.Count - 2; done.AddRange(FinishJobs(_cluster.Nodes[done.Count % 3], 1)))
             Assert.Equal(done.Count + 2, calls.Count(call => call.IsCompleted));
         Assert.All(calls, call => Assert.Equal(ResultCode.Ok, call.Result.Code));
-        done.AddRange(WorkOff(_cluster.Nodes[0], 10));
+        done.AddRange(FinishJobs(_cluster.Nodes[0], 10));
         Assert.Equal(Enumerable.Range(0, calls.Count).Select(i => $"{i}").Order(), done.Order());
     }
 
     /// <summary>Only a few of the waiting enqueues compete for a free slot, regardless of how many are waiting.</summary>
     [Fact]
-    public void NotAllThatWaitTryAtOnce()
+    public void WaitingEnqueuesDoNotAllRetryTogether()
     {
         Await(Enqueue(_cluster.Nodes[0], 0, ["0", "1"]));
         _cluster.RunFor(SoonMs);
@@ -56,7 +56,7 @@ public sealed class FullQueueTests
         Assert.Equal(before, CommandsSent());
         for (int done = 1; done <= 5; done++)
         {
-            WorkOff(_cluster.Nodes[0], 1);
+            FinishJobs(_cluster.Nodes[0], 1);
             Assert.Equal(done, calls.Count(call => call.IsCompleted));
         }
 
@@ -64,43 +64,43 @@ public sealed class FullQueueTests
     }
 
     [Fact]
-    public void ABatchWaitsForRoomForAllOfIt()
+    public void ABatchWaitsUntilAllOfItFits()
     {
         Await(Enqueue(_cluster.Nodes[0], 0, ["0", "1"]));
         Task<CommandOutcome> batch = Enqueue(_cluster.Nodes[1], LongMs, ["2", "3"]);
         _cluster.RunFor(SoonMs);
-        WorkOff(_cluster.Nodes[0], 1);
+        FinishJobs(_cluster.Nodes[0], 1);
         Assert.False(batch.IsCompleted);
-        WorkOff(_cluster.Nodes[0], 1);
+        FinishJobs(_cluster.Nodes[0], 1);
         Assert.True(batch.IsCompleted);
-        Assert.Equal(["2", "3"], WorkOff(_cluster.Nodes[0], 10));
+        Assert.Equal(["2", "3"], FinishJobs(_cluster.Nodes[0], 10));
     }
 
     [Fact]
-    public void AWaitInVainIsARefusalAndChangesNothing()
+    public void AWaitThatTimesOutIsRejectedAndChangesNothing()
     {
         Await(Enqueue(_cluster.Nodes[0], 0, ["0", "1"]));
         _cluster.RunFor(SoonMs); // A node that still saw free capacity would try immediately.
         long before = CommandsSent();
-        using var gone = new CancellationTokenSource();
-        Task<CommandOutcome>[] calls = [.. _cluster.Nodes.Select(node => Enqueue(node, 2_000, ["x"])), .. _cluster.Nodes.Select(node => Enqueue(node, LongMs, ["y"], gone: gone.Token))];
+        using var callerGone = new CancellationTokenSource();
+        Task<CommandOutcome>[] calls = [.. _cluster.Nodes.Select(node => Enqueue(node, 2_000, ["x"])), .. _cluster.Nodes.Select(node => Enqueue(node, LongMs, ["y"], callerGone: callerGone.Token))];
         _cluster.RunFor(1_000);
         Assert.DoesNotContain(calls, call => call.IsCompleted);
-        gone.Cancel();
+        callerGone.Cancel();
         _cluster.RunFor(SoonMs);
         Assert.All(calls[3..], call => Assert.Equal(OutcomeKind.NotApplied, call.Result.Kind));
         Assert.Equal(before, CommandsSent());
         _cluster.RunFor(1_000);
         Assert.All(calls[..3], call => Assert.Equal((OutcomeKind.Applied, ResultCode.QueueFull), (call.Result.Kind, call.Result.Code)));
-        Assert.Equal(["0", "1"], WorkOff(_cluster.Nodes[0], 10));
-        Assert.Empty(WorkOff(_cluster.Nodes[0], 10));
+        Assert.Equal(["0", "1"], FinishJobs(_cluster.Nodes[0], 10));
+        Assert.Empty(FinishJobs(_cluster.Nodes[0], 10));
     }
 
     /// <summary>A leader change does not end any wait, whether or not the old leader is still running.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void AnotherLeaderGoesOn(bool isLost)
+    public void WaitsContinueUnderANewLeader(bool isLost)
     {
         SimulatedNode leader = _cluster.AwaitLeader();
         Await(Enqueue(leader, 0, ["0", "1"]));
@@ -115,16 +115,16 @@ public sealed class FullQueueTests
         Assert.DoesNotContain(calls, call => call.IsCompleted);
         for (int done = 1; done <= calls.Count; done++)
         {
-            WorkOff(others[0], 1);
+            FinishJobs(others[0], 1);
             Assert.Equal(done, calls.Count(call => call.IsCompletedSuccessfully && call.Result.Code == ResultCode.Ok));
         }
 
-        Assert.Equal(["x", "x"], WorkOff(others[0], 10));
+        Assert.Equal(["x", "x"], FinishJobs(others[0], 10));
     }
 
     /// <summary>An enqueue that does not wait can take the capacity that a waiting enqueue was about to get.</summary>
     [Fact]
-    public void ARequestWhoseRoomIsTakenWaitsOn()
+    public void ARequestKeepsWaitingIfItsCapacityIsTaken()
     {
         SimulatedNode leader = _cluster.AwaitLeader();
         SimulatedNode other = _cluster.Nodes.Find(node => node != leader)!;
@@ -138,16 +138,16 @@ public sealed class FullQueueTests
             Task<CommandOutcome> ack = leader.Node!.SubmitAsync(Shard, CommandType.Ack, TestCommands.Ack(job, fence)).AsTask();
             long until = _cluster.Clock.MonotonicMicroseconds + afterMicroseconds;
             while (_cluster.Clock.MonotonicMicroseconds < until) _cluster.Step(until);
-            Task<CommandOutcome> sudden = Enqueue(leader, 0, ["x"]);
+            Task<CommandOutcome> nonWaiting = Enqueue(leader, 0, ["x"]);
             _cluster.RunFor(SoonMs);
             Assert.True(ack.IsCompleted);
-            bool isTaken = Await(sudden).Code == ResultCode.Ok;
+            bool isTaken = Await(nonWaiting).Code == ResultCode.Ok;
             Assert.Equal(isTaken, !waiting.IsCompleted);
             if (isTaken) taken++;
-            WorkOff(leader, 10);
+            FinishJobs(leader, 10);
             Assert.True(waiting.IsCompletedSuccessfully);
             Assert.Equal(ResultCode.Ok, Await(waiting).Code);
-            WorkOff(leader, 10);
+            FinishJobs(leader, 10);
         }
 
         Assert.InRange(taken, 1, 19);
@@ -157,7 +157,7 @@ public sealed class FullQueueTests
     /// A request does not wait if it can never fit, if it creates no new job, or if the queue is switched to rejecting.
     /// </summary>
     [Fact]
-    public void NoRequestWaitsInVainFromTheStart()
+    public void ARequestDoesNotWaitIfWaitingCannotHelp()
     {
         Assert.Equal(ResultCode.BatchTooLarge, Await(Enqueue(_cluster.Nodes[0], LongMs, ["0", "1", "2"])).Code);
         CommandOutcome first = Await(Enqueue(_cluster.Nodes[1], LongMs, ["0", "1"], key: 7));
@@ -184,31 +184,31 @@ public sealed class FullQueueTests
     /// A repeated request can wait concurrently with the original. One of them enqueues, and both get the same result.
     /// </summary>
     [Fact]
-    public void ARepeatIsToldWhatBecameOfTheFirst()
+    public void ARepeatedRequestGetsTheResultOfTheFirst()
     {
         Await(Enqueue(_cluster.Nodes[0], 0, ["0", "1"]));
         Task<CommandOutcome>[] calls = [Enqueue(_cluster.Nodes[1], 1_000, ["x"], key: 9), Enqueue(_cluster.Nodes[2], 1_000, ["x"], key: 9)];
         _cluster.RunFor(SoonMs);
-        WorkOff(_cluster.Nodes[0], 1);
+        FinishJobs(_cluster.Nodes[0], 1);
         Assert.Contains(calls, call => call.IsCompleted);
-        List<(bool Replayed, LogIndex Index)> told = [];
+        List<(bool Replayed, LogIndex Index)> results = [];
         foreach (Task<CommandOutcome> call in calls)
         {
             Assert.True(CommandResultReader.TryRead(Await(call).Result.Span, out CommandResultReader result));
-            told.Add((result.Replayed, result.Index));
+            results.Add((result.Replayed, result.Index));
         }
 
-        Assert.Equal(told[0].Index, told[1].Index);
-        Assert.NotEqual(told[0].Replayed, told[1].Replayed);
-        Assert.Equal(["1", "x"], WorkOff(_cluster.Nodes[0], 10));
+        Assert.Equal(results[0].Index, results[1].Index);
+        Assert.NotEqual(results[0].Replayed, results[1].Replayed);
+        Assert.Equal(["1", "x"], FinishJobs(_cluster.Nodes[0], 10));
     }
 
     private long CommandsSent() => _cluster.Nodes.Sum(node => (long)(node.Node!.Parts.Shared.LastRequestNumber - node.Node.Parts.Shared.FirstNumber));
 
     private CommandOutcome Await(Task<CommandOutcome> call) => _cluster.Await(new ValueTask<CommandOutcome>(call), "an answer");
 
-    private static Task<CommandOutcome> Enqueue(SimulatedNode at, long waitMs, string[] payloads, byte key = 0, CancellationToken gone = default) =>
-        at.Node!.EnqueueAsync(Shard, [.. "work"u8], Body(payloads, key), waitMs, gone).AsTask();
+    private static Task<CommandOutcome> Enqueue(SimulatedNode at, long waitMs, string[] payloads, byte key = 0, CancellationToken callerGone = default) =>
+        at.Node!.EnqueueAsync(Shard, [.. "work"u8], Body(payloads, key), waitMs, callerGone).AsTask();
 
     private static byte[] Body(string[] payloads, byte key)
     {
@@ -236,7 +236,7 @@ public sealed class FullQueueTests
     }
 
     /// <summary>Finishes at most the given number of jobs, and waits until the freed capacity is available.</summary>
-    private List<string> WorkOff(SimulatedNode at, int jobs)
+    private List<string> FinishJobs(SimulatedNode at, int jobs)
     {
         List<(JobId Job, ulong Fence, string Payload)> grants = TestCommands.Grants(Lease(at, jobs));
         foreach ((JobId job, ulong fence, _) in grants)

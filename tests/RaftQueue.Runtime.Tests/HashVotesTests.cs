@@ -11,7 +11,7 @@ public sealed class HashVotesTests
 
     /// <summary>Checks the verdict for each combination of reported hashes.</summary>
     /// <param name="voters">The number of voters. Node 1 is the local node.</param>
-    /// <param name="told">One character per node, starting with node 1: its hash, or a dot if it has reported none.</param>
+    /// <param name="reported">One character per node, starting with node 1: its hash, or a dot if it has reported none.</param>
     [Theory]
     [InlineData(3, "a..", "Open")]
     [InlineData(3, "aa.", "Agreed")]
@@ -28,15 +28,15 @@ public sealed class HashVotesTests
     [InlineData(5, "aabbb", "Outvoted")]
     [InlineData(5, "aabbc", "NobodyAgrees")]
     [InlineData(1, "a", "Agreed")]
-    public void MajoritiesDecide(int voters, string told, string expected)
+    public void MajoritiesDecide(int voters, string reported, string expected)
     {
         var votes = new HashVotes();
         for (int i = 1; i < voters; i++)
         {
-            if (told[i] != '.') votes.Add(new NodeId(i + 1), told[i]);
+            if (reported[i] != '.') votes.Add(new NodeId(i + 1), reported[i]);
         }
 
-        Assert.Equal(expected, votes.Weigh(new NodeId(1), told[0], Five[..voters]).ToString());
+        Assert.Equal(expected, votes.Evaluate(new NodeId(1), reported[0], Five[..voters]).ToString());
     }
 
     [Fact]
@@ -45,31 +45,31 @@ public sealed class HashVotesTests
         var votes = new HashVotes();
         votes.Add(new NodeId(2), 'b');
         MemberInfo[] others = Five[1..4];
-        Assert.Equal(HashVerdict.Doubted, votes.Weigh(new NodeId(1), 'a', others));
+        Assert.Equal(HashVerdict.Doubted, votes.Evaluate(new NodeId(1), 'a', others));
         votes.Add(new NodeId(3), 'c');
-        Assert.Equal(HashVerdict.Doubted, votes.Weigh(new NodeId(1), 'a', others));
+        Assert.Equal(HashVerdict.Doubted, votes.Evaluate(new NodeId(1), 'a', others));
         votes.Add(new NodeId(4), 'b');
-        Assert.Equal(HashVerdict.Outvoted, votes.Weigh(new NodeId(1), 'a', others));
+        Assert.Equal(HashVerdict.Outvoted, votes.Evaluate(new NodeId(1), 'a', others));
     }
 
     [Fact]
-    public void RootsAreJudgedAboveTheNewestPositionThatAMajorityHas()
+    public void RootsAreCheckedOnlyAfterTheNewestAgreedPosition()
     {
         var roots = new CheckpointRoots();
         roots.Add(new LogIndex(10), 1);
-        roots.Told(new NodeId(2), new LogIndex(10), 2);
-        Assert.Equal((HashVerdict.Doubted, new LogIndex(10), 1UL), roots.Judge(new NodeId(1), Five[..3]));
+        roots.AddReported(new NodeId(2), new LogIndex(10), 2);
+        Assert.Equal((HashVerdict.Doubted, new LogIndex(10), 1UL), roots.Compare(new NodeId(1), Five[..3]));
         roots.Add(new LogIndex(20), 3);
-        roots.Told(new NodeId(3), new LogIndex(20), 3);
-        Assert.Equal(HashVerdict.Open, roots.Judge(new NodeId(1), Five[..3]).Verdict);
-        roots.Told(new NodeId(3), new LogIndex(10), 2);
-        Assert.Equal(HashVerdict.Open, roots.Judge(new NodeId(1), Five[..3]).Verdict);
+        roots.AddReported(new NodeId(3), new LogIndex(20), 3);
+        Assert.Equal(HashVerdict.Open, roots.Compare(new NodeId(1), Five[..3]).Verdict);
+        roots.AddReported(new NodeId(3), new LogIndex(10), 2);
+        Assert.Equal(HashVerdict.Open, roots.Compare(new NodeId(1), Five[..3]).Verdict);
         roots.Add(new LogIndex(30), 4);
-        roots.Told(new NodeId(2), new LogIndex(30), 5);
-        roots.Told(new NodeId(3), new LogIndex(30), 5);
-        Assert.Equal((HashVerdict.Outvoted, new LogIndex(30), 4UL), roots.Judge(new NodeId(1), Five[..3]));
+        roots.AddReported(new NodeId(2), new LogIndex(30), 5);
+        roots.AddReported(new NodeId(3), new LogIndex(30), 5);
+        Assert.Equal((HashVerdict.Outvoted, new LogIndex(30), 4UL), roots.Compare(new NodeId(1), Five[..3]));
         roots.KeepOnly(Five[..2]);
-        Assert.Equal(HashVerdict.Doubted, roots.Judge(new NodeId(1), Five[..3]).Verdict);
+        Assert.Equal(HashVerdict.Doubted, roots.Compare(new NodeId(1), Five[..3]).Verdict);
     }
 
     [Fact]
@@ -77,22 +77,22 @@ public sealed class HashVotesTests
     {
         var roots = new CheckpointRoots();
         roots.Add(new LogIndex(10), 1);
-        roots.Told(new NodeId(2), new LogIndex(10), 1);
-        Assert.Equal(HashVerdict.Open, roots.Judge(new NodeId(1), Five[..3]).Verdict);
+        roots.AddReported(new NodeId(2), new LogIndex(10), 1);
+        Assert.Equal(HashVerdict.Open, roots.Compare(new NodeId(1), Five[..3]).Verdict);
         Assert.Equal(new LogIndex(10), roots.Agreed);
-        Assert.False(roots.IsOpenElsewhere(Five[..3]));
-        roots.Told(new NodeId(3), new LogIndex(20), 2);
-        Assert.True(roots.IsOpenElsewhere(Five[..3]));
-        roots.Told(new NodeId(2), new LogIndex(20), 3);
-        Assert.True(roots.IsOpenElsewhere(Five[..3]));
-        roots.Told(new NodeId(3), new LogIndex(30), 4);
-        roots.Told(new NodeId(2), new LogIndex(30), 4);
-        Assert.False(roots.IsOpenElsewhere(Five[..3]));
+        Assert.False(roots.IsUndecidedElsewhere(Five[..3]));
+        roots.AddReported(new NodeId(3), new LogIndex(20), 2);
+        Assert.True(roots.IsUndecidedElsewhere(Five[..3]));
+        roots.AddReported(new NodeId(2), new LogIndex(20), 3);
+        Assert.True(roots.IsUndecidedElsewhere(Five[..3]));
+        roots.AddReported(new NodeId(3), new LogIndex(30), 4);
+        roots.AddReported(new NodeId(2), new LogIndex(30), 4);
+        Assert.False(roots.IsUndecidedElsewhere(Five[..3]));
 
         // A position that this node has is checked against its own root.
         roots.Add(new LogIndex(40), 5);
-        roots.Told(new NodeId(3), new LogIndex(40), 5);
-        Assert.False(roots.IsOpenElsewhere(Five[..3]));
+        roots.AddReported(new NodeId(3), new LogIndex(40), 5);
+        Assert.False(roots.IsUndecidedElsewhere(Five[..3]));
     }
 
     [Fact]
@@ -102,12 +102,12 @@ public sealed class HashVotesTests
         for (int i = 1; i <= 100; i++)
         {
             roots.Add(new LogIndex(i), (ulong)i);
-            roots.Told(new NodeId(2), new LogIndex(101 - i), 0);
+            roots.AddReported(new NodeId(2), new LogIndex(101 - i), 0);
         }
 
-        Assert.Equal(CheckpointRoots.Kept, roots.Own.Count);
-        Assert.Equal(Enumerable.Range(93, CheckpointRoots.Kept), roots.Own.Select(own => (int)own.Index.Value));
+        Assert.Equal(CheckpointRoots.MaxPositions, roots.Own.Count);
+        Assert.Equal(Enumerable.Range(93, CheckpointRoots.MaxPositions), roots.Own.Select(own => (int)own.Index.Value));
         // The highest positions of the other node are kept too, regardless of their arrival order.
-        Assert.Equal(new LogIndex(100), roots.Judge(new NodeId(1), Five[..3]).Index);
+        Assert.Equal(new LogIndex(100), roots.Compare(new NodeId(1), Five[..3]).Index);
     }
 }

@@ -6,7 +6,7 @@ namespace RaftQueue.Runtime.Tests;
 public sealed class HungFollowerTests
 {
     [Fact]
-    public void AMajorityThatCanCommitIsNotKeptWaitingByALeaderThatOnlyHungNodesAnswer()
+    public void ALeaderWhoseQuorumIncludesAHungNodeIsReplaced()
     {
         var cluster = new SimulatedCluster(5, 1, seed: 33);
         cluster.StartAll();

@@ -12,7 +12,7 @@ namespace RaftQueue.Runtime.Tests;
 public sealed class InterleavingTests
 {
     [Fact]
-    public void AnEmptyAnswerDoesNotHideAGrantThatIsNotAppliedHereYet()
+    public void AnEmptyResponseDoesNotHideAGrantThatIsNotYetAppliedLocally()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 71);
         cluster.StartAll();
@@ -28,13 +28,13 @@ public sealed class InterleavingTests
         cluster.RunUntil(() => Applied(leader) > before, "the leader has granted the lease");
 
         // The leader no longer tracks this waiter, so the repeated request finds no job.
-        int toldEmpty = 0;
+        int emptyResponses = 0;
         cluster.Network.Sent = (_, _, kind, _, payload) =>
         {
-            if (kind == FrameKind.Forward && payload[0] == (byte)NodeMessageKind.LeaseEmpty) toldEmpty++;
+            if (kind == FrameKind.Forward && payload[0] == (byte)NodeMessageKind.LeaseEmpty) emptyResponses++;
         };
         cluster.Network.Disconnect(leader.Id, follower.Id);
-        cluster.RunUntil(() => toldEmpty > 0, "the repeated request gets an empty response", 1_000);
+        cluster.RunUntil(() => emptyResponses > 0, "the repeated request gets an empty response", 1_000);
         cluster.RunFor(50);
         Assert.Equal(before, Applied(follower));
         Assert.False(waiting.IsCompleted);
@@ -43,7 +43,7 @@ public sealed class InterleavingTests
     }
 
     [Fact]
-    public void AReplyToARoundOfTheFormerLifeGrantsNoReadOfThisOne()
+    public void AReadIndexReplyFromBeforeARestartGrantsNoRead()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 72);
         cluster.StartAll();
@@ -74,7 +74,7 @@ public sealed class InterleavingTests
     }
 
     [Fact]
-    public void AWaiterWhoseCommandIsUnderWayWhenItsWaitEndsKeepsADeadline()
+    public void AWaiterWhoseCommandIsInFlightWhenItsWaitEndsKeepsADeadline()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 73);
         cluster.StartAll();
@@ -93,7 +93,7 @@ public sealed class InterleavingTests
     }
 
     [Fact]
-    public void AWaiterThatLosesTheRaceWhileItsEmptyAnswerIsConfirmedKeepsADeadline()
+    public void AWaiterThatLosesTheRaceWhileItsEmptyResponseIsConfirmedKeepsADeadline()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 74);
         cluster.StartAll();

@@ -2,10 +2,10 @@ using System.Runtime;
 
 namespace RaftQueue.Runtime.Tests;
 
-public sealed class RehearsalTests
+public sealed class JitWarmupTests
 {
     [Fact]
-    public void EachKindOfCommandIsAppliedAsInEarnest()
+    public void TheWarmupAppliesAndCompilesEveryKindOfCommand()
     {
         Assert.Equal(8, JitWarmup.Run());
 

@@ -20,9 +20,9 @@ public sealed class LeaderClockTests
     }
 
     [Fact]
-    public void AfterAPauseItIsNotSlewedTowardTheOwnClockAlone()
+    public void AfterAPauseTheClockIsNotSlewedTowardTheLocalClockAlone()
     {
-        OthersTell(0);
+        ObservePeers(0);
         _clock.Start(0, Voters);
         _own.WallOffsetMs = 60_000;
         _true.AdvanceTo(_true.MonotonicMicroseconds + 20_000_000);
@@ -30,15 +30,15 @@ public sealed class LeaderClockTests
         Assert.Equal(_true.WallUnixMs, _clock.NowMs);
 
         // With fresh samples, the wrong clock is outvoted and the pause has no effect.
-        OthersTell(0);
+        ObservePeers(0);
         _clock.Correct(Voters);
         Assert.Equal(_true.WallUnixMs, _clock.NowMs);
     }
 
     [Fact]
-    public void WhatAMajoritySaysHasComeIsSteppedToAtOnce()
+    public void TheClockStepsImmediatelyToATimeThatAMajorityHasReached()
     {
-        OthersTell(0);
+        ObservePeers(0);
         _clock.Start(0, Voters);
         _clock.Observe(new NodeId(2), _true.WallUnixMs + 5_000);
         _clock.Correct(Voters);
@@ -51,11 +51,11 @@ public sealed class LeaderClockTests
     }
 
     [Fact]
-    public void ItNeverStepsBack()
+    public void TheClockNeverStepsBack()
     {
-        OthersTell(0);
+        ObservePeers(0);
         _clock.Start(0, Voters);
-        OthersTell(-60_000);
+        ObservePeers(-60_000);
         _own.WallOffsetMs = -60_000;
         _true.AdvanceTo(_true.MonotonicMicroseconds + 1_000_000);
         _clock.Correct(Voters);
@@ -64,29 +64,29 @@ public sealed class LeaderClockTests
 
     /// <summary>Only three of five clocks are known, and the two that are ahead are not a majority.</summary>
     [Fact]
-    public void TwoOfFiveStepNothing()
+    public void TwoOfFiveNodesCannotStepTheClock()
     {
         MemberInfo[] five = [.. Enumerable.Range(1, 5).Select(id => new MemberInfo(new NodeId(id), new Incarnation((ulong)id), "peer", "http"))];
-        OthersTell(0);
+        ObservePeers(0);
         _clock.Start(0, five);
-        OthersTell(60_000);
+        ObservePeers(60_000);
         _clock.Correct(five);
         Assert.Equal(_true.WallUnixMs, _clock.NowMs);
     }
 
     [Fact]
-    public void ItIsSlewedByATenthTowardTheMedianOfAMajority()
+    public void TheClockIsSlewedByATenthTowardTheMedianOfAMajority()
     {
-        OthersTell(0);
+        ObservePeers(0);
         _clock.Start(0, Voters);
-        OthersTell(1_500);
+        ObservePeers(1_500);
         _true.AdvanceTo(_true.MonotonicMicroseconds + 1_000_000);
         _clock.Correct(Voters);
         Assert.Equal(_true.WallUnixMs + 100, _clock.NowMs);
     }
 
     [Fact]
-    public void WhatAStrangerTellsDoesNotCount()
+    public void SamplesFromNonVotersAreIgnored()
     {
         _own.WallOffsetMs = 1_000;
         _clock.Observe(new NodeId(8), _true.WallUnixMs + 90_000);
@@ -95,7 +95,7 @@ public sealed class LeaderClockTests
         Assert.Equal(_true.WallUnixMs + 1_000, _clock.NowMs);
     }
 
-    private void OthersTell(long aheadMs)
+    private void ObservePeers(long aheadMs)
     {
         _clock.Observe(new NodeId(2), _true.WallUnixMs + aheadMs);
         _clock.Observe(new NodeId(3), _true.WallUnixMs + aheadMs);

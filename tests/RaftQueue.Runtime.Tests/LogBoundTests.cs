@@ -14,23 +14,23 @@ public sealed class LogBoundTests
     private const int PayloadBytes = 200_000;
 
     [Fact]
-    public void WithoutCheckpointsNewWorkIsRefusedAndWorkIsFinished()
+    public void WithoutCheckpointsNewWorkIsRejectedButExistingWorkFinishes()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 35, options => options with { CheckpointLogMiB = 1, WalSegmentBytes = SegmentBytes });
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         foreach (SimulatedNode node in cluster.Nodes) node.Loops!.Hold("checkpoint", ManualLoopHost.Forever);
         string payload = $"\"{new string('x', PayloadBytes)}\"";
-        CommandOutcome refused = default;
-        int taken = 0;
-        while (refused.Kind != OutcomeKind.NotApplied)
+        CommandOutcome rejected = default;
+        int accepted = 0;
+        while (rejected.Kind != OutcomeKind.NotApplied)
         {
-            Assert.True(taken < 100, "the log must be bounded");
-            refused = cluster.Enqueue(leader, "work", payload);
-            if (refused.Kind == OutcomeKind.Applied) taken++;
+            Assert.True(accepted < 100, "the log must be bounded");
+            rejected = cluster.Enqueue(leader, "work", payload);
+            if (rejected.Kind == OutcomeKind.Applied) accepted++;
         }
 
-        Assert.Equal(NotAppliedReason.Overloaded, refused.Reason);
+        Assert.Equal(NotAppliedReason.Overloaded, rejected.Reason);
         Assert.InRange(leader.Node!.Parts.Shared.Wal.SegmentsPinnedBy(new ShardId(0)), 12, 14);
 
         // New work is also rejected through another node, while existing jobs can still be leased and finished.

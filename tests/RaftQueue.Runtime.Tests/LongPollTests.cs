@@ -11,7 +11,7 @@ namespace RaftQueue.Runtime.Tests;
 public sealed class LongPollTests
 {
     [Fact]
-    public void AWaitingLeaseWritesNothingAndWakesAtOnce()
+    public void AWaitingLeaseWritesNothingAndWakesImmediately()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 31);
         cluster.StartAll();
@@ -32,7 +32,7 @@ public sealed class LongPollTests
     }
 
     [Fact]
-    public void AnEmptyAnswerComesWhenTheWaitIsOver()
+    public void AnEmptyResponseIsSentWhenTheWaitEnds()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 32);
         cluster.StartAll();
@@ -47,7 +47,7 @@ public sealed class LongPollTests
     }
 
     [Fact]
-    public void EachNodeTellsWhoWaitsAtAnyOfThem()
+    public void EachNodeReportsTheWaitersOfAllNodes()
     {
         var cluster = new SimulatedCluster(3, 2, seed: 43);
         cluster.StartAll();
@@ -55,25 +55,25 @@ public sealed class LongPollTests
         cluster.AwaitLeader(1);
         foreach (SimulatedNode node in cluster.Nodes) _ = cluster.LeaseAsync(node, $"queue-{node.Id}", 1, waitMs: 20_000).AsTask();
         cluster.RunFor(1_000);
-        foreach (SimulatedNode node in cluster.Nodes) Assert.Equal(["queue-1", "queue-2", "queue-3"], Queues(cluster.Await(Ask(node, default), "the list of waiting requests")));
+        foreach (SimulatedNode node in cluster.Nodes) Assert.Equal(["queue-1", "queue-2", "queue-3"], Queues(cluster.Await(Request(node, default), "the list of waiting requests")));
 
         // An unresponsive node is awaited only until the caller cancels.
         cluster.Network.Isolate(new NodeId(3));
-        using var patience = new CancellationTokenSource();
-        ValueTask<ReadOnlyMemory<byte>[]> asked = Ask(cluster.Nodes[0], patience.Token);
+        using var cancellation = new CancellationTokenSource();
+        ValueTask<ReadOnlyMemory<byte>[]> request = Request(cluster.Nodes[0], cancellation.Token);
         cluster.RunFor(100);
-        Assert.False(asked.IsCompleted);
-        patience.Cancel();
-        Assert.Equal(["queue-1", "queue-2"], Queues(cluster.Await(asked, "the partial list")));
+        Assert.False(request.IsCompleted);
+        cancellation.Cancel();
+        Assert.Equal(["queue-1", "queue-2"], Queues(cluster.Await(request, "the partial list")));
 
-        static ValueTask<ReadOnlyMemory<byte>[]> Ask(SimulatedNode node, CancellationToken patience) => new(node.Node!.WaitingLeasesAsync(patience));
+        static ValueTask<ReadOnlyMemory<byte>[]> Request(SimulatedNode node, CancellationToken cancellation) => new(node.Node!.WaitingLeasesAsync(cancellation));
     }
 
     /// <summary>Returns the first queue of each lease command.</summary>
-    private static string[] Queues(ReadOnlyMemory<byte>[] answers)
+    private static string[] Queues(ReadOnlyMemory<byte>[] responses)
     {
         var queues = new SortedSet<string>(StringComparer.Ordinal);
-        foreach (ReadOnlyMemory<byte> leases in answers)
+        foreach (ReadOnlyMemory<byte> leases in responses)
         {
             var reader = new MessagePackReader(leases.Span);
             while (reader.Position < leases.Length)
@@ -89,23 +89,23 @@ public sealed class LongPollTests
 
     /// <summary>A partitioned node cannot know which jobs exist, even though it still considers itself the leader.</summary>
     [Fact]
-    public void ALeaderThatNobodyConfirmsDoesNotSayThatThereIsNothing()
+    public void APartitionedLeaderDoesNotReportAnEmptyQueue()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 40);
         cluster.StartAll();
         SimulatedNode old = cluster.AwaitLeader();
         cluster.Enqueue(old, "other", "0");
         cluster.Network.Isolate(old.Id);
-        Task<CommandOutcome> asked = cluster.LeaseAsync(old, "work", 1, waitMs: 0).AsTask();
+        Task<CommandOutcome> request = cluster.LeaseAsync(old, "work", 1, waitMs: 0).AsTask();
         cluster.RunUntil(() => cluster.Leader() is { } now && now != old, "another node leads");
         cluster.Enqueue(cluster.AwaitLeader(), "work", "1");
-        Assert.False(asked.IsCompleted);
+        Assert.False(request.IsCompleted);
         cluster.Network.Heal();
-        Assert.Equal("1", Assert.Single(TestCommands.Grants(cluster.Await(new ValueTask<CommandOutcome>(asked), "an answer"))).Payload);
+        Assert.Equal("1", Assert.Single(TestCommands.Grants(cluster.Await(new ValueTask<CommandOutcome>(request), "an answer"))).Payload);
     }
 
     [Fact]
-    public void AWaitGoesOnAtTheNextLeader()
+    public void AWaitContinuesAtTheNextLeader()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 33);
         cluster.StartAll();
@@ -150,26 +150,26 @@ public sealed class LongPollTests
         for (int i = 0; i < 25; i++) cluster.Await(cluster.EnqueueAsync(leader, "work", $"{i}", delayMs: 60_000 + i), "a scheduled job");
         cluster.RunFor(100);
         LogIndex before = leader.Node!.Status().Shards[0].LastIndex;
-        List<Task<CommandOutcome>> asking = [.. Enumerable.Range(0, 10).Select(_ =>
+        List<Task<CommandOutcome>> requests = [.. Enumerable.Range(0, 10).Select(_ =>
             cluster.LeaseAsync(leader, "work", 5, waitMs: 60_000, pullAheadMs: 120_000).AsTask())];
-        cluster.RunUntil(() => asking.Count(task => task.IsCompleted) == 5, "all requests for which there are jobs are granted");
+        cluster.RunUntil(() => requests.Count(task => task.IsCompleted) == 5, "all requests for which there are jobs are granted");
         cluster.RunFor(100);
         Assert.InRange(leader.Node.Status().Shards[0].LastIndex.Value - before.Value, 1, 3);
         for (int i = 0; i < 5; i++)
         {
             Assert.Equal(
                 Enumerable.Range(5 * i, 5).Select(job => $"{job}"),
-                TestCommands.Grants(cluster.Await(new ValueTask<CommandOutcome>(asking[i]), "a grant")).Select(grant => grant.Payload));
+                TestCommands.Grants(cluster.Await(new ValueTask<CommandOutcome>(requests[i]), "a grant")).Select(grant => grant.Payload));
         }
 
         LogIndex after = leader.Node.Status().Shards[0].LastIndex;
         cluster.RunFor(2_000);
         Assert.Equal(after, leader.Node.Status().Shards[0].LastIndex);
-        Assert.Equal(5, asking.Count(task => task.IsCompleted));
+        Assert.Equal(5, requests.Count(task => task.IsCompleted));
     }
 
     [Fact]
-    public void WhatARequestLeavesGoesToTheNextThatPullsAheadAtOnce()
+    public void RemainingJobsGoImmediatelyToTheNextPullAheadRequest()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 39);
         cluster.StartAll();
@@ -186,7 +186,7 @@ public sealed class LongPollTests
     }
 
     [Fact]
-    public void AGrantWhoseCallerIsGoneGoesBack()
+    public void AGrantIsRevokedIfItsCallerIsGone()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 35);
         cluster.StartAll();
@@ -208,7 +208,7 @@ public sealed class LongPollTests
     /// Simulates a request that ended with an unknown outcome. Otherwise the job would stay leased for an hour without a worker.
     /// </summary>
     [Fact]
-    public void AGrantThatNobodyWaitsForAnyMoreGoesBack()
+    public void AGrantIsRevokedIfNoRequestAwaitsIt()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 41);
         cluster.StartAll();
@@ -228,14 +228,14 @@ public sealed class LongPollTests
     }
 
     [Fact]
-    public void ARepeatUnderAKeyThatGoesTakesNothingFromTheFirst()
+    public void ACancelledRepeatDoesNotRevokeTheOriginalLease()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 36);
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         cluster.Enqueue(leader, "work", "1");
         byte[] body = TestCommands.Lease("work"u8, 1, 60_000, key: 7);
-        (JobId job, ulong fence, _) = Assert.Single(TestCommands.Grants(Ask(leader, CancellationToken.None)));
+        (JobId job, ulong fence, _) = Assert.Single(TestCommands.Grants(Request(leader, CancellationToken.None)));
         using var gone = new CancellationTokenSource();
         cluster.RunFor(200);
         LogIndex before = leader.Node!.Parts.Replica.Shards[0].Raft.LastIndex;
@@ -248,12 +248,12 @@ public sealed class LongPollTests
         ValueTask<CommandOutcome> ack = leader.Node.SubmitAsync(default, CommandType.Ack, TestCommands.Ack(job, fence));
         Assert.Equal(TokenStatus.Ok, TestCommands.Status(cluster.Await(ack, "an ack of the first request's lease")));
 
-        CommandOutcome Ask(SimulatedNode node, CancellationToken callerGone) =>
+        CommandOutcome Request(SimulatedNode node, CancellationToken callerGone) =>
             cluster.Await(node.Node!.LeaseAsync([new LeaseSegment(default, body)], 0, callerGone), "a lease");
     }
 
     [Fact]
-    public void ARepeatUnderAKeyGetsTheSameLeasesThoughNothingIsLeft()
+    public void ARepeatedRequestGetsTheSameLeasesFromAnEmptyQueue()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 37);
         cluster.StartAll();
@@ -269,7 +269,7 @@ public sealed class LongPollTests
     }
 
     [Fact]
-    public void ARepeatThatWaitsIsToldAtOnceWhatTheFirstWasGranted()
+    public void AWaitingRepeatImmediatelyGetsTheGrantOfTheFirst()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 38);
         cluster.StartAll();

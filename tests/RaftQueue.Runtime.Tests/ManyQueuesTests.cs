@@ -9,7 +9,7 @@ public sealed class ManyQueuesTests
     private static readonly ShardId Shard = new(0);
 
     [Fact]
-    public void TheyAreRefusedBeyondTheirRoomAndLeaveSomeToOthers()
+    public void LargeRequestsAreRejectedOverTheirBudgetAndLeaveCapacityForOthers()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 401, options => options with { MaxLeaseWaiterBytes = 200_000 });
         cluster.StartAll();
@@ -37,7 +37,7 @@ public sealed class ManyQueuesTests
 
     /// <summary>The old leader releases the waiters' memory when it steps down.</summary>
     [Fact]
-    public void AnotherLeaderHasThemAnew()
+    public void WaitersMoveToTheNewLeader()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 402);
         cluster.StartAll();
@@ -55,7 +55,7 @@ public sealed class ManyQueuesTests
 
     /// <summary>One pass checks a limited number of queues, and the remaining waiters are checked in the next pass.</summary>
     [Fact]
-    public void TheLastOfManyFindsAJobThatComesWithinItsReach()
+    public void TheLastOfManyWaitersGetsAJobThatEntersItsPullAheadWindow()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 403);
         cluster.StartAll();

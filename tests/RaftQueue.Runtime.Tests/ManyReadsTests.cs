@@ -7,7 +7,7 @@ namespace RaftQueue.Runtime.Tests;
 public sealed class ManyReadsTests
 {
     [Fact]
-    public void InputsThatTakeLongTakeTurnsWithEntries()
+    public void SlowInputsTakeTurnsWithEntries()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 412);
         cluster.StartAll();
@@ -35,7 +35,7 @@ public sealed class ManyReadsTests
     /// Hundreds of concurrent long listings must neither block applying entries nor make the loop appear stuck.
     /// </summary>
     [Fact]
-    public void ReadsThatTakeLongTakeTurnsWithEntries()
+    public void SlowReadsTakeTurnsWithEntries()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 411);
         cluster.StartAll();

@@ -36,7 +36,7 @@ public sealed class NamedLimitClusterTests : IDisposable
     [InlineData(true)]
     public void AWorkerThatPollsAnotherShardGetsJobsOnEveryPoll(bool isQueueWide)
     {
-        SetLimit(Api, new Limit(3, null, IsOfCluster: true));
+        SetLimit(Api, new Limit(3, null, IsClusterWide: true));
         string queue = Fill(shard: 1, 20, isQueueWide ? [] : [Api]);
         if (isQueueWide) SetQueueLimits(queue, Api);
         for (int poll = 0; poll < 4; poll++)
@@ -51,7 +51,7 @@ public sealed class NamedLimitClusterTests : IDisposable
     [Fact]
     public void APollDoesNotWaitForALimitThatIsFull()
     {
-        SetLimit(Api, new Limit(1, null, IsOfCluster: true));
+        SetLimit(Api, new Limit(1, null, IsClusterWide: true));
         Assert.Single(TestCommands.Grants(Await(Lease(Fill(shard: 0, 1, [Api]), maxJobs: 1, waitMs: 0))));
         string queue = Fill(shard: 1, 1, [Api]);
         long before = NowMs;
@@ -71,7 +71,7 @@ public sealed class NamedLimitClusterTests : IDisposable
         int perSecond, int[] shards, int workers, int maxJobs, long waitMs)
     {
         const int Seconds = 4;
-        SetLimit(Api, new Limit(null, new RateLimit(perSecond, 1000, perSecond / 10), IsOfCluster: true));
+        SetLimit(Api, new Limit(null, new RateLimit(perSecond, 1000, perSecond / 10), IsClusterWide: true));
         foreach (int shard in shards)
             AddWorkers(Fill(shard, perSecond * (Seconds + 1), [Api]), workers, maxJobs, waitMs, runMs: 0);
         Work(Seconds * 1000);
@@ -89,9 +89,9 @@ public sealed class NamedLimitClusterTests : IDisposable
     [Trait("Category", "Long")]
     public void AClusterRateIsReachedWhenRoundTripsAreSlow(long waitMs)
     {
-        SetLimit(Api, new Limit(null, new RateLimit(200, 1000, 20), IsOfCluster: true));
+        SetLimit(Api, new Limit(null, new RateLimit(200, 1000, 20), IsClusterWide: true));
         AddWorkers(Fill(shard: 1, 1300, [Api]), workers: 4, maxJobs: 1, waitMs, runMs: 0);
-        _cluster.Network.Weather = _cluster.Network.Weather with { LatePerMille = 1000, LateMs = 5 };
+        _cluster.Network.Conditions = _cluster.Network.Conditions with { LatePerMille = 1000, LateMs = 5 };
         Work(6000);
         Assert.InRange(_startsMs.Count, 1080, 1200);
     }
@@ -99,7 +99,7 @@ public sealed class NamedLimitClusterTests : IDisposable
     [Fact]
     public void ClusterPermitsAreNeitherExceededNorLostWhenLeadersChange()
     {
-        SetLimit(Api, new Limit(4, new RateLimit(500, 1000, 50), IsOfCluster: true));
+        SetLimit(Api, new Limit(4, new RateLimit(500, 1000, 50), IsClusterWide: true));
         for (int shard = 0; shard < Shards; shard++)
             AddWorkers(Fill(shard, 300, [Api]), workers: 3, maxJobs: 2, waitMs: 500, runMs: 40);
         int maxRunning = 0;
@@ -143,7 +143,7 @@ public sealed class NamedLimitClusterTests : IDisposable
     {
         string[] limits = [NameIn(first, "a"), NameIn(second, "b")];
         int[] shards = [first, second];
-        foreach (string limit in limits) SetLimit(limit, new Limit(1, null, IsOfCluster: true));
+        foreach (string limit in limits) SetLimit(limit, new Limit(1, null, IsClusterWide: true));
         for (int side = 0; side < 2; side++)
         {
             for (int round = 0; round < 5; round++)
@@ -163,7 +163,7 @@ public sealed class NamedLimitClusterTests : IDisposable
     [Fact]
     public void ARateThatAnotherShardHasExhaustedDoesNotBlockOtherLimits()
     {
-        SetLimit(Api, new Limit(null, new RateLimit(1, 86_400_000, 1), IsOfCluster: true));
+        SetLimit(Api, new Limit(null, new RateLimit(1, 86_400_000, 1), IsClusterWide: true));
         SetLimit("db", new Limit(1, null));
         Assert.Single(TestCommands.Grants(Await(Lease(Fill(shard: 0, 1, [Api]), maxJobs: 1, waitMs: 0))));
         Fill(shard: 1, 1, ["db", Api]);
@@ -175,7 +175,7 @@ public sealed class NamedLimitClusterTests : IDisposable
     [Fact]
     public void APollerSharesAContendedLimitAndDoesNotKeepItAfterLeaving()
     {
-        SetLimit(Api, new Limit(1, null, IsOfCluster: true));
+        SetLimit(Api, new Limit(1, null, IsClusterWide: true));
         AddWorkers(Fill(shard: 0, 300, [Api]), workers: 2, maxJobs: 1, waitMs: 250, runMs: 100);
         string queue = Fill(shard: 1, 20, [Api]);
         int polled = 0;

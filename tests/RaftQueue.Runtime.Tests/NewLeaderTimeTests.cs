@@ -29,7 +29,7 @@ public sealed class NewLeaderTimeTests
     }
 
     [Fact]
-    public void AVoteThatComesAMomentLaterStillCounts()
+    public void ASlightlyLateVoteStillCounts()
     {
         _cluster.Network.Clog(_third.Id, _next.Id, _cluster.Clock.MonotonicMicroseconds + 5_000);
         HandOver();
@@ -37,7 +37,7 @@ public sealed class NewLeaderTimeTests
     }
 
     [Fact]
-    public void AVoterThatIsConnectedAndSaysNothingIsAwaitedForAShortTimeOnly()
+    public void AConnectedButSilentVoterIsAwaitedOnlyBriefly()
     {
         _cluster.Network.Cut(_third.Id, _next.Id);
         long before = _cluster.Clock.MonotonicMicroseconds;
@@ -50,7 +50,7 @@ public sealed class NewLeaderTimeTests
     }
 
     [Fact]
-    public void WithAllVotersHeardNothingIsWaitedFor()
+    public void ThereIsNoWaitOnceAllVotersHaveResponded()
     {
         long before = _cluster.Clock.MonotonicMicroseconds;
         HandOver();
@@ -61,7 +61,7 @@ public sealed class NewLeaderTimeTests
 
     /// <summary>A correction after the first entry would make the time jump between two entries of the same term.</summary>
     [Fact]
-    public void WhereTheFirstEntryIsLateTimeBeginsWithThatEntry()
+    public void ADelayedFirstEntryStartsWithTheCorrectedTime()
     {
         _cluster.Network.Cut(_third.Id, _next.Id);
         _slow.Node!.Parts.Replica.Post(new HandOver(new ShardId(0), _next.Id));
@@ -70,7 +70,7 @@ public sealed class NewLeaderTimeTests
         _next.Node!.Parts.Replica.Post(new HandOver(new ShardId(0), _slow.Id));
         _cluster.RunFor(50);
         Assert.True(Replica.Raft.WantsTermStart);
-        _cluster.Network.Mend(_third.Id, _next.Id);
+        _cluster.Network.Uncut(_third.Id, _next.Id);
         _cluster.RunUntil(() => Replica.Raft.LeaderReady, "the new leader's term begins");
         Assert.InRange(BehindMs(), 0, 100);
     }

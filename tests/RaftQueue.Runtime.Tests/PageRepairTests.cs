@@ -8,17 +8,17 @@ namespace RaftQueue.Runtime.Tests;
 /// <summary>
 /// A node that finds corrupted pages while reading its checkpoint for a peer repairs them from other nodes and keeps running.
 /// </summary>
-public sealed class PageMendingTests
+public sealed class PageRepairTests
 {
     private const string Checkpoint = "/data/shard-0/checkpoint";
-    private const string Mark = "/data/shard-0/damaged";
+    private const string Marker = "/data/shard-0/damaged";
 
     [Fact]
-    public void DamageMetWhileSendingIsMended()
+    public void CorruptionFoundWhileSendingIsRepaired()
     {
         SimulatedCluster cluster = Loaded(81);
         (SimulatedNode leader, SimulatedNode sender, SimulatedNode receiver) = Roles(cluster);
-        int flipped = Spoil(sender.Disk);
+        int flipped = Corrupt(sender.Disk);
         long before = cluster.Network.TransferBytes;
         cluster.Start(receiver);
         cluster.RunUntil(() => receiver.Node!.IsReady && receiver.Node.Status().Shards[0].AppliedIndex > LogIndex.Zero, "the empty node has the state", 60_000);
@@ -32,10 +32,10 @@ public sealed class PageMendingTests
         LogIndex written = sender.Node!.Status().Shards[0].Checkpoint.Index;
         Load(cluster, 10);
         Assert.NotEqual(written, sender.Node!.Status().Shards[0].Checkpoint.Index);
-        Assert.True(sender.Disk.FileExists(Mark));
+        Assert.True(sender.Disk.FileExists(Marker));
         cluster.Crash(sender, CrashMode.PowerLoss);
         cluster.Start(sender);
-        Assert.False(sender.Disk.FileExists(Mark));
+        Assert.False(sender.Disk.FileExists(Marker));
         Assert.DoesNotContain("no checkpoint is intact", cluster.History, StringComparison.Ordinal);
         cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are ready", 60_000);
         cluster.AwaitSameState();
@@ -46,11 +46,11 @@ public sealed class PageMendingTests
     /// together.
     /// </summary>
     [Fact]
-    public void HowFarItIsIsShownAndTheDiskSyncsOnceForManyPages()
+    public void RepairProgressIsReportedAndManyPagesShareOneSync()
     {
         SimulatedCluster cluster = Loaded(183);
         (SimulatedNode leader, SimulatedNode sender, SimulatedNode receiver) = Roles(cluster);
-        int flipped = Spoil(sender.Disk);
+        int flipped = Corrupt(sender.Disk);
         cluster.Network.Cut(sender.Id, leader.Id);
         cluster.Start(receiver);
         cluster.RunUntil(() => sender.Node!.Status().Shards[0].Repair is { Phase: "waiting" }, "the sender found corruption and cannot reach a node with those pages", 60_000);
@@ -63,28 +63,28 @@ public sealed class PageMendingTests
         };
         sender.Disk.OnOperation = (operation, path) => syncs += operation == DiskOperation.DataSync && path == Checkpoint ? 1 : 0;
         cluster.Network.Heal();
-        cluster.RunUntil(() => sender.Node!.Status().Shards[0] is { Repair: null, Checkpoint.MendedPages: > 0 }, "all pages are repaired", 60_000);
+        cluster.RunUntil(() => sender.Node!.Status().Shards[0] is { Repair: null, Checkpoint.RepairedPages: > 0 }, "all pages are repaired", 60_000);
         Assert.Contains(seen, status => status is { Phase: "fetching", From.Value: > 0 });
         Assert.All(seen, status => Assert.InRange(status.PagesDone, 0, status.PagesNeeded));
-        long mended = sender.Node!.Status().Shards[0].Checkpoint.MendedPages;
-        Assert.InRange(mended, 15, flipped);
-        Assert.Equal(mended, seen.Max(status => status.PagesNeeded));
+        long repaired = sender.Node!.Status().Shards[0].Checkpoint.RepairedPages;
+        Assert.InRange(repaired, 15, flipped);
+        Assert.Equal(repaired, seen.Max(status => status.PagesNeeded));
         Assert.InRange(syncs, 1, 4);
         cluster.Crash(sender, CrashMode.PowerLoss);
-        Assert.True(CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).DamageCount <= flipped - mended);
+        Assert.True(CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).CorruptionCount <= flipped - repaired);
     }
 
     /// <summary>A background check also reads pages that no request accesses.</summary>
     [Fact]
-    public void DamageThatNobodyMetIsFoundAndMended()
+    public void CorruptionOfUnreadPagesIsFoundAndRepaired()
     {
         SimulatedCluster cluster = Loaded(86);
         cluster.AwaitSameState();
         SimulatedNode node = cluster.Nodes.Find(each => each != cluster.AwaitLeader())!;
-        int flipped = Spoil(node.Disk);
+        int flipped = Corrupt(node.Disk);
         cluster.RunUntil(() => CheckpointCheck.Check(node.Disk, Checkpoint, _ => { }).IsClean, "the node's pages are intact", 60_000, everyMs: 500);
         Assert.Contains("background scrub found a corrupt checkpoint", cluster.History, StringComparison.Ordinal);
-        Assert.InRange(node.Node!.Status().Shards[0].Checkpoint.MendedPages, 1, flipped);
+        Assert.InRange(node.Node!.Status().Shards[0].Checkpoint.RepairedPages, 1, flipped);
         Assert.False(node.Node.Completion.IsCompleted);
     }
 
@@ -93,19 +93,19 @@ public sealed class PageMendingTests
     /// meantime.
     /// </summary>
     [Fact]
-    public void AMarkThatFindsNoRoomIsMadeLater()
+    public void AMarkerThatFailsOnAFullDiskIsCreatedLater()
     {
         SimulatedCluster cluster = Loaded(84);
         (_, SimulatedNode sender, SimulatedNode receiver) = Roles(cluster);
-        Spoil(sender.Disk);
+        Corrupt(sender.Disk);
         int refused = 0;
         sender.Disk.OnOperation = (operation, path) =>
         {
-            if (operation == DiskOperation.Create && path == Mark && refused++ < 2) throw new DiskException("open", path, 28);
+            if (operation == DiskOperation.Create && path == Marker && refused++ < 2) throw new DiskException("open", path, 28);
         };
         cluster.Start(receiver);
         cluster.RunUntil(() => CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).IsClean, "the sender's pages are intact", 60_000, everyMs: 50);
-        cluster.RunUntil(() => sender.Disk.FileExists(Mark), "the marker file exists", 60_000);
+        cluster.RunUntil(() => sender.Disk.FileExists(Marker), "the marker file exists", 60_000);
         Assert.Equal(3, refused);
         Assert.Contains("cannot create /data/shard-0/damaged: the disk is full", cluster.History, StringComparison.Ordinal);
         Assert.False(sender.Node!.Completion.IsCompleted);
@@ -117,7 +117,7 @@ public sealed class PageMendingTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void WhatOnlyNodesWithoutTheirCheckpointsAcknowledgedIsNotLost(bool isGone)
+    public void EntriesHeldOnlyByNodesWithoutCheckpointsAreNotLost(bool isGone)
     {
         SimulatedCluster cluster = Loaded(85);
         SimulatedNode leader = cluster.AwaitLeader();
@@ -148,20 +148,20 @@ public sealed class PageMendingTests
     /// can.
     /// </summary>
     [Fact]
-    public void WhatNobodyHasNowIsMendedLater()
+    public void PagesThatAreUnavailableNowAreRepairedLater()
     {
         SimulatedCluster cluster = Loaded(82);
         (SimulatedNode leader, SimulatedNode sender, SimulatedNode receiver) = Roles(cluster);
-        Spoil(sender.Disk);
+        Corrupt(sender.Disk);
         cluster.Network.Cut(sender.Id, leader.Id);
         cluster.Start(receiver);
-        cluster.RunUntil(() => sender.Disk.FileExists(Mark), "the sender finds the corruption", 60_000);
+        cluster.RunUntil(() => sender.Disk.FileExists(Marker), "the sender finds the corruption", 60_000);
         cluster.RunFor(3_000);
         Assert.False(CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).IsClean);
         Assert.False(sender.Node!.Completion.IsCompleted);
         cluster.Network.Heal();
         cluster.RunUntil(() => CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).IsClean, "the sender's pages are intact", 60_000, everyMs: 50);
-        Assert.True(sender.Disk.FileExists(Mark));
+        Assert.True(sender.Disk.FileExists(Marker));
         cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are ready", 60_000);
         cluster.AwaitSameState();
     }
@@ -170,21 +170,21 @@ public sealed class PageMendingTests
     /// While its state is unconfirmed, the node does not serve its checkpoint, but it must remember which pages need repair.
     /// </summary>
     [Fact]
-    public void WhatIsDamagedIsMendedAfterADoubt()
+    public void ARepairResumesAfterTheStateWasUnconfirmed()
     {
         SimulatedCluster cluster = Loaded(85);
         (SimulatedNode leader, SimulatedNode sender, SimulatedNode receiver) = Roles(cluster);
-        Spoil(sender.Disk);
+        Corrupt(sender.Disk);
         cluster.Network.Cut(sender.Id, leader.Id);
         cluster.Start(receiver);
         cluster.RunUntil(() => sender.Node!.Status().Shards[0].Repair is { Phase: "waiting" }, "the sender found corruption and cannot reach a node with those pages", 60_000);
-        long met = sender.Node!.Status().Shards[0].Repair!.PagesNeeded;
+        long corruptedPages = sender.Node!.Status().Shards[0].Repair!.PagesNeeded;
         cluster.AfterStep = () => sender.Node!.Parts.Files.SetInDoubt(new ShardId(0), true);
         // The sender retries every ten seconds. By now the receiver may have the leader's state, including those pages.
         cluster.RunFor(15_000);
         cluster.AfterStep = null;
         cluster.Network.Heal();
-        cluster.RunUntil(() => sender.Node!.Status().Shards[0].Checkpoint.MendedPages >= met, "the corrupted pages that were found are repaired", 60_000, everyMs: 50);
+        cluster.RunUntil(() => sender.Node!.Status().Shards[0].Checkpoint.RepairedPages >= corruptedPages, "the corrupted pages that were found are repaired", 60_000, everyMs: 50);
     }
 
     /// <summary>
@@ -202,7 +202,7 @@ public sealed class PageMendingTests
     }
 
     /// <summary>Flips a bit in every tenth slot that holds only payload. Such pages are not read by normal operations.</summary>
-    private static int Spoil(FakeDisk disk)
+    private static int Corrupt(FakeDisk disk)
     {
         byte[] content = disk.ReadAll(Checkpoint);
         int payloads = 0;

@@ -14,24 +14,24 @@ namespace RaftQueue.Runtime.Tests;
 /// </summary>
 public sealed class PageRootTests
 {
-    private const string RepairMark = "/data/shard-0/repair";
-    private const int NobodysByte = 4_000;
+    private const string RepairMarker = "/data/shard-0/repair";
+    private const int UnusedByteOffset = 4_000;
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void WhoseBytesDifferFromAMajoritysStopsAndComesBackWithTheirPages(bool leader)
+    public void AnOutvotedNodeStopsAndRecoversTheMajoritysPages(bool leader)
     {
         SimulatedCluster cluster = Started(seed: 201);
         SimulatedNode victim = leader ? cluster.AwaitLeader() : cluster.Nodes.Find(node => node != cluster.AwaitLeader())!;
         Flip(victim, 1);
         for (int i = 0; i < 5; i++) Enqueue(cluster, "small");
         cluster.AwaitSameState(); // The state hashes are equal.
-        StateDivergedException stopped = Assert.Throws<StateDivergedException>(() => UntilTheNextCheckpoint(cluster));
+        StateDivergedException stopped = Assert.Throws<StateDivergedException>(() => RunUntilNextCheckpoint(cluster));
         Assert.Contains("page tree of the checkpoint at index", stopped.Message, StringComparison.Ordinal);
         Assert.Contains("a majority of the voters has a different one", stopped.Message, StringComparison.Ordinal);
         Assert.True(victim.Node!.Completion.IsCompleted);
-        Assert.True(victim.Disk.FileExists(RepairMark));
+        Assert.True(victim.Disk.FileExists(RepairMarker));
 
         cluster.Crash(victim, CrashMode.ProcessDeath);
         cluster.RunUntil(() => cluster.Leader() is not null, "the other nodes continue");
@@ -39,14 +39,14 @@ public sealed class PageRootTests
         cluster.Start(victim);
         cluster.RunUntil(() => victim.Node!.IsReady, "it is back");
         Assert.Contains("pages of the checkpoint", cluster.History, StringComparison.Ordinal);
-        Assert.False(victim.Disk.FileExists(RepairMark));
-        UntilTheNextCheckpoint(cluster);
+        Assert.False(victim.Disk.FileExists(RepairMarker));
+        RunUntilNextCheckpoint(cluster);
         cluster.AwaitSameState();
         Assert.Single(cluster.Nodes.Select(node => Pages(node).ComputeRootHashInPlace()).Distinct());
     }
 
     [Fact]
-    public void WhereNoMajorityAgreesNobodyServes()
+    public void WithoutAnAgreeingMajorityNoNodeServes()
     {
         SimulatedCluster cluster = Started(seed: 202);
         var stopped = new List<SimulatedNode>();
@@ -63,13 +63,13 @@ public sealed class PageRootTests
         for (int i = 0; i < 12; i++) _ = cluster.EnqueueAsync(leader, "work", Big).AsTask();
         cluster.RunFor(10_000);
         Assert.NotEmpty(stopped);
-        Assert.All(cluster.Nodes, node => Assert.False(node.Disk.FileExists(RepairMark)));
+        Assert.All(cluster.Nodes, node => Assert.False(node.Disk.FileExists(RepairMarker)));
 
         // The first node's report may have been lost when it stopped, even after a restart, so the remaining nodes cannot
         // determine which state is correct.
         for (int i = 0; i < 10 && stopped.Distinct().Count() < 3; i++)
         {
-            foreach (SimulatedNode node in cluster.Nodes.FindAll(node => node.IsRunning)) AssertServesNobody(cluster, node);
+            foreach (SimulatedNode node in cluster.Nodes.FindAll(node => node.IsRunning)) AssertServesNoRequests(cluster, node);
             foreach (SimulatedNode node in cluster.Nodes.FindAll(node => !node.IsRunning)) cluster.Start(node);
             cluster.RunFor(10_000);
         }
@@ -78,25 +78,25 @@ public sealed class PageRootTests
     }
 
     [Fact]
-    public void WhereNobodyKnowsWhoIsRightTheLeaderStepsDownAndNobodyIsServedUntilTheThirdNodeTells()
+    public void OnATieTheLeaderStepsDownAndServiceStopsUntilTheThirdNodeReports()
     {
         SimulatedCluster cluster = Started(seed: 203);
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode third = cluster.Nodes.Find(node => node != leader)!;
-        SimulatedNode wrong = cluster.Nodes.Find(node => node != leader && node != third)!;
+        SimulatedNode diverged = cluster.Nodes.Find(node => node != leader && node != third)!;
         cluster.Crash(third, CrashMode.ProcessDeath);
-        Flip(wrong, 1);
-        UntilTheNextCheckpoint(cluster);
-        cluster.RunUntil(() => IsStateUnconfirmed(leader) && IsStateUnconfirmed(wrong), "both states are unconfirmed");
+        Flip(diverged, 1);
+        RunUntilNextCheckpoint(cluster);
+        cluster.RunUntil(() => IsStateUnconfirmed(leader) && IsStateUnconfirmed(diverged), "both states are unconfirmed");
         Assert.Equal("its state differs from other voters'", leader.Node!.Parts.Replica.Shards[0].Raft.LastStepDownReason);
         Assert.Contains("no majority is known to agree on any", cluster.History, StringComparison.Ordinal);
         cluster.RunUntil(() => cluster.Leader() is not null, "one of them leads and can replicate the log to the third node");
-        foreach (SimulatedNode node in new[] { leader, wrong }) AssertServesNobody(cluster, node);
+        foreach (SimulatedNode node in new[] { leader, diverged }) AssertServesNoRequests(cluster, node);
 
         StateDivergedException? stopped = null;
         cluster.NodeFailed = (node, exception) =>
         {
-            Assert.Same(wrong, node);
+            Assert.Same(diverged, node);
             stopped = Assert.IsType<StateDivergedException>(exception);
             cluster.Crash(node, CrashMode.ProcessDeath);
             return true;
@@ -109,10 +109,10 @@ public sealed class PageRootTests
     }
 
     [Fact]
-    public void ALeaderInDoubtNamesAPositionForWhoeverSkippedTheLast()
+    public void AnUnconfirmedLeaderTriggersACheckpointForANodeThatSkippedTheLast()
     {
         SimulatedCluster cluster = Started(seed: 205);
-        (SimulatedNode leader, SimulatedNode third, SimulatedNode wrong) = DoubtThatOneSkipped(cluster);
+        (SimulatedNode leader, SimulatedNode third, SimulatedNode diverged) = CauseDisagreementAtSkippedPosition(cluster);
 
         // The leader must be an unconfirmed node. It serves no requests, so load cannot trigger another checkpoint position.
         cluster.RunUntil(() => cluster.Leader() is not null, "a leader is elected");
@@ -128,10 +128,10 @@ public sealed class PageRootTests
             cluster.Crash(node, CrashMode.ProcessDeath);
             return true;
         };
-        cluster.RunUntil(() => stopped.Contains(wrong), "the diverged node stops");
+        cluster.RunUntil(() => stopped.Contains(diverged), "the diverged node stops");
         cluster.RunUntil(() => !IsStateUnconfirmed(leader), "the other node's state is confirmed");
         Enqueue(cluster, "served again");
-        Assert.Equal([wrong], stopped);
+        Assert.Equal([diverged], stopped);
     }
 
     /// <summary>
@@ -142,10 +142,10 @@ public sealed class PageRootTests
     [InlineData(208)]
     [InlineData(209)]
     [InlineData(210)]
-    public void ALeaderWhoSkippedWhatOthersDoubtDecides(ulong seed)
+    public void ALeaderThatSkippedTheDisputedPositionBreaksTheTie(ulong seed)
     {
         SimulatedCluster cluster = Started(seed);
-        (_, SimulatedNode third, SimulatedNode wrong) = DoubtThatOneSkipped(cluster);
+        (_, SimulatedNode third, SimulatedNode diverged) = CauseDisagreementAtSkippedPosition(cluster);
         var stopped = new List<SimulatedNode>();
         cluster.NodeFailed = (node, exception) =>
         {
@@ -164,17 +164,17 @@ public sealed class PageRootTests
         Assert.Same(third, cluster.Leader());
         third.Loops!.Hold("checkpoint", 0);
         cluster.RunFor(25_000);
-        Assert.Equal([wrong], stopped);
+        Assert.Equal([diverged], stopped);
         Enqueue(cluster, "served by the majority");
     }
 
     /// <summary>The diverged node is down, and the third node skipped the disputed position. The next position decides.</summary>
     [Fact]
-    public void ALeaderInDoubtGoesOnWithAMajorityThatSaidNothingElse()
+    public void AnUnconfirmedLeaderResumesOnceAMajorityAgreesOnALaterPosition()
     {
         SimulatedCluster cluster = Started(seed: 305);
-        (SimulatedNode leader, SimulatedNode third, SimulatedNode wrong) = DoubtThatOneSkipped(cluster);
-        cluster.Crash(wrong, CrashMode.ProcessDeath);
+        (SimulatedNode leader, SimulatedNode third, SimulatedNode diverged) = CauseDisagreementAtSkippedPosition(cluster);
+        cluster.Crash(diverged, CrashMode.ProcessDeath);
         cluster.RunUntil(() => cluster.Leader() is not null, "a leader is elected");
         if (cluster.Leader() != leader)
         {
@@ -193,7 +193,7 @@ public sealed class PageRootTests
     /// compare. The next position is decided, after which no further one is needed.
     /// </summary>
     [Fact]
-    public void WhatOnlyOneVoterHasIsFollowedByAFurtherPositionWithoutLoad()
+    public void APositionThatOnlyOneVoterHasTriggersAnotherWithoutLoad()
     {
         SimulatedCluster cluster = Started(seed: 306);
         SimulatedNode leader = cluster.AwaitLeader();
@@ -203,10 +203,10 @@ public sealed class PageRootTests
         cluster.RunFor(30_000);
         Assert.Equal(before, Newest(leader)!.Value.Value);
 
-        byte[] told = new byte[17];
-        told[0] = (byte)NodeMessageKind.CheckpointRoots;
-        BinaryPrimitives.WriteInt64LittleEndian(told.AsSpan(1), before + 1);
-        Assert.True(cluster.Network.Send(voter.Id, leader.Id, FrameKind.Forward, new ShardId(0), urgent: true, told));
+        byte[] reported = new byte[17];
+        reported[0] = (byte)NodeMessageKind.CheckpointRoots;
+        BinaryPrimitives.WriteInt64LittleEndian(reported.AsSpan(1), before + 1);
+        Assert.True(cluster.Network.Send(voter.Id, leader.Id, FrameKind.Forward, new ShardId(0), urgent: true, reported));
         cluster.RunFor(30_000);
         long after = Newest(leader)!.Value.Value;
         Assert.InRange(after, before + 1, long.MaxValue);
@@ -215,34 +215,34 @@ public sealed class PageRootTests
     }
 
     [Fact]
-    public void ANodeTellsOfTheCheckpointsThatItBeganWith()
+    public void ANodeReportsTheCheckpointsThatItStartedWith()
     {
         SimulatedCluster cluster = Started(seed: 206);
         SimulatedNode node = cluster.Nodes.Find(each => each != cluster.AwaitLeader())!;
         CheckpointFile file = node.Node!.Parts.Files[new ShardId(0)];
         long[] kept = [file.Older!.Index.Value, file.Newest!.Index.Value];
-        var told = new List<long[]>();
+        var reported = new List<long[]>();
         cluster.Network.Sent = (from, _, kind, _, payload) =>
         {
             if (from == node.Id && kind == FrameKind.Forward && payload[0] == (byte)NodeMessageKind.CheckpointRoots)
             {
                 var indexes = new List<long>();
                 for (int at = 1; at < payload.Length; at += 16) indexes.Add(BinaryPrimitives.ReadInt64LittleEndian(payload[at..]));
-                told.Add([.. indexes]);
+                reported.Add([.. indexes]);
             }
         };
         cluster.Crash(node, CrashMode.ProcessDeath);
         cluster.Start(node);
         cluster.RunFor(5_000);
-        Assert.NotEmpty(told);
-        Assert.All(told, indexes => Assert.Equal(kept, indexes));
+        Assert.NotEmpty(reported);
+        Assert.All(reported, indexes => Assert.Equal(kept, indexes));
     }
 
     [Fact]
-    public void ADoubtedCheckpointIsGivenToNobody()
+    public void AnUnconfirmedCheckpointIsNotServed()
     {
         SimulatedCluster cluster = Started(seed: 204);
-        UntilTheNextCheckpoint(cluster);
+        RunUntilNextCheckpoint(cluster);
         CheckpointFiles files = cluster.AwaitLeader().Node!.Parts.Files;
         var shard = new ShardId(0);
         files.SetInDoubt(shard, true);
@@ -258,18 +258,18 @@ public sealed class PageRootTests
     /// Makes the leader differ from one follower at a position that the third node skips because it is still writing a
     /// checkpoint.
     /// </summary>
-    internal static (SimulatedNode Leader, SimulatedNode Third, SimulatedNode Wrong) DoubtThatOneSkipped(SimulatedCluster cluster)
+    internal static (SimulatedNode Leader, SimulatedNode Third, SimulatedNode Wrong) CauseDisagreementAtSkippedPosition(SimulatedCluster cluster)
     {
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode third = cluster.Nodes.Find(node => node != leader)!;
-        SimulatedNode wrong = cluster.Nodes.Find(node => node != leader && node != third)!;
+        SimulatedNode diverged = cluster.Nodes.Find(node => node != leader && node != third)!;
         third.Loops!.Hold("checkpoint", cluster.Clock.MonotonicMicroseconds + 3_600_000_000);
-        UntilTheNextCheckpoint(cluster, leader, wrong);
-        Flip(wrong, 1);
-        UntilTheNextCheckpoint(cluster, leader, wrong);
-        cluster.RunUntil(() => IsStateUnconfirmed(leader) && IsStateUnconfirmed(wrong), "both states are unconfirmed");
+        RunUntilNextCheckpoint(cluster, leader, diverged);
+        Flip(diverged, 1);
+        RunUntilNextCheckpoint(cluster, leader, diverged);
+        cluster.RunUntil(() => IsStateUnconfirmed(leader) && IsStateUnconfirmed(diverged), "both states are unconfirmed");
         Assert.False(IsStateUnconfirmed(third));
-        return (leader, third, wrong);
+        return (leader, third, diverged);
     }
 
     internal static SimulatedCluster Started(ulong seed)
@@ -277,9 +277,9 @@ public sealed class PageRootTests
         var cluster = new SimulatedCluster(3, 1, seed, options => options with { CheckpointLogMiB = 1 });
         cluster.StartAll();
         cluster.AwaitLeader();
-        UntilTheNextCheckpoint(cluster);
+        RunUntilNextCheckpoint(cluster);
         cluster.RunFor(2_000);
-        UntilTheNextCheckpoint(cluster);
+        RunUntilNextCheckpoint(cluster);
         cluster.AwaitSameState();
         return cluster;
     }
@@ -288,13 +288,13 @@ public sealed class PageRootTests
     internal static void Flip(SimulatedNode node, byte bits)
     {
         using PageHandle page = Pages(node).Pin(PageNumber.Root, PageIntent.Write);
-        page.Write[NobodysByte] ^= bits;
+        page.Write[UnusedByteOffset] ^= bits;
     }
 
-    internal static int NobodysBits(SimulatedNode node)
+    internal static int ReadUnusedByte(SimulatedNode node)
     {
         using PageHandle page = Pages(node).Pin(PageNumber.Root, PageIntent.Read);
-        return page.Read[NobodysByte];
+        return page.Read[UnusedByteOffset];
     }
 
     internal static bool IsStateUnconfirmed(SimulatedNode node) => node.Node!.Parts.Replica.Shards[0].IsStateUnconfirmed;
@@ -307,7 +307,7 @@ public sealed class PageRootTests
         Assert.Equal((OutcomeKind.Applied, ResultCode.Ok), (outcome.Kind, outcome.Code));
     }
 
-    internal static void AssertServesNobody(SimulatedCluster cluster, SimulatedNode node)
+    internal static void AssertServesNoRequests(SimulatedCluster cluster, SimulatedNode node)
     {
         CommandOutcome outcome = cluster.Enqueue(node, "work", "1");
         Assert.Equal((OutcomeKind.NotApplied, NotAppliedReason.NoLeader), (outcome.Kind, outcome.Reason));
@@ -322,7 +322,7 @@ public sealed class PageRootTests
     /// Enqueues jobs until the given nodes, or all running nodes, have a new checkpoint, then gives them time to compare their
     /// page roots.
     /// </summary>
-    internal static void UntilTheNextCheckpoint(SimulatedCluster cluster, params SimulatedNode[] nodes)
+    internal static void RunUntilNextCheckpoint(SimulatedCluster cluster, params SimulatedNode[] nodes)
     {
         List<SimulatedNode> running = nodes.Length > 0 ? [.. nodes] : cluster.Nodes.FindAll(node => node.IsRunning);
         List<LogIndex?> before = [.. running.Select(Newest)];

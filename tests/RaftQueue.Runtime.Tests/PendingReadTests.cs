@@ -6,13 +6,13 @@ namespace RaftQueue.Runtime.Tests;
 public sealed class PendingReadTests
 {
     [Fact]
-    public async Task TheFirstAnswerCounts()
+    public async Task TheFirstResponseWins()
     {
         var completion = new TaskCompletionSource<ReadOutcome>();
         PendingUserRead read = Read(completion);
-        Assert.False(read.IsAnswered);
+        Assert.False(read.IsCompleted);
         Assert.True(read.TryGiveUp(ReadOutcome.Behind(default)));
-        Assert.True(read.IsAnswered);
+        Assert.True(read.IsCompleted);
         read.Undecided();
         Assert.Equal(ReadOutcome.Behind(default), await completion.Task);
     }
@@ -21,23 +21,23 @@ public sealed class PendingReadTests
     /// A loop keeps thousands of reads in its lists while it responds to them, and each response can contain a job of a megabyte.
     /// </summary>
     [Fact]
-    public void WhoKeepsTheQuestionKeepsNoAnswer()
+    public void ACompletedReadDoesNotRetainItsResponse()
     {
-        (PendingUserRead read, WeakReference given) = Answered();
+        (PendingUserRead read, WeakReference response) = CreateCompletedRead();
         GC.Collect();
-        Assert.False(given.IsAlive);
-        Assert.True(read.IsAnswered);
+        Assert.False(response.IsAlive);
+        Assert.True(read.IsCompleted);
     }
 
     private static PendingUserRead Read(TaskCompletionSource<ReadOutcome> completion) =>
         new PendingStateRead<int>(default, 0, 0, static (_, _, _) => true, completion);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static (PendingUserRead Read, WeakReference Given) Answered()
+    private static (PendingUserRead Read, WeakReference Given) CreateCompletedRead()
     {
-        byte[] given = new byte[100_000];
+        byte[] response = new byte[100_000];
         PendingUserRead read = Read(new TaskCompletionSource<ReadOutcome>());
-        Assert.True(read.TryGiveUp(new ReadOutcome(true, true, default, new LogIndex(1), given)));
-        return (read, new WeakReference(given));
+        Assert.True(read.TryGiveUp(new ReadOutcome(true, true, default, new LogIndex(1), response)));
+        return (read, new WeakReference(response));
     }
 }

@@ -15,7 +15,7 @@ public sealed class ReadyJobsTests
     private const int SoonMs = 100;
 
     [Fact]
-    public void WhatARequestLeavesBecauseAnotherQueueFilledItGoesToTheNext()
+    public void AJobLeftByARequestThatAnotherQueueFilledGoesToTheNext()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 51);
         cluster.StartAll();
@@ -44,7 +44,7 @@ public sealed class ReadyJobsTests
     }
 
     [Fact]
-    public void WhatHasNoRoomInAGrantGoesToTheNext()
+    public void JobsThatExceedAGrantsByteLimitGoToTheNextRequest()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 52);
         cluster.StartAll();
@@ -60,7 +60,7 @@ public sealed class ReadyJobsTests
     }
 
     [Fact]
-    public void WhatARepeatIsToldAgainIsNotTakenFromTheQueue()
+    public void AReplayedGrantTakesNoJobFromTheQueue()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 53);
         cluster.StartAll();
@@ -76,7 +76,7 @@ public sealed class ReadyJobsTests
     }
 
     [Fact]
-    public void NobodyIsToldThatThereIsNothingBecauseOthersMayTakeIt()
+    public void ARequestIsNotEmptyJustBecauseOthersMightTakeTheJobs()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 54);
         cluster.StartAll();
@@ -99,7 +99,7 @@ public sealed class ReadyJobsTests
 
     /// <summary>One shard has no capacity for the request, and the other has no job for it.</summary>
     [Fact]
-    public void ThereIsNothingOnlyWhereEveryShardSaysSo()
+    public void AResponseIsEmptyOnlyIfEveryShardIsEmpty()
     {
         var cluster = new SimulatedCluster(3, 2, seed: 56, options => options with { MaxLeaseWaiters = 1 });
         cluster.StartAll();
@@ -114,13 +114,13 @@ public sealed class ReadyJobsTests
             LeaseSegment[] both = [new(new ShardId(0), Body([first[0]], 1, AnyBytes, 0)), new(new ShardId(1), Body([other], 1, AnyBytes, 0))];
             Task<CommandOutcome> lease = leader.Node!.LeaseAsync(both, 60, default).AsTask();
             RunForMicroseconds(cluster, atMicroseconds);
-            Task<CommandOutcome> inTheWay = Lease(leader, [first[1]], maxJobs: 1, waitMs: 90);
+            Task<CommandOutcome> competing = Lease(leader, [first[1]], maxJobs: 1, waitMs: 90);
             cluster.RunFor(20);
             cluster.Enqueue(leader, first[0], "1");
             CommandOutcome outcome = cluster.Await(new ValueTask<CommandOutcome>(lease), "an answer");
             Assert.False(outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Empty }, "the response must not be empty while a job is ready");
             if (outcome.Kind == OutcomeKind.NotApplied) refused++;
-            cluster.Await(new ValueTask<CommandOutcome>(inTheWay), "an answer");
+            cluster.Await(new ValueTask<CommandOutcome>(competing), "an answer");
             if (outcome.Kind == OutcomeKind.NotApplied) Assert.Single(Payloads(cluster, Lease(leader, [first[0]], maxJobs: 1, waitMs: 0)));
         }
 
@@ -131,7 +131,7 @@ public sealed class ReadyJobsTests
     /// A stopping worker closes its connection and repeats its request while the job it waited for is being granted.
     /// </summary>
     [Fact]
-    public void WhoAsksOnceMoreIsToldWhatCrossedWithTheEndOfItsWait()
+    public void ARepeatedRequestGetsAGrantThatRacedWithTheCancellation()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 55);
         cluster.StartAll();
@@ -148,9 +148,9 @@ public sealed class ReadyJobsTests
             Task<CommandOutcome> again = Lease(leader, ["work"], maxJobs: 1, waitMs: 0, key: key);
             cluster.RunUntil(() => enqueued.IsCompleted && again.IsCompleted && waiting.IsCompleted, "all requests complete", SoonMs);
             cluster.RunFor(SoonMs);
-            int told = Payloads(cluster, again).Count;
-            Assert.Equal(1 - told, leader.Node!.Parts.Applies[0].Store.LeasableCount("work"u8));
-            if (told == 0) Assert.Single(Payloads(cluster, Lease(leader, ["work"], maxJobs: 1, waitMs: 0)));
+            int granted = Payloads(cluster, again).Count;
+            Assert.Equal(1 - granted, leader.Node!.Parts.Applies[0].Store.LeasableCount("work"u8));
+            if (granted == 0) Assert.Single(Payloads(cluster, Lease(leader, ["work"], maxJobs: 1, waitMs: 0)));
         }
     }
 

@@ -9,7 +9,7 @@ public sealed class ReplyTableTests
     private ulong _number;
 
     [Fact]
-    public void WhatIsAnsweredLeavesItsRoomToOthers()
+    public void ACompletedRequestFreesItsCapacity()
     {
         for (int i = 0; i < 10; i++)
         {
@@ -26,7 +26,7 @@ public sealed class ReplyTableTests
     }
 
     [Fact]
-    public void WhatFinishesWorkHasAsMuchRoomAgain()
+    public void RequestsThatFinishWorkHaveTwiceTheCapacity()
     {
         Assert.True(_table.TryAdd(Request(100)));
         Assert.False(_table.TryAdd(Request(1)));

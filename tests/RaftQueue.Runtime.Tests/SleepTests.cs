@@ -13,9 +13,9 @@ public sealed class SleepTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void TimeGoesOnWhereAllHaveSlept(int nodes)
+    public void ClusterTimeAdvancesAfterAllNodesWereSuspended(int nodes)
     {
-        using SimulatedCluster cluster = Begin(nodes, out SimulatedNode leader);
+        using SimulatedCluster cluster = StartCluster(nodes, out SimulatedNode leader);
         foreach (SimulatedNode node in cluster.Nodes) node.Sleep(EightHoursMs);
         cluster.RunFor(EightHoursMs + 1_000);
         Assert.InRange(BehindMs(cluster), 0, 100);
@@ -32,9 +32,9 @@ public sealed class SleepTests
 
     /// <summary>A response that was in flight when all machines were suspended carries the time before the suspend.</summary>
     [Fact]
-    public void WhatWasSaidBeforeTheyFellAsleepIsNotTakenForTheTime()
+    public void AClockSampleFromBeforeASuspendIsIgnored()
     {
-        using SimulatedCluster cluster = Begin(3, out SimulatedNode leader);
+        using SimulatedCluster cluster = StartCluster(3, out SimulatedNode leader);
         long wake = cluster.Clock.MonotonicMicroseconds + 60_000 + (EightHoursMs * 1000);
         foreach (SimulatedNode node in cluster.Nodes.Where(node => node != leader)) cluster.Network.Clog(node.Id, leader.Id, wake);
         cluster.RunFor(60);
@@ -46,9 +46,9 @@ public sealed class SleepTests
     }
 
     [Fact]
-    public void TheWallClockOfOneMachineMakesNothingEarlyAndStopsNothing()
+    public void AJumpOfOneWallClockNeitherRunsJobsEarlyNorStopsTheCluster()
     {
-        using SimulatedCluster cluster = Begin(3, out SimulatedNode leader);
+        using SimulatedCluster cluster = StartCluster(3, out SimulatedNode leader);
         EnqueueLater(cluster, leader);
         leader.Clock.WallOffsetMs = EightHoursMs;
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(leader, "work", "2").Kind);
@@ -57,7 +57,7 @@ public sealed class SleepTests
         Assert.InRange(BehindMs(cluster), 0, 100);
     }
 
-    private static SimulatedCluster Begin(int nodes, out SimulatedNode leader)
+    private static SimulatedCluster StartCluster(int nodes, out SimulatedNode leader)
     {
         var cluster = new SimulatedCluster(nodes, 1, seed: 7);
         cluster.StartAll();

@@ -13,7 +13,7 @@ public sealed class TransferTests
     private const int BigBytes = 200_000;
 
     [Fact]
-    public void AFollowerBehindTheLogFetchesOnlyWhatDiffers()
+    public void ALaggingFollowerFetchesOnlyThePagesThatDiffer()
     {
         SimulatedCluster cluster = Loaded(51, jobs: 60);
         SimulatedNode behind = AFollower(cluster);
@@ -34,15 +34,15 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void AnEmptyNodeTakesTheStateOfAFollowerAndShowsHowFarItIs()
+    public void AnEmptyNodeFetchesFromAFollowerAndReportsProgress()
     {
         SimulatedCluster cluster = Loaded(52, jobs: 40);
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode victim = AFollower(cluster);
         cluster.Crash(victim, CrashMode.PowerLoss);
         cluster.Wipe(victim);
-        var askedOf = new HashSet<NodeId>();
-        cluster.Network.BeforeTransferAnswer = from => askedOf.Add(from);
+        var senders = new HashSet<NodeId>();
+        cluster.Network.BeforeTransferResponse = from => senders.Add(from);
         var seen = new List<TransferStatus>();
         cluster.AfterStep = () =>
         {
@@ -50,9 +50,9 @@ public sealed class TransferTests
         };
         cluster.Start(victim);
         AwaitCaughtUp(cluster, victim);
-        Assert.DoesNotContain(leader.Id, askedOf);
+        Assert.DoesNotContain(leader.Id, senders);
         Assert.Equal(["comparing", "fetching", "installing"], seen.Select(status => status.Phase).Distinct());
-        Assert.Equal(askedOf, seen.Select(status => status.From).Where(from => !from.IsNone).ToHashSet());
+        Assert.Equal(senders, seen.Select(status => status.From).Where(from => !from.IsNone).ToHashSet());
         TransferStatus last = seen[^1];
         Assert.InRange(last.PagesNeeded, 34 * BigBytes / 4096, 44 * BigBytes / 4096);
         Assert.Equal((last.PagesNeeded, cluster.Network.TransferBytes), (last.PagesDone, last.Bytes));
@@ -60,7 +60,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void ANodeWithoutRoomForTheStateShowsThatAndGoesOnWhenThereIs()
+    public void ANodeWithoutSpaceReportsItAndResumesWhenSpaceIsFreed()
     {
         SimulatedCluster cluster = Loaded(60, jobs: 60);
         SimulatedNode victim = AFollower(cluster);
@@ -71,9 +71,9 @@ public sealed class TransferTests
         victim.Disk.CapacityBytes = victim.Disk.UsedBytes + (5 * BigBytes);
         cluster.RunUntil(() => victim.Node!.Status().Shards[0].Transfer?.Phase == "noSpace", "the node reports that it has no space", 30_000, 1);
         cluster.RunFor(500);
-        TransferStatus told = victim.Node!.Status().Shards[0].Transfer!;
-        Assert.Equal("noSpace", told.Phase);
-        Assert.InRange(told.PagesNeeded, 1, 80 * BigBytes / 4096);
+        TransferStatus reported = victim.Node!.Status().Shards[0].Transfer!;
+        Assert.Equal("noSpace", reported.Phase);
+        Assert.InRange(reported.PagesNeeded, 1, 80 * BigBytes / 4096);
         victim.Disk.CapacityBytes = null;
         AwaitCaughtUp(cluster, victim);
         Assert.Null(victim.Node.Status().Shards[0].Transfer);
@@ -84,7 +84,7 @@ public sealed class TransferTests
     /// reported as unknown.
     /// </summary>
     [Fact]
-    public void WhoHasNoStateYetSaysThatNothingWasApplied()
+    public void ANodeWithoutStateReportsRequestsAsNotApplied()
     {
         SimulatedCluster cluster = Loaded(59, jobs: 40);
         SimulatedNode victim = AFollower(cluster);
@@ -104,14 +104,14 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void DamagedPagesAloneAreFetchedAgain()
+    public void OnlyCorruptedPagesAreFetchedAgain()
     {
         SimulatedCluster cluster = Loaded(53, jobs: 60);
         SimulatedNode victim = AFollower(cluster);
         cluster.Crash(victim, CrashMode.ProcessDeath);
         long length = victim.Disk.ReadAll(CheckpointPath).Length;
         for (long offset = length / 4; offset < length; offset += length / 8) victim.Disk.FlipBit(CheckpointPath, offset, 3);
-        Mark(victim, "damaged"); // As a node does after it has read a corrupted page.
+        CreateMarker(victim, "damaged"); // As a node does after it has read a corrupted page.
         cluster.Start(victim);
         AwaitCaughtUp(cluster, victim);
         Assert.Contains("local pages were corrupt", cluster.History, StringComparison.Ordinal);
@@ -120,12 +120,12 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void ANodeWhoseStateIsNotTheClustersIsRepairedWhereItDiffers()
+    public void ADivergedNodeFetchesOnlyThePagesThatDiffer()
     {
         SimulatedCluster cluster = Loaded(54, jobs: 60);
         SimulatedNode victim = AFollower(cluster);
         cluster.Crash(victim, CrashMode.ProcessDeath);
-        Mark(victim, "repair");
+        CreateMarker(victim, "repair");
         cluster.Start(victim);
         Assert.Equal(LogIndex.Zero, victim.Node!.Status().Shards[0].AppliedIndex);
         AwaitCaughtUp(cluster, victim);
@@ -134,7 +134,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void TheSendersCheckpointMovesWhileItIsFetched()
+    public void ATransferCompletesWhileTheSendersCheckpointAdvances()
     {
         SimulatedCluster cluster = Loaded(55, jobs: 60);
         SimulatedNode victim = AFollower(cluster);
@@ -162,17 +162,17 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void WhenTheSenderDiesAnotherGoesOn()
+    public void AnotherPeerContinuesWhenTheSenderDies()
     {
         SimulatedCluster cluster = Loaded(56, jobs: 60, nodes: 5);
         SimulatedNode victim = AFollower(cluster);
         cluster.Crash(victim, CrashMode.PowerLoss);
         cluster.Wipe(victim);
         var died = new List<NodeId>();
-        int answers = 0;
-        cluster.Network.BeforeTransferAnswer = from =>
+        int responses = 0;
+        cluster.Network.BeforeTransferResponse = from =>
         {
-            if (died.Count == 2 || ++answers % 70 != 0) return;
+            if (died.Count == 2 || ++responses % 70 != 0) return;
             died.Add(from);
             cluster.Crash(cluster[from.Value], CrashMode.ProcessDeath);
         };
@@ -185,16 +185,16 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void WithoutAnyPeerItWaitsAndGoesOnWithWhatItHas()
+    public void WithoutAPeerATransferWaitsAndThenResumes()
     {
         SimulatedCluster cluster = Loaded(57, jobs: 60);
         SimulatedNode victim = AFollower(cluster);
         cluster.Crash(victim, CrashMode.PowerLoss);
         cluster.Wipe(victim);
-        int answers = 0;
-        cluster.Network.BeforeTransferAnswer = _ =>
+        int responses = 0;
+        cluster.Network.BeforeTransferResponse = _ =>
         {
-            if (++answers == 100) cluster.Network.Isolate(victim.Id);
+            if (++responses == 100) cluster.Network.Isolate(victim.Id);
         };
         cluster.Start(victim);
         cluster.RunUntil(() => victim.Node!.Status().Shards[0].Transfer is { Phase: "waiting", PagesDone: > 100 }, "the transfer waits for a peer", 180_000);
@@ -209,7 +209,7 @@ public sealed class TransferTests
     /// fetched before.
     /// </summary>
     [Fact]
-    public void AReceiverWithAnOlderStateThatIsKilledGoesOnWhereItWas()
+    public void AKilledReceiverWithAnOlderStateResumesItsTransfer()
     {
         SimulatedCluster cluster = Loaded(64, jobs: 30);
         SimulatedNode behind = AFollower(cluster);
@@ -238,7 +238,7 @@ public sealed class TransferTests
     /// rest.
     /// </summary>
     [Fact]
-    public void GoingOnReadsInStepsThatShowAndThatEndWhenTheNodeStops()
+    public void ResumingReportsProgressAndEndsWhenTheNodeStops()
     {
         SimulatedCluster cluster = Loaded(65, jobs: 30);
         SimulatedNode behind = AFollower(cluster);
@@ -270,7 +270,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void ANodeThatStopsWhileItFetchesEndsTheFetchingInItsOwnThread()
+    public void StoppingANodeEndsItsTransferSynchronously()
     {
         SimulatedCluster cluster = Loaded(59, jobs: 20);
         SimulatedNode victim = AFollower(cluster);
@@ -283,7 +283,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void ApplyTakesOverACheckpointOnlyOnceConsensusKnowsOfIt()
+    public void ApplyLoadsACheckpointOnlyOnceConsensusKnowsOfIt()
     {
         SimulatedCluster cluster = Loaded(60, jobs: 20);
         SimulatedNode behind = AFollower(cluster);
@@ -300,7 +300,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void TheLogHoldsWhatConsensusTookBeforeACheckpointTakesItsPlace()
+    public void AcceptedEntriesReachTheLogBeforeACheckpointReplacesIt()
     {
         SimulatedCluster cluster = Loaded(61, jobs: 20, nodes: 5);
         SimulatedNode leader = cluster.AwaitLeader();
@@ -357,13 +357,13 @@ public sealed class TransferTests
     /// start.
     /// </summary>
     [Fact]
-    public void AStateThatIsNotTheOneThatWasAnnouncedIsNotTakenOver()
+    public void AStateThatDiffersFromTheAnnouncedOneIsNotInstalled()
     {
         SimulatedCluster cluster = Loaded(66, jobs: 20);
         SimulatedNode behind = AFollower(cluster);
         cluster.Crash(behind, CrashMode.ProcessDeath);
         Load(cluster, 14);
-        cluster.Network.TransferSays = info =>
+        cluster.Network.RewriteTransferInfo = info =>
         {
             if (cluster.History.Contains("cannot be installed", StringComparison.Ordinal)) return info;
             OfferedCheckpoint offered = CheckpointInfoCodec.Decode(info.Span)!.Value;
@@ -378,7 +378,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void AGrantInEntriesThatACheckpointCoversIsNotAnsweredAsNothing()
+    public void AGrantCoveredByACheckpointIsReportedAsUnknownNotAsEmpty()
     {
         SimulatedCluster cluster = Loaded(63, jobs: 10);
         SimulatedNode leader = cluster.AwaitLeader();
@@ -399,7 +399,7 @@ public sealed class TransferTests
 
     /// <summary>The ack is covered by the checkpoint, so this node never applies it as an entry.</summary>
     [Fact]
-    public void AReaderHearsThatItsJobFinishedInEntriesThatACheckpointCovers()
+    public void AReaderIsNotifiedWhenItsJobFinishedInEntriesCoveredByACheckpoint()
     {
         SimulatedCluster cluster = Loaded(67, jobs: 10);
         SimulatedNode leader = cluster.AwaitLeader();
@@ -426,7 +426,7 @@ public sealed class TransferTests
     /// install.
     /// </summary>
     [Fact]
-    public void ALeaseRequestHearsOfAJobInAnEntryThatTheLeadersCheckpointCovers()
+    public void ALeaseRequestGetsAJobFromAnEntryCoveredByTheLeadersCheckpoint()
     {
         SimulatedCluster cluster = Loaded(65, jobs: 20, nodes: 5);
         SimulatedNode leader = cluster.AwaitLeader();
@@ -436,7 +436,7 @@ public sealed class TransferTests
         cluster.Crash(behind, CrashMode.ProcessDeath);
         Load(cluster, 14);
         cluster.RunFor(6_000);
-        leader.Node!.Parts.Replica.Post(new NameCheckpoint(new ShardId(0)));
+        leader.Node!.Parts.Replica.Post(new ForceCheckpointPosition(new ShardId(0)));
         LogIndex job = cluster.Enqueue(leader, "other", "1").Index;
         Assert.Equal(job, leader.Node.Parts.Applies[0].Link.CheckpointIndex);
         cluster.RunFor(2_000);
@@ -459,7 +459,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void AReadOnANodeThatIsFarBehindIsAnsweredInTime()
+    public void AReadOnALaggingNodeCompletesWithinItsTimeout()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 62, options => options with { RequestTimeoutMs = 3_000, WalSegmentBytes = 16 << 20 });
         cluster.StartAll();
@@ -521,7 +521,7 @@ public sealed class TransferTests
     private static bool IsPlanned(Exception exception) =>
         exception is SimulatedCrashException || (exception.InnerException is { } inner && IsPlanned(inner));
 
-    private static void Mark(SimulatedNode node, string name)
+    private static void CreateMarker(SimulatedNode node, string name)
     {
         using IDiskFile mark = node.Disk.Open("/data/shard-0/" + name, create: true);
         mark.DataSync();

@@ -58,7 +58,7 @@ public sealed class UndeliveredLeaseTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void ALateCopyOfAnAnsweredRequestLeasesNothing(bool isSecondJobReady)
+    public void ALateCopyOfACompletedRequestLeasesNothing(bool isSecondJobReady)
     {
         using SimulatedCluster cluster = Started(out SimulatedNode leader, out SimulatedNode follower);
         Task<CommandOutcome> lease = Lease(follower, key: 1);

@@ -14,7 +14,7 @@ public sealed class WatchTests
     private const string RepairMark = "/data/shard-0/repair";
 
     [Fact]
-    public async Task ANodeWhoseStateAMajorityContradictsStopsAndComesBackWithTheirs()
+    public async Task ANodeThatDivergesFromTheMajorityStopsAndRecoversTheMajorityState()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 91, options => options with { CheckpointLogMiB = 1 });
         SimulatedNode victim = Started(cluster);
@@ -38,7 +38,7 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public void WhereNoMajorityAgreesTheNodeStopsAndKeepsItsState()
+    public void WithoutAMajorityHashTheNodeStopsAndKeepsItsState()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 92);
         SimulatedNode victim = Started(cluster);
@@ -49,18 +49,18 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public void OneOtherOpinionIsNotAMajority()
+    public void OneDifferingHashIsNotAMajority()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 93);
         SimulatedNode victim = Started(cluster);
-        Func<int> told = Contradict(cluster, victim, (Others(cluster, victim)[0], 1));
+        Func<int> injected = Contradict(cluster, victim, (Others(cluster, victim)[0], 1));
         cluster.RunFor(5_000);
-        Assert.InRange(told(), 3, 10);
+        Assert.InRange(injected(), 3, 10);
         Assert.False(victim.Node!.Completion.IsCompleted);
     }
 
     [Fact]
-    public void ALeaderWhoseLogHangsMakesWayForAnother()
+    public void ALeaderWithAStalledLogStepsDown()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 94);
         cluster.StartAll();
@@ -79,7 +79,7 @@ public sealed class WatchTests
     /// Models nodes that share one disk. No other node would be a better leader, so an election would only interrupt service.
     /// </summary>
     [Fact]
-    public void ALeaderStaysWhileTheLogsOfAllHangAndGoesOnceOthersStoreAgain()
+    public void ALeaderStaysWhileAllLogsAreStalledAndStepsDownOnceFollowersRecover()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 97);
         cluster.StartAll();
@@ -100,7 +100,7 @@ public sealed class WatchTests
     /// Each follower is unhealthy in one way: the log of the first is also stalled, and the apply loop of the second is stuck.
     /// </summary>
     [Fact]
-    public void ALeaderWhoseLogHangsStaysUntilAnotherDoesBetterInEveryRespect()
+    public void ALeaderWithAStalledLogStaysUntilAFollowerIsFullyHealthy()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 99);
         cluster.StartAll();
@@ -122,7 +122,7 @@ public sealed class WatchTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void ALeaderGoesWhenItsApplyStandsStillAndNotWhenItIsLong(bool movesOn)
+    public void ALeaderStepsDownWhenApplyIsStuckButNotWhenItIsSlow(bool makesProgress)
     {
         var cluster = new SimulatedCluster(3, 1, seed: 95);
         cluster.StartAll();
@@ -136,13 +136,13 @@ public sealed class WatchTests
         for (int i = 0; i < 20; i++)
         {
             cluster.RunFor(100);
-            long before = store.Headway;
-            if (movesOn) store.IsFinished(job, out _);
-            Assert.Equal(movesOn, store.Headway != before);
+            long before = store.ProgressCounter;
+            if (makesProgress) store.IsFinished(job, out _);
+            Assert.Equal(makesProgress, store.ProgressCounter != before);
         }
 
-        Assert.Equal(movesOn, replica.Raft.Role == Role.Leader && replica.Raft.Term == term);
-        Assert.Equal(movesOn ? null : "its apply loop is stuck", replica.Raft.LastStepDownReason);
+        Assert.Equal(makesProgress, replica.Raft.Role == Role.Leader && replica.Raft.Term == term);
+        Assert.Equal(makesProgress ? null : "its apply loop is stuck", replica.Raft.LastStepDownReason);
     }
 
     /// <summary>
@@ -150,7 +150,7 @@ public sealed class WatchTests
     /// count as a stall.
     /// </summary>
     [Fact]
-    public void ANodeThatGotNoTimeDoesNotTakeItsApplyForStuck()
+    public void ASuspendedNodeDoesNotConsiderItsApplyLoopStuck()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 98);
         cluster.StartAll();
@@ -168,7 +168,7 @@ public sealed class WatchTests
 
     /// <summary>All shards of a node share one apply loop, so a stall in one shard blocks the others too.</summary>
     [Fact]
-    public void AnApplyThatHangsInOneShardEndsTheLeadOfAll()
+    public void AnApplyStallInOneShardEndsLeadershipOfAllShards()
     {
         var cluster = new SimulatedCluster(3, 3, seed: 96);
         cluster.StartAll();
@@ -216,31 +216,31 @@ public sealed class WatchTests
     /// When the victim requests the state hash at an index, injects different hashes from the given nodes before their real
     /// responses arrive. Returns a function that gets the number of injected responses.
     /// </summary>
-    private static Func<int> Contradict(SimulatedCluster cluster, SimulatedNode victim, params (SimulatedNode Node, ulong Change)[] answers)
+    private static Func<int> Contradict(SimulatedCluster cluster, SimulatedNode victim, params (SimulatedNode Node, ulong Change)[] responses)
     {
-        byte[]? asked = null;
-        int told = 0;
+        byte[]? request = null;
+        int injected = 0;
         cluster.Network.Sent = (from, _, kind, _, payload) =>
         {
-            if (from == victim.Id && kind == FrameKind.Forward && payload[0] == (byte)NodeMessageKind.HashWitness) asked = payload.ToArray();
+            if (from == victim.Id && kind == FrameKind.Forward && payload[0] == (byte)NodeMessageKind.HashWitness) request = payload.ToArray();
         };
         cluster.AfterStep = () =>
         {
-            if (asked is null) return;
+            if (request is null) return;
             var peer = (SimulatedPeer)victim.Node!.Parts.Shared.Network;
-            foreach ((SimulatedNode node, ulong change) in answers)
+            foreach ((SimulatedNode node, ulong change) in responses)
             {
-                byte[] reply = [.. asked];
+                byte[] reply = [.. request];
                 reply[0] = (byte)NodeMessageKind.HashReply;
                 Span<byte> hash = reply.AsSpan(1 + sizeof(ulong));
                 BinaryPrimitives.WriteUInt64LittleEndian(hash, BinaryPrimitives.ReadUInt64LittleEndian(hash) ^ change);
                 peer.Handler!.Received(node.Id, FrameKind.Forward, new ShardId(0), reply);
                 peer.Handler.EndOfBatch();
-                told++;
+                injected++;
             }
 
-            asked = null;
+            request = null;
         };
-        return () => told;
+        return () => injected;
     }
 }

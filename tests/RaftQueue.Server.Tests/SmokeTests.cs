@@ -5,7 +5,7 @@ namespace RaftQueue.Server.Tests;
 public sealed class SmokeTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
-    public async Task AJobGoesAllTheWay()
+    public async Task AJobIsEnqueuedLeasedAndAcked()
     {
         Reply put = await node.Http.PostAsync("/v1/queues/smoke/jobs", """{"payload": { "a" : 1.0 }}""");
         Assert.True(put.Status == 201, put.Text);

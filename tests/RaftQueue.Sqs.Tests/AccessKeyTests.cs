@@ -18,17 +18,17 @@ public sealed class AccessKeyTests : IAsyncLifetime
     [Fact]
     public async Task TheTokenIsTheAccessKeyId()
     {
-        string[] wrong = ["", $"Bearer {Token}", SqsCalls.Signature, Signed(Token + "x"), Signed(Token[..^1])];
-        foreach (string authorization in wrong)
+        string[] invalid = ["", $"Bearer {Token}", SqsCalls.Signature, Signed(Token + "x"), Signed(Token[..^1])];
+        foreach (string authorization in invalid)
         {
-            Reply json = await AskAsync("/", authorization, "{}", ("X-Amz-Target", "AmazonSQS.ListQueues"));
+            Reply json = await SendAsync("/", authorization, "{}", ("X-Amz-Target", "AmazonSQS.ListQueues"));
             Assert.Equal((403, "com.amazonaws.sqs#InvalidClientTokenId", "InvalidClientTokenId;Sender"), (json.Status, json.Json["__type"]!.GetValue<string>(), json.Header("x-amzn-query-error")));
-            Reply form = await AskAsync("/000000000000/q", authorization, "Action=ReceiveMessage");
+            Reply form = await SendAsync("/000000000000/q", authorization, "Action=ReceiveMessage");
             Assert.Equal((403, "InvalidClientTokenId"), (form.Status, form.Xml("Code")));
         }
 
-        Assert.Equal(200, (await AskAsync("/", Signed(Token), "{}", ("X-Amz-Target", "AmazonSQS.ListQueues"))).Status);
-        Assert.Equal(200, (await AskAsync("/000000000000/q", Signed(Token), "Action=ReceiveMessage")).Status);
+        Assert.Equal(200, (await SendAsync("/", Signed(Token), "{}", ("X-Amz-Target", "AmazonSQS.ListQueues"))).Status);
+        Assert.Equal(200, (await SendAsync("/000000000000/q", Signed(Token), "Action=ReceiveMessage")).Status);
     }
 
     [Theory]
@@ -41,6 +41,6 @@ public sealed class AccessKeyTests : IAsyncLifetime
 
     private static string Signed(string id) => $"AWS4-HMAC-SHA256 Credential={id}/20261222/us-east-1/sqs/aws4_request, SignedHeaders=host;x-amz-date, Signature=00";
 
-    private Task<Reply> AskAsync(string path, string authorization, string body, params (string Name, string Value)[] headers) =>
+    private Task<Reply> SendAsync(string path, string authorization, string body, params (string Name, string Value)[] headers) =>
         _node.Http.SendAsync(HttpMethod.Post, path, Encoding.UTF8.GetBytes(body), "application/x-www-form-urlencoded", authorization.Length == 0 ? headers : [("Authorization", authorization), .. headers]);
 }

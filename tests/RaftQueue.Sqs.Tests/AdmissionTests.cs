@@ -7,11 +7,11 @@ namespace RaftQueue.Sqs.Tests;
 /// <summary>Checks that a node at its connection limit lets clients finish work but rejects new work.</summary>
 public sealed class AdmissionTests : IAsyncLifetime
 {
-    private const int Most = 4;
+    private const int MaxConnections = 4;
 
     private readonly TestNode _node = new(new Dictionary<string, string?>
     {
-        ["RaftQueue:HttpLimits:MaxConnections"] = $"{Most}",
+        ["RaftQueue:HttpLimits:MaxConnections"] = $"{MaxConnections}",
         ["RaftQueue:DrainMs"] = "45000",
     });
 
@@ -35,9 +35,9 @@ public sealed class AdmissionTests : IAsyncLifetime
             handles.Add(message["ReceiptHandle"]!.GetValue<string>());
         }
 
-        Task<Reply>[] polls = [.. Enumerable.Range(0, Most)
+        Task<Reply>[] polls = [.. Enumerable.Range(0, MaxConnections)
             .Select(_ => http.JsonAsync("ReceiveMessage", """{"QueueUrl":"awaited","WaitTimeSeconds":55}"""))];
-        await Eventually.TrueAsync(() => _node.Host.RequestsUnderWay == Most && _node.Host.Connections.Count == Most);
+        await Eventually.TrueAsync(() => _node.Host.RequestsInFlight == MaxConnections && _node.Host.Connections.Count == MaxConnections);
         Reply sent = await http.JsonAsync("SendMessage", """{"QueueUrl":"q","MessageBody":"m"}""");
         Assert.Equal((503, "com.amazonaws.sqs#ServiceUnavailable"), (sent.Status, sent.Json["__type"]!.GetValue<string>()));
         Reply inForm = await http.FormAsync("Action=SendMessage&QueueUrl=q&MessageBody=m");

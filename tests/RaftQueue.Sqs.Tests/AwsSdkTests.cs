@@ -14,7 +14,7 @@ public sealed class AwsSdkTests(TestNode node) : IClassFixture<TestNode>, IDispo
     public void Dispose() => _sqs.Dispose();
 
     [Fact]
-    public async Task MessagesGoBackFromADeadLetterQueue()
+    public async Task MessagesAreRedrivenFromADeadLetterQueue()
     {
         string letters = (await _sqs.CreateQueueAsync("net-dead")).QueueUrl;
         string arn = (await _sqs.GetQueueAttributesAsync(letters, ["QueueArn"])).QueueARN;
@@ -86,7 +86,7 @@ public sealed class AwsSdkTests(TestNode node) : IClassFixture<TestNode>, IDispo
     }
 
     [Fact]
-    public async Task ErrorsAreItsExceptions()
+    public async Task ErrorsMapToSdkExceptions()
     {
         await Assert.ThrowsAsync<ReceiptHandleIsInvalidException>(() => _sqs.ChangeMessageVisibilityAsync("net", "made up", 5));
         await Assert.ThrowsAsync<InvalidMessageContentsException>(() => _sqs.SendMessageAsync("net", "\u0001"));

@@ -11,7 +11,7 @@ public sealed class BatchTests(TestNode node) : IClassFixture<TestNode>
     private readonly HttpClient _http = node.Http;
 
     [Fact]
-    public async Task InJson()
+    public async Task BatchesWorkInTheJsonProtocol()
     {
         string address = _http.AddressOf("json");
         Reply sent = await _http.JsonAsync("SendMessageBatch", $$"""
@@ -43,7 +43,7 @@ public sealed class BatchTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task InAForm()
+    public async Task BatchesWorkInTheQueryProtocol()
     {
         const string Queue = "/000000000000/form";
         Reply sent = await _http.FormAsync(
@@ -65,14 +65,14 @@ public sealed class BatchTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{"QueueUrl":"q","Entries":[]}""", "EmptyBatchRequest")]
     [InlineData("""{"QueueUrl":"q","Entries":[{"Id":"a","MessageBody":"1"},{"Id":"a","MessageBody":"2"}]}""", "BatchEntryIdsNotDistinct")]
     [InlineData("""{"QueueUrl":"q","Entries":[{"Id":"","MessageBody":"1"}]}""", "InvalidBatchEntryId")]
-    public async Task ABatchThatIsNone(string body, string error)
+    public async Task AnInvalidBatchIsRejected(string body, string error)
     {
         Reply reply = await _http.JsonAsync("SendMessageBatch", body);
         Assert.Equal((400, $"com.amazonaws.sqs#{error}", $"AWS.SimpleQueueService.{error};Sender"), (reply.Status, reply.Json["__type"]!.GetValue<string>(), reply.Header("x-amzn-query-error")));
     }
 
     [Fact]
-    public async Task MoreThanAThousandAreTooMany()
+    public async Task ABatchOfMoreThanAThousandEntriesIsRejected()
     {
         var entries = new JsonArray([.. Enumerable.Range(0, 1001).Select(i => (JsonNode)new JsonObject { ["Id"] = $"{i}", ["MessageBody"] = "m" })]);
         Reply reply = await _http.JsonAsync("SendMessageBatch", new JsonObject { ["QueueUrl"] = "many", ["Entries"] = entries }.ToJsonString());

@@ -13,7 +13,7 @@ public sealed class CeleryTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task ATaskHasItsNamePriorityAndTimes(bool isBase64)
+    public async Task ATaskSetsTheJobTypePriorityAndDueTime(bool isBase64)
     {
         DateTimeOffset due = DateTimeOffset.UtcNow.AddHours(2);
         string body = TaskText("shop.tasks.remind", due, due.AddMinutes(5), priority: 7);
@@ -52,7 +52,7 @@ public sealed class CeleryTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{"headers":{"task":"t","id":"1"}}""")]
     [InlineData("""{"headers":"\"task\""}""")]
     [InlineData("eyJ0YXNrIjp9")]
-    public async Task OtherMessagesAreLeftAlone(string body)
+    public async Task OtherMessagesAreUnchanged(string body)
     {
         string id = await _http.SendTextAsync("others", body);
         Assert.Null((await _http.GetReplyAsync($"/v1/jobs/{id}")).Json["type"]);
@@ -62,7 +62,7 @@ public sealed class CeleryTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData("\"soon\"", "\"-1\"", "1e99")]
     [InlineData("7", "{}", "null")]
-    public async Task ATaskWithOddTimesIsStillATask(string eta, string expires, string priority)
+    public async Task ATaskWithInvalidTimesIsStillRecognized(string eta, string expires, string priority)
     {
         string id = await _http.SendTextAsync("odd", $$"""{"headers":{"task":"t","id":"1","eta":{{eta}},"expires":{{expires}}},"properties":{"priority":{{priority}} } }""");
         Assert.Equal("t", (await _http.GetReplyAsync($"/v1/jobs/{id}")).Json["type"]!.GetValue<string>());

@@ -31,7 +31,7 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task AMessageThatIsSentTwiceComesOnce()
+    public async Task ADuplicateMessageIsDeliveredOnce()
     {
         Reply first = await SendAsync("twice.fifo", "one", "g", "same");
         Reply second = await SendAsync("twice.fifo", "other", "h", "same");
@@ -47,7 +47,7 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task TheBodyOrTheGroupCanDecideWhatIsTheSame()
+    public async Task DeduplicationCanBeContentBasedAndScopedToAGroup()
     {
         await _http.JsonAsync("CreateQueue", """{"QueueName":"content.fifo","Attributes":{"FifoQueue":"true","ContentBasedDeduplication":"true","DeduplicationScope":"messageGroup"}}""");
         foreach ((string body, string group) in new[] { ("x", "g"), ("x", "g"), ("x", "h"), ("y", "i") }) Assert.Equal(200, (await SendAsync("content.fifo", body, group, null)).Status);
@@ -59,7 +59,7 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
     /// group.
     /// </summary>
     [Fact]
-    public async Task ALateDeleteEndsTheMessage()
+    public async Task ALateDeleteStillDeletesTheMessage()
     {
         await SendAsync("late.fifo", "slow", "g", "1");
         await SendAsync("late.fifo", "next", "g", "2");
@@ -71,7 +71,7 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task ALostReplyIsToldAgain()
+    public async Task ARepeatedReceiveReplaysTheLostResponse()
     {
         await SendAsync("lost.fifo", "m", "g", "1");
         string request = $$"""{"QueueUrl":"{{_http.AddressOf("lost.fifo")}}"}""";
@@ -85,7 +85,7 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("wrong.fifo", "", "MissingParameter")]
     [InlineData("wrong.fifo", ""","MessageGroupId":"g" """, "InvalidParameterValue")]
     [InlineData("standard", ""","MessageDeduplicationId":"1" """, "InvalidParameterValue")]
-    public async Task AMessageWithoutWhatItsQueueNeeds(string queue, string more, string error)
+    public async Task FifoParametersAreValidatedAgainstTheQueueType(string queue, string more, string error)
     {
         Reply reply = await _http.JsonAsync("SendMessage", $$"""{"QueueUrl":"{{_http.AddressOf(queue)}}","MessageBody":"m"{{more}}}""");
         Assert.Equal((400, $"com.amazonaws.sqs#{error}"), (reply.Status, reply.Json["__type"]!.GetValue<string>()));
@@ -94,14 +94,14 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData("plain", "true")]
     [InlineData("named.fifo", "false")]
-    public async Task TheNameSaysWhatAQueueIs(string queue, string isFifo)
+    public async Task TheFifoAttributeMustMatchTheQueueName(string queue, string isFifo)
     {
         Reply reply = await _http.JsonAsync("CreateQueue", $$"""{"QueueName":"{{queue}}","Attributes":{"FifoQueue":"{{isFifo}}"} }""");
         Assert.Equal((400, "com.amazonaws.sqs#InvalidParameterValue"), (reply.Status, reply.Json["__type"]!.GetValue<string>()));
     }
 
     [Fact]
-    public async Task ElsewhereAGroupHoldsNothingUp()
+    public async Task AGroupDoesNotBlockMessagesInAStandardQueue()
     {
         for (int i = 0; i < 3; i++) await _http.JsonAsync("SendMessage", $$"""{"QueueUrl":"{{_http.AddressOf("tenants")}}","MessageBody":"{{i}}","MessageGroupId":"ada"}""");
         JsonNode[] messages = await ReceiveAllAsync("tenants");

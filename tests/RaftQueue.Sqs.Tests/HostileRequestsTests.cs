@@ -36,7 +36,7 @@ public sealed class HostileRequestsTests(TestNode node) : IClassFixture<TestNode
     [InlineData("CreateQueue", """{"QueueName":"q/r"}""", "InvalidParameterValue")]
     [InlineData("GetQueueAttributes", """{"QueueUrl":"q","AttributeNames":["Colour"]}""", "InvalidAttributeName")]
     [InlineData("Nothing", "{}", "InvalidAction")]
-    public async Task InJson(string action, string body, string error)
+    public async Task InvalidJsonRequestsGetSqsErrors(string action, string body, string error)
     {
         Reply reply = await _http.JsonAsync(action, body);
         Assert.Equal((400, $"com.amazonaws.sqs#{error}"), (reply.Status, reply.Json["__type"]!.GetValue<string>()));
@@ -52,14 +52,14 @@ public sealed class HostileRequestsTests(TestNode node) : IClassFixture<TestNode
     [InlineData("Action=SendMessage&QueueUrl=q&MessageBody=m&MessageAttribute.1.Value.StringValue=x", "MissingParameter")]
     [InlineData("Action=SendMessage&QueueUrl=q&MessageBody=m&MessageAttribute.x.Name=x", "MalformedQueryString")]
     [InlineData("Action=SendMessage&QueueUrl=q&MessageBody=m&MessageAttribute.1.Name=x", "MissingParameter")]
-    public async Task InAForm(string form, string error)
+    public async Task InvalidQueryRequestsGetSqsErrors(string form, string error)
     {
         Reply reply = await _http.FormAsync(form);
         Assert.Equal((400, error), (reply.Status, reply.Xml("Code")));
     }
 
     [Fact]
-    public async Task AMessageThatIsTooLong()
+    public async Task AnOversizedMessageIsRejected()
     {
         Reply reply = await _http.JsonAsync("SendMessage", $$"""{"QueueUrl":"q","MessageBody":"{{new string('x', (1 << 20) + 1)}}"}""");
         Assert.Equal((400, "com.amazonaws.sqs#InvalidParameterValue"), (reply.Status, reply.Json["__type"]!.GetValue<string>()));
@@ -72,7 +72,7 @@ public sealed class HostileRequestsTests(TestNode node) : IClassFixture<TestNode
     }
 
     [Fact]
-    public async Task APageOfAnotherSite()
+    public async Task ACrossOriginRequestIsDenied()
     {
         Reply reply = await _http.JsonAsync("ListQueues", "{}", ("Origin", "http://elsewhere.example"));
         Assert.Equal((403, "com.amazonaws.sqs#AccessDenied"), (reply.Status, reply.Json["__type"]!.GetValue<string>()));
@@ -85,11 +85,11 @@ public sealed class HostileRequestsTests(TestNode node) : IClassFixture<TestNode
     [InlineData("/v1/queues", 405)]
     [InlineData("/123456789012/q", 200)]
     [InlineData("/123456789012/q/r", 400)]
-    public async Task NoOtherAddressIsTaken(string path, int status) => Assert.Equal(status, (await _http.FormAsync("Action=ReceiveMessage", path)).Status);
+    public async Task OnlyValidQueuePathsAreRoutedToSqs(string path, int status) => Assert.Equal(status, (await _http.FormAsync("Action=ReceiveMessage", path)).Status);
 
     /// <summary>A job enqueued through the HTTP API may contain arbitrary headers and payloads.</summary>
     [Fact]
-    public async Task AJobOfTheHttpApiThatLooksLikeAMessage()
+    public async Task AnHttpApiJobWithMalformedSqsHeadersIsDelivered()
     {
         string[] attributes = ["""{"a":{"type":null,"value":null}}""", """{"a":7}""", "[", "in payload", """{"a":{"type":"Binary","base64":"%"}}"""];
         foreach (string kept in attributes)
@@ -108,7 +108,7 @@ public sealed class HostileRequestsTests(TestNode node) : IClassFixture<TestNode
     }
 
     [Fact]
-    public async Task NoBodyAtAll()
+    public async Task AMissingBodyIsHandled()
     {
         Reply form = await _http.SendAsync(HttpMethod.Post, "/", null, null);
         Assert.Equal((400, "MissingAction"), (form.Status, form.Xml("Code")));

@@ -10,7 +10,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     private readonly HttpClient _http = node.Http;
 
     [Fact]
-    public async Task AMessageGoesItsWholeWay()
+    public async Task AMessageIsSentReceivedAndDeleted()
     {
         Reply created = await _http.JsonAsync("CreateQueue", """{"QueueName":"way","Attributes":{"VisibilityTimeout":"60"}}""");
         Assert.Equal((200, "application/x-amz-json-1.0", _http.AddressOf("way")), (created.Status, created.Message.Content.Headers.ContentType!.MediaType, created.Json["QueueUrl"]!.GetValue<string>()));
@@ -42,7 +42,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("a\r\n\t\"Grüße\" 😀", """
         "a\r\n\t\"Grüße\" 😀"
         """)]
-    public async Task ABodyIsTheReadablePayloadAndComesBackAsItWas(string body, string payload)
+    public async Task ABodyIsStoredAsAReadablePayloadAndRoundTrips(string body, string payload)
     {
         string id = await _http.SendTextAsync("bodies", body);
         JsonNode message = (await _http.ReceiveAsync("bodies"))!;
@@ -57,7 +57,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{"payload":"text\u0000"}""", "text\uFFFD")]
     [InlineData("""{"payloadBase64":"AAEC"}""", "AAEC")]
     [InlineData("{}", "null")]
-    public async Task AJobOfTheHttpApiIsAMessage(string job, string body)
+    public async Task AnHttpApiJobCanBeReceivedAsAMessage(string job, string body)
     {
         Reply enqueued = await _http.PostAsync("/v1/queues/others/jobs", job);
         Assert.Equal(201, enqueued.Status);
@@ -68,7 +68,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData(1)]
     [InlineData(200_000)]
-    public async Task AttributesComeBackAsTheyWere(int length)
+    public async Task AttributesRoundTrip(int length)
     {
         string queue = $"attributes-{length}";
         string text = new('x', length);
@@ -104,7 +104,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
 
     /// <summary>Spring Cloud AWS accepts only UUIDs as message ids.</summary>
     [Fact]
-    public async Task TheIdOfAMessageIsAUuidAndNamesItsJob()
+    public async Task AMessageIdIsAUuidThatIdentifiesItsJob()
     {
         string id = await _http.SendTextAsync("uuids", "m");
         Assert.Matches("^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$", id);
@@ -116,7 +116,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
 
     /// <summary>Some clients reject a <c>DelaySeconds</c> of more than 15 minutes.</summary>
     [Fact]
-    public async Task AnAttributeCanSayTheDelay()
+    public async Task AnAttributeCanSetTheDelay()
     {
         string request = $$$"""{"QueueUrl":"{{{_http.AddressOf("far")}}}","MessageBody":"m","DelaySeconds":0,"MessageAttributes":{"RaftQueue.DelayMs":{"DataType":"Number","StringValue":"VALUE"} } }""";
         Reply sent = await _http.JsonAsync("SendMessage", request.Replace("VALUE", "7200000", StringComparison.Ordinal));
@@ -138,7 +138,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task AMessageCanBeGivenBackAndKeptLonger()
+    public async Task TheVisibilityTimeoutCanBeExtendedAndReset()
     {
         await _http.SendTextAsync("hidden", "m");
         JsonNode first = (await _http.ReceiveAsync("hidden", ""","VisibilityTimeout":1"""))!;
@@ -159,7 +159,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task AMessageThatFailsManyTimesStaysAndComesAtOnce()
+    public async Task ARepeatedlyFailingMessageIsRedeliveredImmediately()
     {
         string id = await _http.SendTextAsync("stubborn", "m");
         for (int i = 1; i <= 30; i++)
@@ -171,7 +171,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task QueuesTellTheirAttributes()
+    public async Task QueuesReportTheirAttributes()
     {
         await _http.JsonAsync("CreateQueue", """{"QueueName":"told","Attributes":{"VisibilityTimeout":"45","DelaySeconds":"0","ReceiveMessageWaitTimeSeconds":"1"}}""");
         await _http.JsonAsync("CreateQueue", """{"QueueName":"told"}""");
@@ -180,7 +180,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
         Assert.NotNull(await _http.ReceiveAsync("told"));
         await _http.JsonAsync("SendMessage", $$"""{"QueueUrl":"{{_http.AddressOf("told")}}","MessageBody":"later","DelaySeconds":7200}""");
         Reply reply = await _http.JsonAsync("GetQueueAttributes", $$"""{"QueueUrl":"{{_http.AddressOf("told")}}","AttributeNames":["All"]}""");
-        JsonNode told = reply.Json["Attributes"]!;
+        JsonNode reported = reply.Json["Attributes"]!;
         Assert.Equal(
             ("1", "1", "1", "45", "1", "arn:aws:sqs:us-east-1:000000000000:told"),
             (Of("ApproximateNumberOfMessages"), Of("ApproximateNumberOfMessagesNotVisible"), Of("ApproximateNumberOfMessagesDelayed"), Of("VisibilityTimeout"), Of("ReceiveMessageWaitTimeSeconds"), Of("QueueArn")));
@@ -189,7 +189,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(("1048576", "2147483647"), (Of("MaximumMessageSize"), Of("MessageRetentionPeriod")));
         Assert.Null((await _http.GetReplyAsync("/v1/queues/told")).Json["settings"]!["defaults"]!["expireAfterMs"]);
 
-        string Of(string name) => told[name]!.GetValue<string>();
+        string Of(string name) => reported[name]!.GetValue<string>();
     }
 
     [Fact]

@@ -10,7 +10,7 @@ public sealed class QueryProtocolTests(TestNode node) : IClassFixture<TestNode>
     private readonly HttpClient _http = node.Http;
 
     [Fact]
-    public async Task AMessageGoesItsWholeWay()
+    public async Task AMessageIsSentReceivedAndDeleted()
     {
         Reply created = await _http.FormAsync("Action=CreateQueue&QueueName=way&Attribute.1.Name=VisibilityTimeout&Attribute.1.Value=60");
         Assert.Equal((200, _http.AddressOf("way")), (created.Status, created.Xml("QueueUrl")));
@@ -38,7 +38,7 @@ public sealed class QueryProtocolTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task QueuesAreToldOf()
+    public async Task QueuesAreListedAndDescribed()
     {
         await _http.FormAsync("Action=CreateQueue&QueueName=told-1");
         await _http.FormAsync("Action=CreateQueue&QueueName=told-2");

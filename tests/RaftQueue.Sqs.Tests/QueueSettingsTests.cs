@@ -10,7 +10,7 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
     private readonly HttpClient _http = node.Http;
 
     [Fact]
-    public async Task TheLimitsOfAQueueHoldForMessagesThatWereSentBefore()
+    public async Task QueueLimitsApplyToEarlierMessages()
     {
         await _http.SendTextAsync("limited", "first");
         await _http.SendTextAsync("limited", "second");
@@ -48,7 +48,7 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task MessagesInADeadLetterQueueCanBeLookedAtAgainAndAgain()
+    public async Task MessagesInADeadLetterQueueCanBeReceivedRepeatedly()
     {
         string arn = (await AttributesAsync("seen-dead"))["QueueArn"]!.GetValue<string>();
         await _http.JsonAsync("CreateQueue", $$"""{"QueueName":"seen","Attributes":{"RedrivePolicy":"{\"deadLetterTargetArn\":\"{{arn}}\",\"maxReceiveCount\":1}"} }""");
@@ -58,7 +58,7 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task MessagesInADeadLetterQueueGoBack()
+    public async Task MessagesInADeadLetterQueueCanBeRedriven()
     {
         string arn = (await AttributesAsync("back-dead"))["QueueArn"]!.GetValue<string>();
         Assert.Equal(400, (await _http.JsonAsync("StartMessageMoveTask", $$"""{"SourceArn":"{{arn}}"}""")).Status);
@@ -77,7 +77,7 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
 
     /// <summary>Queues created through the HTTP API may have such names.</summary>
     [Fact]
-    public async Task ADeadLetterQueueWithAColonInItsName()
+    public async Task ADeadLetterQueueNameMayContainAColon()
     {
         string arn = (await AttributesAsync("mail:dead"))["QueueArn"]!.GetValue<string>();
         await _http.FormAsync($"Action=SetQueueAttributes&Attribute.1.Name=RedrivePolicy&Attribute.1.Value=%7B%22deadLetterTargetArn%22:%22{arn}%22,%22maxReceiveCount%22:3%7D", "/000000000000/mail");
@@ -105,7 +105,7 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
 
     /// <summary>Application test suites purge a queue between tests.</summary>
     [Fact]
-    public async Task AMessageThatIsWorkedOnDuringAPurgeDoesNotComeAgain()
+    public async Task AMessageInFlightDuringAPurgeIsNotRedelivered()
     {
         await _http.SendTextAsync("between", "old");
         Assert.NotNull(await _http.ReceiveAsync("between", ""","VisibilityTimeout":2"""));
@@ -133,7 +133,7 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task ADelayOfTheQueueHoldsForMessagesWithoutOne()
+    public async Task TheQueueDelayAppliesToMessagesWithoutTheirOwn()
     {
         await _http.JsonAsync("CreateQueue", """{"QueueName":"slow","Attributes":{"DelaySeconds":"3600"}}""");
         await _http.SendTextAsync("slow", "later");

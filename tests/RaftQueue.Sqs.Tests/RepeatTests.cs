@@ -11,7 +11,7 @@ public sealed class RepeatTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData("SendMessage", """{"QueueUrl":"one","MessageBody":"m"}""", "one")]
     [InlineData("SendMessageBatch", """{"QueueUrl":"many","Entries":[{"Id":"a","MessageBody":"m"},{"Id":"b","MessageBody":""}]}""", "many")]
-    public async Task ACallThatIsRepeatedSendsOnce(string action, string body, string queue)
+    public async Task ARetriedCallSendsOnce(string action, string body, string queue)
     {
         string call = Guid.NewGuid().ToString();
         Reply first = await _http.JsonAsync(action, body, ("amz-sdk-invocation-id", call), ("amz-sdk-request", "attempt=1; max=3"));
@@ -26,7 +26,7 @@ public sealed class RepeatTests(TestNode node) : IClassFixture<TestNode>
 
     /// <summary>The AWS SDK for PHP uses a different header name.</summary>
     [Fact]
-    public async Task ACallFromPhpIsRepeated()
+    public async Task ARetriedCallFromPhpSendsOnce()
     {
         (string Name, string Value) call = ("aws-sdk-invocation-id", "0cc175b9c0f1b6a831c399e269772661");
         for (int i = 0; i < 2; i++) Assert.Equal(200, (await _http.JsonAsync("SendMessage", """{"QueueUrl":"php","MessageBody":"m"}""", call)).Status);
@@ -35,7 +35,7 @@ public sealed class RepeatTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task AnIdThatIsNoneIsNotLookedAt()
+    public async Task AnInvalidInvocationIdIsIgnored()
     {
         for (int i = 0; i < 2; i++)
             Assert.Equal(200, (await _http.JsonAsync("SendMessage", """{"QueueUrl":"odd","MessageBody":"m"}""", ("amz-sdk-invocation-id", new string('x', 200)))).Status);

@@ -6,7 +6,7 @@ namespace RaftQueue.Sqs.Tests;
 public sealed class StopTests
 {
     [Fact]
-    public async Task ANodeThatStopsAnswersWhatWaits()
+    public async Task ShutdownCompletesWaitingRequests()
     {
         // The drain timeout is shorter than the request's wait, so the request is aborted if the shutdown fails to complete it.
         var node = new TestNode(new Dictionary<string, string?> { ["RaftQueue:DrainMs"] = "45000" });

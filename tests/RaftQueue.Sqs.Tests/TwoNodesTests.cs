@@ -9,7 +9,7 @@ public sealed class TwoNodesTests
     /// Behind a load balancer, the next request may reach a node that has not yet applied the creation of the queue.
     /// </summary>
     [Fact]
-    public async Task AQueueIsKnownToAllNodesOnceItIsMade()
+    public async Task ANewQueueIsImmediatelyUsableOnAllNodes()
     {
         await using var nodes = new PairOfNodes();
         await nodes.StartAsync(1);
@@ -18,8 +18,8 @@ public sealed class TwoNodesTests
         using var second = new HttpClient { BaseAddress = nodes.AddressOf(2) };
         for (int i = 0; i < 20; i++)
         {
-            (HttpClient maker, HttpClient sender) = i % 2 == 0 ? (first, second) : (second, first);
-            Assert.Equal(200, (await maker.JsonAsync("CreateQueue", $$"""{"QueueName":"made-{{i}}.fifo","Attributes":{"FifoQueue":"true","ContentBasedDeduplication":"true"} }""")).Status);
+            (HttpClient creator, HttpClient sender) = i % 2 == 0 ? (first, second) : (second, first);
+            Assert.Equal(200, (await creator.JsonAsync("CreateQueue", $$"""{"QueueName":"made-{{i}}.fifo","Attributes":{"FifoQueue":"true","ContentBasedDeduplication":"true"} }""")).Status);
             Reply sent = await sender.JsonAsync("SendMessage", $$"""{"QueueUrl":"made-{{i}}.fifo","MessageBody":"m","MessageGroupId":"g"}""");
             Assert.True(sent.Status == 200, sent.Text);
         }

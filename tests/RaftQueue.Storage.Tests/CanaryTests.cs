@@ -12,7 +12,7 @@ public sealed class CanaryTests
     [InlineData(5)]
     [InlineData(28)]
     [InlineData(122)]
-    public void AFailedSyncReportsNothingAndEndsTheLog(int errno)
+    public void AFailedSyncReportsNothingAndStopsTheLog(int errno)
     {
         var fixture = new WalFixture();
         WriteAheadLog wal = fixture.Open();
@@ -46,7 +46,7 @@ public sealed class CanaryTests
     [InlineData(DiskOperation.Write)]
     [InlineData(DiskOperation.SyncDirectory)]
     [InlineData(DiskOperation.Rename)]
-    public void OtherErrorsEndTheLogToo(DiskOperation kind)
+    public void OtherErrorsAlsoStopTheLog(DiskOperation kind)
     {
         var fixture = new WalFixture();
         WriteAheadLog wal = fixture.Open();

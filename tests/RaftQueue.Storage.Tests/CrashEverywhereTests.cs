@@ -21,7 +21,7 @@ public sealed class CrashEverywhereTests
     [InlineData(CrashMode.PowerLoss, CrashMode.ProcessDeath, true)]
     [InlineData(CrashMode.ProcessDeath, CrashMode.PowerLoss, false)]
     [InlineData(CrashMode.PowerLoss, CrashMode.PowerLoss, false)]
-    public void WhatWasReportedIsThereAfterACrashAtAnyOperation(CrashMode first, CrashMode second, bool syncBeforeReply)
+    public void ReportedWritesSurviveACrashAtAnyOperation(CrashMode first, CrashMode second, bool syncBeforeReply)
     {
         long operations = CountOperations(syncBeforeReply);
         Assert.InRange(operations, 60, 1000);
@@ -29,10 +29,10 @@ public sealed class CrashEverywhereTests
         {
             for (ulong seed = 1; seed <= 2; seed++)
             {
-                ScriptedLife life = Live(seed, at, syncBeforeReply);
-                life.CrashAndCheck(first, $"crash at {at}, seed {seed}, {first}");
-                life.GoOn();
-                life.CrashAndCheck(second, $"crash at {at}, seed {seed}, {first} then {second}");
+                ScriptedWalWorkload workload = RunUntilCrash(seed, at, syncBeforeReply);
+                workload.CrashAndCheck(first, $"crash at {at}, seed {seed}, {first}");
+                workload.Continue();
+                workload.CrashAndCheck(second, $"crash at {at}, seed {seed}, {first} then {second}");
             }
         }
     }
@@ -42,33 +42,33 @@ public sealed class CrashEverywhereTests
     [InlineData(CrashMode.ProcessDeath, CrashMode.PowerLoss)]
     [InlineData(CrashMode.PowerLoss, CrashMode.PowerLoss)]
     [InlineData(CrashMode.PowerLoss, CrashMode.ProcessDeath)]
-    public void RecoveryMayBeEndedAtAnyOperationToo(CrashMode first, CrashMode second)
+    public void RecoverySurvivesACrashAtAnyOperation(CrashMode first, CrashMode second)
     {
         long operations = CountOperations(syncBeforeReply: true);
         for (long at = 3; at <= operations; at += 7)
         {
             for (long during = 1; during <= 40; during++)
             {
-                ScriptedLife life = Live((ulong)(at + (during * 1000)), at, syncBeforeReply: true);
-                bool ended = life.CrashDuringRecovery(first, during);
-                life.CrashAndCheck(second, $"crash at {at}, recovery at {during}, {first} then {second}");
-                if (!ended) break;
+                ScriptedWalWorkload workload = RunUntilCrash((ulong)(at + (during * 1000)), at, syncBeforeReply: true);
+                bool crashed = workload.CrashDuringRecovery(first, during);
+                workload.CrashAndCheck(second, $"crash at {at}, recovery at {during}, {first} then {second}");
+                if (!crashed) break;
             }
         }
     }
 
     [Fact]
-    public void PowerLossAfterAFailedSyncLosesOnlyWhatWasNotReported()
+    public void PowerLossAfterAFailedSyncLosesOnlyUnreportedWrites()
     {
         for (int nth = 1; nth <= 40; nth++)
         {
-            var life = new ScriptedLife(Options, (ulong)nth);
-            life.Begin();
-            life.Disk.FailNext(DiskOperation.DataSync, nth);
+            var workload = new ScriptedWalWorkload(Options, (ulong)nth);
+            workload.Begin();
+            workload.Disk.FailNext(DiskOperation.DataSync, nth);
             DiskException? failure = null;
             try
             {
-                life.RunAll();
+                workload.RunAll();
             }
             catch (DiskException thrown)
             {
@@ -79,35 +79,35 @@ public sealed class CrashEverywhereTests
             Assert.Equal(5, failure.Errno);
 
             // The process stops, but the page cache still contains data that never reached the medium.
-            life.CrashAndCheck(CrashMode.ProcessDeath, $"failed sync {nth}");
-            life.CrashAndCheck(CrashMode.PowerLoss, $"failed sync {nth}, then power loss");
+            workload.CrashAndCheck(CrashMode.ProcessDeath, $"failed sync {nth}");
+            workload.CrashAndCheck(CrashMode.PowerLoss, $"failed sync {nth}, then power loss");
         }
     }
 
     private static long CountOperations(bool syncBeforeReply)
     {
-        var life = new ScriptedLife(Options with { SyncBeforeReply = syncBeforeReply }, 1);
-        life.Begin();
-        life.RunAll();
-        return life.Disk.Operations;
+        var workload = new ScriptedWalWorkload(Options with { SyncBeforeReply = syncBeforeReply }, 1);
+        workload.Begin();
+        workload.RunAll();
+        return workload.Disk.Operations;
     }
 
-    private static ScriptedLife Live(ulong seed, long crashAt, bool syncBeforeReply)
+    private static ScriptedWalWorkload RunUntilCrash(ulong seed, long crashAt, bool syncBeforeReply)
     {
-        var life = new ScriptedLife(Options with { SyncBeforeReply = syncBeforeReply }, seed);
-        life.Disk.CrashAtOperation = crashAt;
+        var workload = new ScriptedWalWorkload(Options with { SyncBeforeReply = syncBeforeReply }, seed);
+        workload.Disk.CrashAtOperation = crashAt;
         try
         {
-            life.Begin();
-            life.RunAll();
+            workload.Begin();
+            workload.RunAll();
         }
         catch (SimulatedCrashException)
         {
-            return life;
+            return workload;
         }
 
         Assert.Fail($"operation {crashAt} was never reached");
-        return life;
+        return workload;
     }
 
     /// <summary>
@@ -115,7 +115,7 @@ public sealed class CrashEverywhereTests
     /// arbitrary operation. The segment is large enough that a startup copies it entirely and replaces it with the copy.
     /// </summary>
     [Fact]
-    public void TwoStartsThatDieOneAfterTheOtherLoseNothing()
+    public void TwoConsecutiveCrashesDuringStartupLoseNothing()
     {
         for (int first = 1; first <= StartOperations; first++)
         {
@@ -126,16 +126,16 @@ public sealed class CrashEverywhereTests
                 wal.Append(new ShardId(0), TestEntries.Range(0, 1, 1, 20));
                 fixture.RunToMark();
                 fixture.Disk.Crash(CrashMode.PowerLoss);
-                DiesIn(fixture, first);
+                CrashDuringOpen(fixture, first);
                 fixture.Disk.Crash(CrashMode.ProcessDeath);
-                DiesIn(fixture, second);
+                CrashDuringOpen(fixture, second);
                 wal = fixture.CrashAndOpen(CrashMode.PowerLoss);
                 Assert.True(TestEntries.ReadAll(wal, 0).Count == 20, $"{TestEntries.ReadAll(wal, 0).Count} of 20 entries after operations {first} and {second}");
             }
         }
     }
 
-    private static void DiesIn(WalFixture fixture, int operation)
+    private static void CrashDuringOpen(WalFixture fixture, int operation)
     {
         fixture.Disk.CrashAtOperation = fixture.Disk.Operations + operation;
         try

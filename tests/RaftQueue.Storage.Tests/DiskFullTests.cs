@@ -9,7 +9,7 @@ public sealed class DiskFullTests
     private static readonly WalOptions Options = new() { SegmentBytes = 64 * 1024, ReserveSegments = 2 };
 
     [Fact]
-    public void TheReserveGoesOnAndSpaceThatReturnsIsTaken()
+    public void WritesContinueInTheReserveAndResumeWhenSpaceReturns()
     {
         var fixture = new WalFixture(Options);
         WriteAheadLog wal = fixture.Open();
@@ -36,11 +36,11 @@ public sealed class DiskFullTests
         Assert.Equal(0, wal.OldestUnsyncedMicroseconds);
         wal = fixture.CrashAndOpen(CrashMode.PowerLoss);
         Assert.Equal(index - 1, wal.Recovered(Shard0).LastIndex.Value);
-        Assert.Null(wal.Recovered(Shard0).DamageReport);
+        Assert.Null(wal.Recovered(Shard0).CorruptionReport);
     }
 
     [Fact]
-    public void TrimmingMakesRoomWhenNoSegmentIsLeft()
+    public void TrimmingFreesSpaceWhenNoSegmentIsLeft()
     {
         var fixture = new WalFixture(Options);
         WriteAheadLog wal = fixture.Open();
@@ -71,7 +71,7 @@ public sealed class DiskFullTests
     }
 
     [Fact]
-    public void AFullDiskStartsFromItsReserveAgainAndAgain()
+    public void ALogOnAFullDiskRestartsRepeatedlyFromItsReserve()
     {
         var fixture = new WalFixture(Options);
         WriteAheadLog wal = fixture.Open();
@@ -89,7 +89,7 @@ public sealed class DiskFullTests
 
     /// <summary>The log has used all the space that it may use, yet any number of restarts must succeed.</summary>
     [Fact]
-    public void AStuckLogStartsAgainAndAgain()
+    public void AStuckLogRestartsRepeatedly()
     {
         var fixture = new WalFixture(Options);
         WriteAheadLog wal = fixture.Open();

@@ -26,7 +26,7 @@ public abstract class DiskTests(IDisk disk) : IDisposable
     }
 
     [Fact]
-    public void WhatIsWrittenIsReadInPartsLargeAndSmall()
+    public void GatherWritesOfAnySizeReadBack()
     {
         using IDiskFile file = disk.Open(Path.Combine(_directory, "file"), create: true);
         var parts = new List<ReadOnlyMemory<byte>>();
@@ -51,7 +51,7 @@ public abstract class DiskTests(IDisk disk) : IDisposable
     }
 
     [Fact]
-    public void AllocatedBytesAreZeroAndReal()
+    public void AllocatedSpaceReadsAsZeros()
     {
         string path = Path.Combine(_directory, "file");
         using IDiskFile file = disk.Open(path, create: true);
@@ -88,7 +88,7 @@ public abstract class DiskTests(IDisk disk) : IDisposable
 
     /// <summary>The operating system decides whether the data is cached, but any data that is returned must be correct.</summary>
     [Fact]
-    public void WhatIsReadWithoutWaitingIsWhatStandsThere()
+    public void ANonBlockingReadReturnsTheFileContent()
     {
         using IDiskFile file = disk.Open(Path.Combine(_directory, "cached"), create: true);
         byte[] expected = new byte[64 * 4096];
@@ -141,25 +141,25 @@ public abstract class DiskTests(IDisk disk) : IDisposable
     /// A canary test that needs no root privileges: calls that the kernel is certain to reject must not appear to succeed.
     /// </summary>
     [Fact]
-    public void TheKernelsRefusalsAreSeen()
+    public void KernelErrorsAreReported()
     {
         // A pipe cannot be synced, so the call returns EINVAL.
         int[] ends = new int[2];
         Assert.Equal(0, Pipe(ends));
         using var reading = new SafeFileHandle(ends[0], ownsHandle: true);
-        using IDiskFile pipe = Over(new SafeFileHandle(ends[1], ownsHandle: true));
+        using IDiskFile pipe = Wrap(new SafeFileHandle(ends[1], ownsHandle: true));
         DiskException sync = Assert.Throws<DiskException>(pipe.DataSync);
         Assert.Equal((true, InvalidArgument), (sync.IsSync, sync.Errno));
 
         // A descriptor that is closed without the file object's knowledge.
         int descriptor = Open("/dev/null", 2);
-        using IDiskFile gone = Over(new SafeFileHandle(descriptor, ownsHandle: false));
+        using IDiskFile gone = Wrap(new SafeFileHandle(descriptor, ownsHandle: false));
         Assert.Equal(0, Close(descriptor));
         Assert.Equal(BadDescriptor, Assert.Throws<DiskException>(gone.DataSync).Errno);
 
         // A write to a read-only descriptor and a read from a write-only one.
-        using IDiskFile readOnly = Over(new SafeFileHandle(Open("/dev/null", 0), ownsHandle: true));
-        using IDiskFile writeOnly = Over(new SafeFileHandle(Open("/dev/null", 1), ownsHandle: true));
+        using IDiskFile readOnly = Wrap(new SafeFileHandle(Open("/dev/null", 0), ownsHandle: true));
+        using IDiskFile writeOnly = Wrap(new SafeFileHandle(Open("/dev/null", 1), ownsHandle: true));
         Assert.Equal(BadDescriptor, Assert.Throws<DiskException>(() => readOnly.WriteAt(0, [1])).Errno);
         Assert.Equal(BadDescriptor, Assert.Throws<DiskException>(() => readOnly.WriteGatherAt(0, [new byte[1]])).Errno);
         Assert.Equal(BadDescriptor, Assert.Throws<DiskException>(() => writeOnly.ReadAt(0, new byte[1])).Errno);
@@ -172,7 +172,7 @@ public abstract class DiskTests(IDisk disk) : IDisposable
     }
 
     [Fact]
-    public void ADirectoryIsForOneHolder()
+    public void ADirectoryLockIsExclusive()
     {
         IDisposable first = LockDirectory(_directory);
         Assert.Throws<DirectoryInUseException>(() => LockDirectory(_directory));
@@ -182,7 +182,7 @@ public abstract class DiskTests(IDisk disk) : IDisposable
     }
 
     [Fact]
-    public void ALogLivesOnARealDisk()
+    public void TheLogWorksOnARealDisk()
     {
         var clock = new FakeClock();
         var options = new WalOptions { SegmentBytes = 1024 * 1024, CacheBytesPerShard = 4096 };
@@ -209,7 +209,7 @@ public abstract class DiskTests(IDisk disk) : IDisposable
     }
 
     /// <summary>Wraps a handle that the test opened in this disk's file implementation.</summary>
-    protected abstract IDiskFile Over(SafeFileHandle handle);
+    protected abstract IDiskFile Wrap(SafeFileHandle handle);
 
     private IDisposable LockDirectory(string directory) => ((SystemDisk)disk).LockDirectory(directory);
 

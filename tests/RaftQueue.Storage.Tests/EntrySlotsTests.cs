@@ -9,7 +9,7 @@ public sealed class EntrySlotsTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void HoldsWhatAListWouldHoldWhateverIsCut(int seed)
+    public void MatchesAListUnderRandomTruncation(int seed)
     {
         var random = new Random(seed);
         var slots = new EntrySlots();
@@ -29,13 +29,13 @@ public sealed class EntrySlotsTests
             if (random.Next(4) == 0)
             {
                 terms.RemoveRange(terms.Count - cut, cut);
-                slots.CutAfter(new LogIndex(first - 1 + terms.Count));
+                slots.TruncateAfter(new LogIndex(first - 1 + terms.Count));
             }
             else
             {
                 terms.RemoveRange(0, cut);
                 first += cut;
-                slots.CutThrough(new LogIndex(first - 1));
+                slots.RemoveThrough(new LogIndex(first - 1));
             }
 
             Assert.Equal(terms.Count, slots.Count);
@@ -45,12 +45,12 @@ public sealed class EntrySlotsTests
     }
 
     [Fact]
-    public void ItsMemoryIsGivenBackOnceTheEntriesAreReleased()
+    public void CapacityShrinksWhenEntriesAreReleased()
     {
         var slots = new EntrySlots();
         for (int i = 0; i < 100_000; i++) slots.Add(new EntrySlot(new Term(1), 1, default, null));
         Assert.InRange(slots.Capacity, 100_000, 200_000);
-        slots.CutThrough(new LogIndex(99_900));
+        slots.RemoveThrough(new LogIndex(99_900));
         Assert.InRange(slots.Capacity, 100, 400);
         Assert.Equal(100, slots.Count);
     }

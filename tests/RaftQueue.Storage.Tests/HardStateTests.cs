@@ -12,7 +12,7 @@ public sealed class HardStateTests
     [Theory]
     [InlineData("hardstate-a")]
     [InlineData("hardstate-b")]
-    public void OneBadCopyIsMadeGoodFromTheOther(string name)
+    public void OneCorruptCopyIsRepairedFromTheOther(string name)
     {
         for (int at = 0; at < 40; at++)
         {
@@ -33,7 +33,7 @@ public sealed class HardStateTests
     [Theory]
     [InlineData("hardstate-a")]
     [InlineData("hardstate-b")]
-    public void OneCopyThatIsTooOldAndACrashInTheMiddleOfTheNextWriteAreNoMatter(string stale)
+    public void AStaleCopyAndACrashDuringTheNextWriteLoseNothing(string stale)
     {
         var next = new HardState(new Term(6), new NodeId(3));
         for (ulong seed = 1; seed <= 30; seed++)
@@ -47,9 +47,9 @@ public sealed class HardStateTests
                 fixture.Wal.SaveHardState(Shard0, next);
                 if (operation <= 4) Assert.Throws<SimulatedCrashException>(fixture.Run);
                 else fixture.Run();
-                bool isTold = fixture.Listener.HardStates.Count > 1;
+                bool wasReported = fixture.Listener.HardStates.Count > 1;
                 HardState? found = fixture.CrashAndOpen(seed % 2 == 0 ? CrashMode.PowerLoss : CrashMode.ProcessDeath).Recovered(Shard0).HardState;
-                Assert.True(found == next || (found == Voted && !isTold), $"seed {seed}, operation {operation}: {found}");
+                Assert.True(found == next || (found == Voted && !wasReported), $"seed {seed}, operation {operation}: {found}");
             }
         }
     }
@@ -58,21 +58,21 @@ public sealed class HardStateTests
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public void TwoBadCopiesMeanNoVoteForEver(int place)
+    public void TwoCorruptCopiesDisableVotingPermanently(int slot)
     {
         WalFixture fixture = Saved();
-        fixture.Disk.FlipBit("/node/hardstate-a", (place * 4096) + 30, 1);
-        fixture.Disk.FlipBit("/node/hardstate-b", (place * 4096) + 12, 1);
+        fixture.Disk.FlipBit("/node/hardstate-a", (slot * 4096) + 30, 1);
+        fixture.Disk.FlipBit("/node/hardstate-b", (slot * 4096) + 12, 1);
         WriteAheadLog wal = fixture.CrashAndOpen(CrashMode.PowerLoss);
         Assert.Null(wal.Recovered(Shard0).HardState);
-        Assert.Contains("hard state", wal.Recovered(Shard0).DamageReport, StringComparison.Ordinal);
+        Assert.Contains("hard state", wal.Recovered(Shard0).CorruptionReport, StringComparison.Ordinal);
         wal.SaveHardState(Shard0, new HardState(new Term(9), NodeId.None));
         fixture.Run();
         Assert.Null(fixture.CrashAndOpen(CrashMode.ProcessDeath).Recovered(Shard0).HardState);
     }
 
     [Fact]
-    public void DeletedCopiesBesideALogMeanNoVote()
+    public void DeletedCopiesWithAnExistingLogDisableVoting()
     {
         WalFixture fixture = Saved();
         fixture.Disk.Delete("/node/hardstate-a");
@@ -81,7 +81,7 @@ public sealed class HardStateTests
     }
 
     [Fact]
-    public void BothCopiesAreSyncedBeforeTheAnswer()
+    public void BothCopiesAreSyncedBeforeTheStateIsReported()
     {
         WalFixture fixture = Saved();
         var order = new List<string>();

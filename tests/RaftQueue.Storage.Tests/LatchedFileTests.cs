@@ -16,7 +16,7 @@ public sealed class LatchedFileTests
     public LatchedFileTests() => _disk.CreateDirectory("/data");
 
     [Fact]
-    public void NoSyncReturnsAfterOneThatFailed()
+    public void NoSyncSucceedsAfterAFailedOne()
     {
         using LatchedFile file = LatchedFile.Open(_disk, Path, create: true);
         file.WriteAt(0, [1, 2, 3]);
@@ -24,18 +24,18 @@ public sealed class LatchedFileTests
         file.WriteAt(0, [4]);
         _disk.FailNext(DiskOperation.DataSync);
         DiskException first = Assert.Throws<DiskException>(file.DataSync);
-        long asked = _disk.Operations;
+        long operationsBefore = _disk.Operations;
         DiskException second = Assert.Throws<DiskException>(file.DataSync);
         Assert.Equal((first.Call, first.Errno), (second.Call, second.Errno));
         Assert.Throws<DiskException>(() => file.Allocate(1 << 20));
-        Assert.Equal(asked, _disk.Operations);
+        Assert.Equal(operationsBefore, _disk.Operations);
         byte[] read = new byte[1];
         Assert.Equal(1, file.ReadAt(0, read));
         Assert.Equal(4, read[0]);
     }
 
     [Fact]
-    public void AFullDiskIsNoFailedSync()
+    public void AFullDiskIsNotAFailedSync()
     {
         using LatchedFile file = LatchedFile.Open(_disk, Path, create: true);
         _disk.FailNext(DiskOperation.Allocate, 1, NoSpace);
@@ -49,7 +49,7 @@ public sealed class LatchedFileTests
     [Theory]
     [InlineData("fdatasync", NoSpace)]
     [InlineData("pwritev", 5)]
-    public void ASyncThatFailsWhileSpaceIsTakenIsOne(string call, int errno)
+    public void AFailureDuringAllocationCountsAsAFailedSync(string call, int errno)
     {
         bool fails = true;
         _disk.OnOperation = (operation, path) =>

@@ -8,12 +8,12 @@ namespace RaftQueue.Storage.Tests;
 public sealed class LinuxDiskTests() : DiskTests(new LinuxDisk())
 {
     [Fact]
-    public void FailuresHaveTheKernelsNumber()
+    public void FailuresCarryTheErrno()
     {
         var disk = new LinuxDisk();
         Assert.Equal(2, Assert.Throws<DiskException>(() => disk.Open(Missing, create: true)).Errno);
         Assert.Equal(2, Assert.Throws<DiskException>(() => disk.SyncDirectory(Missing)).Errno);
     }
 
-    protected override IDiskFile Over(SafeFileHandle handle) => new LinuxFile("given", handle);
+    protected override IDiskFile Wrap(SafeFileHandle handle) => new LinuxFile("given", handle);
 }

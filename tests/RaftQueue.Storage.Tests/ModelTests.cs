@@ -28,7 +28,7 @@ public sealed class ModelTests
     }
 
     [Fact]
-    public void TheLogIsWhatADictionaryWouldBe()
+    public void TheLogMatchesTheReferenceModel()
     {
         // Replay a failure with Config.QuickThrowOnFailure.WithReplay(seed, size) and the seed that it prints.
         Gen<(Step Kind, int Shard, int Amount)> step =
@@ -164,7 +164,7 @@ public sealed class ModelTests
                 List<LogEntry> found = TestEntries.ReadAll(_fixture.Wal, shard);
                 Assert.Equal(_entries[shard].Values.Select(entry => (entry.Index, entry.Term)), found.Select(entry => (entry.Index, entry.Term)));
                 Assert.True(_entries[shard].Values.Zip(found).All(pair => pair.First.Bytes.Span.SequenceEqual(pair.Second.Bytes.Span)));
-                Assert.Null(_fixture.Wal.Recovered(new ShardId((ushort)shard)).DamageReport);
+                Assert.Null(_fixture.Wal.Recovered(new ShardId((ushort)shard)).CorruptionReport);
             }
         }
     }

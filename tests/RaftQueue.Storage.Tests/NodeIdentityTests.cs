@@ -30,7 +30,7 @@ public sealed class NodeIdentityTests
     }
 
     [Fact]
-    public void ACrashAtAnyOperationNeverRepeatsABootCounterOrForgetsAVote()
+    public void ACrashAtAnyOperationNeverRepeatsABootCounterOrLosesAVote()
     {
         for (long at = 1; at < 60; at++)
         {
@@ -66,47 +66,47 @@ public sealed class NodeIdentityTests
     }
 
     [Fact]
-    public void AnotherNodesDirectoryIsRefusedAndTheSettingNamed()
+    public void AnotherNodesDirectoryIsRejectedWithTheMismatchedSetting()
     {
         var disk = new FakeDisk();
         Open(disk, 1);
-        Assert.Contains("ClusterId", Refused(disk, Configured with { ClusterId = "other" }), StringComparison.Ordinal);
-        Assert.Contains("NodeId", Refused(disk, Configured with { NodeId = new NodeId(1) }), StringComparison.Ordinal);
-        Assert.Contains("Shards", Refused(disk, Configured with { Shards = 1 }), StringComparison.Ordinal);
+        Assert.Contains("ClusterId", MismatchMessage(disk, Configured with { ClusterId = "other" }), StringComparison.Ordinal);
+        Assert.Contains("NodeId", MismatchMessage(disk, Configured with { NodeId = new NodeId(1) }), StringComparison.Ordinal);
+        Assert.Contains("Shards", MismatchMessage(disk, Configured with { Shards = 1 }), StringComparison.Ordinal);
         NodeIdentity changed = NodeIdentityFile.Open(disk, "/node", Configured with { Durability = "quorum-memory" }, new SplitMix64(1));
         Assert.Equal("quorum-memory", changed.Durability);
     }
 
     [Fact]
-    public void EveryFlippedBitIsSeen()
+    public void EveryFlippedBitIsDetected()
     {
         var disk = new FakeDisk();
         Open(disk, 1);
         byte[] content = disk.ReadAll("/node/identity");
         int text = content.AsSpan().LastIndexOf("crc32c="u8) + 20;
-        foreach (int place in Enumerable.Range(0, text).Append(content.Length - 1))
+        foreach (int offset in Enumerable.Range(0, text).Append(content.Length - 1))
         {
             for (int bit = 0; bit < 8; bit++)
             {
-                Flip(place, bit);
-                Assert.Throws<StorageDamagedException>(() => Open(disk, 1));
-                Flip(place, bit);
+                Flip(offset, bit);
+                Assert.Throws<StorageCorruptedException>(() => Open(disk, 1));
+                Flip(offset, bit);
             }
         }
 
         Assert.Equal(2, Open(disk, 1).BootCounter);
 
-        void Flip(int place, int bit)
+        void Flip(int offset, int bit)
         {
-            disk.FlipBit("/node/identity", place, bit);
-            disk.FlipBit("/node/identity-copy", place, bit);
+            disk.FlipBit("/node/identity", offset, bit);
+            disk.FlipBit("/node/identity-copy", offset, bit);
         }
     }
 
     [Theory]
     [InlineData("/node/identity")]
     [InlineData("/node/identity-copy")]
-    public void OneBadCopyIsMadeGoodFromTheOtherAndNeverTheOtherWayRound(string bad)
+    public void ACorruptCopyIsRepairedFromTheIntactOneAndNeverTheReverse(string bad)
     {
         string good = bad == "/node/identity" ? "/node/identity-copy" : "/node/identity";
         for (long at = 0; at < 6; at++)
@@ -131,7 +131,7 @@ public sealed class NodeIdentityTests
     }
 
     [Fact]
-    public void FilesOfAnotherFormatAreNotTakenForDamagedOnes()
+    public void FilesOfAnotherFormatAreNotMistakenForCorruptOnes()
     {
         var disk = new FakeDisk();
         Open(disk, 1);
@@ -143,14 +143,14 @@ public sealed class NodeIdentityTests
             file.WriteAt(0, Encoding.UTF8.GetBytes($"{text}crc32c={Crc32C.Compute(Encoding.UTF8.GetBytes(text)):x8}\n"));
         }
 
-        Assert.Contains("'raftqueue-directory-9'", Refused(disk, Configured), StringComparison.Ordinal);
+        Assert.Contains("'raftqueue-directory-9'", MismatchMessage(disk, Configured), StringComparison.Ordinal);
         CheckReport report = StorageCheck.Check(disk, "/node", _ => { });
         Assert.Contains("'raftqueue-directory-9'", Assert.Single(report.Problems), StringComparison.Ordinal);
         Assert.Empty(report.Logs);
     }
 
     [Fact]
-    public void AStartOfAnOldDirectoryTakesNoRoom()
+    public void ReopeningADirectoryNeedsNoFreeSpace()
     {
         var disk = new FakeDisk();
         Open(disk, 1);
@@ -163,18 +163,18 @@ public sealed class NodeIdentityTests
     }
 
     [Fact]
-    public void ALogWithoutItsIdentityIsNotTakenOver()
+    public void ALogWithoutItsIdentityIsRejected()
     {
         var disk = new FakeDisk();
         Open(disk, 1);
         WriteAheadLog.Open(disk, new FakeClock(), "/node", new WalOptions { SegmentBytes = 65536, Shards = 2 }).Dispose();
         disk.Delete("/node/identity");
         disk.Delete("/node/identity-copy");
-        Assert.Throws<StorageDamagedException>(() => Open(disk, 1));
+        Assert.Throws<StorageCorruptedException>(() => Open(disk, 1));
     }
 
     [Fact]
-    public void AWipedHardStateUnderAnOldIdentityMeansNoVote()
+    public void AWipedHardStateWithAnExistingIdentityDisablesVoting()
     {
         var disk = new FakeDisk();
         Open(disk, 1);
@@ -186,6 +186,6 @@ public sealed class NodeIdentityTests
 
     private static NodeIdentity Open(FakeDisk disk, ulong seed) => NodeIdentityFile.Open(disk, "/node", Configured, new SplitMix64(seed));
 
-    private static string Refused(FakeDisk disk, NodeIdentity configured) =>
+    private static string MismatchMessage(FakeDisk disk, NodeIdentity configured) =>
         Assert.Throws<NodeIdentityMismatchException>(() => NodeIdentityFile.Open(disk, "/node", configured, new SplitMix64(1))).Message;
 }

@@ -8,5 +8,5 @@ namespace RaftQueue.Storage.Tests;
 [Trait("Category", "Long")]
 public sealed class PortableDiskTests() : DiskTests(new PortableDisk())
 {
-    protected override IDiskFile Over(SafeFileHandle handle) => new PortableFile("given", handle);
+    protected override IDiskFile Wrap(SafeFileHandle handle) => new PortableFile("given", handle);
 }

@@ -12,7 +12,7 @@ public sealed class SegmentPreparationTests
     private static readonly WalOptions Options = new() { SegmentBytes = 64 * 1024, ReserveSegments = 2, StartSegments = 0 };
 
     [Fact]
-    public void WhoWaitsForTheLogDoesNotWaitForZeros()
+    public void AppendsDoNotWaitForSegmentPreparation()
     {
         var fixture = new WalFixture(Options);
         fixture.Open();
@@ -36,7 +36,7 @@ public sealed class SegmentPreparationTests
     }
 
     [Fact]
-    public void TheLogGoesOnWhereTheOtherLoopStoppedInTheMiddle()
+    public void TheLogLoopCompletesAPartiallyPreparedSegment()
     {
         var fixture = new WalFixture(Options);
         WriteAheadLog wal = fixture.Open();
@@ -51,13 +51,13 @@ public sealed class SegmentPreparationTests
         Assert.False(fixture.Disk.FileExists(half));
         Assert.Equal(allocated + 3, fixture.Disk.CountOf(DiskOperation.Allocate));
         wal = fixture.CrashAndOpen(CrashMode.PowerLoss);
-        Assert.Equal((index - 1, null), (wal.Recovered(Shard0).LastIndex.Value, wal.Recovered(Shard0).DamageReport));
+        Assert.Equal((index - 1, null), (wal.Recovered(Shard0).LastIndex.Value, wal.Recovered(Shard0).CorruptionReport));
     }
 
     [Theory]
     [InlineData(CrashMode.ProcessDeath)]
     [InlineData(CrashMode.PowerLoss)]
-    public void AHalfPreparedSegmentIsNotTakenForOne(CrashMode mode)
+    public void APartiallyPreparedSegmentIsDiscardedOnRecovery(CrashMode mode)
     {
         for (int slices = 1; slices <= 4; slices++)
         {
@@ -68,7 +68,7 @@ public sealed class SegmentPreparationTests
             for (int slice = 0; slice < slices; slice++) wal.Preparation.RunOnce();
             string half = Assert.Single(Spares(fixture));
             wal = fixture.CrashAndOpen(mode);
-            Assert.Equal((index - 1, null), (wal.Recovered(Shard0).LastIndex.Value, wal.Recovered(Shard0).DamageReport));
+            Assert.Equal((index - 1, null), (wal.Recovered(Shard0).LastIndex.Value, wal.Recovered(Shard0).CorruptionReport));
             Assert.True(slices == 4 || !fixture.Disk.FileExists(half), "the partially prepared segment is deleted");
             Assert.All(
                 fixture.Disk.ListFiles(WalDirectory),
@@ -78,7 +78,7 @@ public sealed class SegmentPreparationTests
     }
 
     [Fact]
-    public void AFullDiskIsToldByWhoeverFindsIt()
+    public void AFullDiskFoundDuringPreparationIsReported()
     {
         var fixture = new WalFixture(Options);
         WriteAheadLog wal = fixture.Open();
@@ -107,7 +107,7 @@ public sealed class SegmentPreparationTests
 
     /// <summary>The disk can also fill up during preparation, if another file takes the space.</summary>
     [Fact]
-    public void WhatWasBegunIsGivenUpWhenTheDiskIsFull()
+    public void APartialSegmentIsDiscardedWhenTheDiskFillsUp()
     {
         var fixture = new WalFixture(Options);
         WriteAheadLog wal = fixture.Open();
@@ -124,7 +124,7 @@ public sealed class SegmentPreparationTests
     [Theory]
     [InlineData(DiskOperation.Allocate)]
     [InlineData(DiskOperation.Create)]
-    public void AnErrorOfTheDiskEndsItForGood(DiskOperation kind)
+    public void ADiskErrorStopsPreparationPermanently(DiskOperation kind)
     {
         var fixture = new WalFixture(Options);
         WriteAheadLog wal = fixture.Open();

@@ -6,7 +6,7 @@ public sealed class SegmentStoreTests
 {
     /// <summary>Readers access a segment without a lock, concurrently with trimming by the log loop.</summary>
     [Fact]
-    public void ASegmentThatIsBeingReadServesNothingElse()
+    public void ASegmentIsNotRecycledWhileItIsBeingRead()
     {
         var disk = new FakeDisk();
         disk.CreateDirectory("/wal");

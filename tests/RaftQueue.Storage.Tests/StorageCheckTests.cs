@@ -6,13 +6,13 @@ namespace RaftQueue.Storage.Tests;
 public sealed class StorageCheckTests
 {
     [Fact]
-    public void ASoundDirectoryHasNoProblemsAndIsNotChanged()
+    public void AHealthyDirectoryHasNoProblemsAndIsNotChanged()
     {
         WalFixture fixture = Node();
         long operations = fixture.Disk.Operations;
         var seen = new List<string>();
         CheckReport report = StorageCheck.Check(fixture.Disk, WalFixture.Directory, seen.Add);
-        Assert.True(report.IsSound, string.Join('\n', report.Problems));
+        Assert.True(report.IsHealthy, string.Join('\n', report.Problems));
         Assert.Contains(report.Notes, note => note == "shard 0: entries 1 to 9 of term 1");
         Assert.Contains(report.Notes, note => note.Contains("node 1 of 'main'", StringComparison.Ordinal));
         Assert.Contains(seen, path => path == fixture.SegmentPath(1));
@@ -20,7 +20,7 @@ public sealed class StorageCheckTests
     }
 
     [Fact]
-    public void DamageIsNamedWithFileOffsetShardAndIndex()
+    public void CorruptionIsReportedWithFileOffsetShardAndIndex()
     {
         WalFixture fixture = Node();
         byte[] segment = fixture.Disk.ReadAll(fixture.SegmentPath(1));
@@ -40,11 +40,11 @@ public sealed class StorageCheckTests
     }
 
     [Fact]
-    public void AnEmptyDirectoryIsToldApart()
+    public void AnEmptyDirectoryIsReportedAsAProblem()
     {
         CheckReport report = StorageCheck.Check(new FakeDisk(), "/nothing", _ => { });
-        Assert.False(report.IsSound);
-        Assert.False(StorageCheck.Check(SystemDisk.Create(), "/nonexistent/raftqueue", _ => { }).IsSound);
+        Assert.False(report.IsHealthy);
+        Assert.False(StorageCheck.Check(SystemDisk.Create(), "/nonexistent/raftqueue", _ => { }).IsHealthy);
     }
 
     private static WalFixture Node()

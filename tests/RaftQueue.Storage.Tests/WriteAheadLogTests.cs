@@ -10,7 +10,7 @@ public sealed class WriteAheadLogTests
     private static readonly ShardId Shard1 = new(1);
 
     [Fact]
-    public void QueuedEntriesAreVisibleAtOnceAndReportedWhenSynced()
+    public void QueuedEntriesAreVisibleImmediatelyAndReportedWhenSynced()
     {
         var fixture = new WalFixture();
         WriteAheadLog wal = fixture.Open();
@@ -26,7 +26,7 @@ public sealed class WriteAheadLogTests
     }
 
     [Fact]
-    public void WhateverIsQueuedGoesInOneWriteAndOneSync()
+    public void QueuedEntriesShareOneWriteAndOneSync()
     {
         var fixture = new WalFixture(new WalOptions { SegmentBytes = 64 * 1024, Shards = 2 });
         WriteAheadLog wal = fixture.Open();
@@ -43,7 +43,7 @@ public sealed class WriteAheadLogTests
     }
 
     [Fact]
-    public void AllIsThereAfterPowerLossAndReadFromTheDisk()
+    public void EverythingSurvivesPowerLossAndIsReadFromDisk()
     {
         var fixture = new WalFixture(new WalOptions { SegmentBytes = 64 * 1024, Shards = 2 });
         WriteAheadLog wal = fixture.Open();
@@ -61,12 +61,12 @@ public sealed class WriteAheadLogTests
         Assert.Equal(new LogIndex(7), recovered.LastIndex);
         Assert.Equal(new Term(3), recovered.LastTerm);
         Assert.Null(recovered.VoteFloor);
-        Assert.Null(recovered.DamageReport);
+        Assert.Null(recovered.CorruptionReport);
         Assert.Equal(new HardState(Term.Zero, NodeId.None), wal.Recovered(Shard0).HardState);
     }
 
     [Fact]
-    public void ALaterRecordSupersedesItAndAllBehindIt()
+    public void AnOverwriteTruncatesAllLaterEntries()
     {
         var fixture = new WalFixture();
         WriteAheadLog wal = fixture.Open();
@@ -81,7 +81,7 @@ public sealed class WriteAheadLogTests
 
     /// <summary>Reads for replication run on the loop that also sends heartbeats, so they must not block.</summary>
     [Fact]
-    public void WhatIsReadForOthersIsNotWaitedForUntilTheDiskHadAllTheTimeItNeeds()
+    public void AReplicationReadBlocksOnlyAfterManyNonBlockingAttempts()
     {
         var fixture = new WalFixture(new WalOptions { SegmentBytes = 64 * 1024, CacheBytesPerShard = 0 });
         WriteAheadLog wal = fixture.Open();
@@ -124,12 +124,12 @@ public sealed class WriteAheadLogTests
         wal = fixture.CrashAndOpen(CrashMode.PowerLoss);
         Assert.Equal(new LogIndex(381), wal.Recovered(Shard0).FirstIndex);
         Assert.Equal(20, TestEntries.ReadAll(wal, 0).Count);
-        Assert.Null(wal.Recovered(Shard0).DamageReport);
+        Assert.Null(wal.Recovered(Shard0).CorruptionReport);
     }
 
     /// <summary>A checkpoint releases many segments at once, and new segments are needed soon afterwards.</summary>
     [Fact]
-    public void SegmentsThatAreGivenUpTogetherServeAgainWithoutBeingDeletedOrMade()
+    public void SegmentsReleasedTogetherAreRecycledWithoutReallocation()
     {
         var fixture = new WalFixture(new WalOptions { SegmentBytes = 64 * 1024, ReserveSegments = 2, KeepSegments = 8 });
         WriteAheadLog wal = fixture.Open();
@@ -180,7 +180,7 @@ public sealed class WriteAheadLogTests
         Assert.Equal([101, 102], TestEntries.ReadAll(wal, 0).Select(entry => entry.Index.Value));
         Assert.Equal([8, 9, 10], TestEntries.ReadAll(wal, 1).Select(entry => entry.Index.Value));
         Assert.Equal(new Term(4), wal.Log(Shard0).TermAt(new LogIndex(100)));
-        Assert.Null(wal.Recovered(Shard0).DamageReport);
+        Assert.Null(wal.Recovered(Shard0).CorruptionReport);
     }
 
     [Fact]
@@ -228,7 +228,7 @@ public sealed class WriteAheadLogTests
     /// A checkpoint waits for the durable index, and must not cover entries that the medium still holds in an older version.
     /// </summary>
     [Fact]
-    public void WhatTakesThePlaceOfSyncedEntriesIsNotDurableBeforeItIsSynced()
+    public void EntriesThatOverwriteSyncedOnesAreNotDurableUntilSynced()
     {
         var fixture = new WalFixture(new WalOptions { SegmentBytes = 64 * 1024, SyncBeforeReply = false });
         WriteAheadLog wal = fixture.Open();
@@ -243,7 +243,7 @@ public sealed class WriteAheadLogTests
     }
 
     [Fact]
-    public void TheOldestUnsyncedCallIsKnown()
+    public void TheOldestUnsyncedCallIsTracked()
     {
         var fixture = new WalFixture();
         WriteAheadLog wal = fixture.Open();
@@ -264,7 +264,7 @@ public sealed class WriteAheadLogTests
     }
 
     [Fact]
-    public void AnIdleLogWritesOneMarkAndThenRests()
+    public void AnIdleLogWritesOneMarkAndThenSleeps()
     {
         var fixture = new WalFixture();
         WriteAheadLog wal = fixture.Open();
@@ -281,7 +281,7 @@ public sealed class WriteAheadLogTests
     }
 
     [Fact]
-    public void ManySmallStartsDoNotPileUpSegments()
+    public void RepeatedRestartsDoNotAccumulateSegments()
     {
         var fixture = new WalFixture(new WalOptions { SegmentBytes = 256 * 1024 });
         for (int start = 0; start < 10; start++)

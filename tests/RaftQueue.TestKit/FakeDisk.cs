@@ -20,7 +20,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     private readonly long[] _counts = new long[Enum.GetValues<DiskOperation>().Length];
     private readonly List<PlannedError> _errors = [];
     private readonly List<FakeInode> _inodes = [];
-    private int _life;
+    private int _generation;
     private int _readsNow;
     private bool _crashed;
 
@@ -39,7 +39,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     /// <summary>
     /// Gets or sets whether the test itself is inspecting the disk. While this is set, injected read errors are deferred.
     /// </summary>
-    public bool IsWatched { get; set; }
+    public bool IsBeingInspected { get; set; }
 
     /// <summary>Gets or sets whether all non-blocking reads fail, as with a cold page cache.</summary>
     public bool HasNothingInMemory { get; set; }
@@ -93,7 +93,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     {
         lock (_gate)
         {
-            _life++;
+            _generation++;
             _crashed = false;
             CrashAtOperation = null;
             _errors.Clear();
@@ -132,7 +132,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         {
             byte[] block = new byte[length];
             Find(source).Read(from, block);
-            Find(path).Damage(to, block);
+            Find(path).Corrupt(to, block);
         }
     }
 
@@ -143,7 +143,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     {
         lock (_gate)
         {
-            Find(path).Damage(offset, new byte[length]);
+            Find(path).Corrupt(offset, new byte[length]);
         }
     }
 
@@ -157,14 +157,14 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     }
 
     /// <summary>Returns the paths of the files that contain corruption that has not been overwritten.</summary>
-    public IReadOnlyList<string> DamagedFiles()
+    public IReadOnlyList<string> CorruptedFiles()
     {
         lock (_gate)
         {
             return
             [
                 .. _directories.SelectMany(directory => directory.Value.Names
-                    .Where(file => file.Value.IsDamaged)
+                    .Where(file => file.Value.IsCorrupted)
                     .Select(file => Path.Combine(directory.Key, file.Key))),
             ];
         }
@@ -236,7 +236,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     }
 
     /// <summary>Cancels the injected errors that have not occurred yet.</summary>
-    public void ForgetErrors()
+    public void ClearPlannedErrors()
     {
         lock (_gate)
         {
@@ -269,7 +269,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
                 DirectoryOf(path).Bind(Path.GetFileName(path), inode);
             }
 
-            return new FakeFile(this, path, inode, _life);
+            return new FakeFile(this, path, inode, _generation);
         }
     }
 
@@ -350,7 +350,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     {
         lock (_gate)
         {
-            _life++;
+            _generation++;
             foreach (FakeInode inode in _inodes) inode.Release();
             _inodes.Clear();
             _directories.Clear();
@@ -423,7 +423,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
 
     private sealed record PlannedError(DiskOperation Kind, long Number, int Errno);
 
-    private sealed class FakeFile(FakeDisk disk, string path, FakeInode inode, int life) : IDiskFile
+    private sealed class FakeFile(FakeDisk disk, string path, FakeInode inode, int generation) : IDiskFile
     {
         public long Length
         {
@@ -441,7 +441,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
             lock (disk._gate)
             {
                 CheckAlive();
-                if (!disk.IsWatched) disk.ThrowPlanned(DiskOperation.Read, ++disk._counts[(int)DiskOperation.Read], path, null);
+                if (!disk.IsBeingInspected) disk.ThrowPlanned(DiskOperation.Read, ++disk._counts[(int)DiskOperation.Read], path, null);
                 return inode.Read(offset, buffer);
             }
         }
@@ -555,7 +555,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
 
         private void CheckAlive()
         {
-            if (life != disk._life) throw new SimulatedCrashException($"{path} was opened by a process that died");
+            if (generation != disk._generation) throw new SimulatedCrashException($"{path} was opened by a process that died");
         }
     }
 }

@@ -14,14 +14,14 @@ internal sealed class FakeInode
 
     private readonly Dictionary<long, FakePage> _pages = [];
     private readonly List<FakePage> _dirty = [];
-    private bool _wasDamaged; // set once any part of the file has been corrupted
+    private bool _wasCorrupted; // set once any part of the file has been corrupted
 
     public long Length { get; private set; }
 
     public long DurableLength { get; private set; }
 
     /// <summary>Gets whether the file contains corrupted bytes that have not been overwritten since.</summary>
-    public bool IsDamaged => _wasDamaged && _pages.Any(pair => pair.Key * PageBytes < Math.Max(Length, DurableLength) && pair.Value.IsDamaged);
+    public bool IsCorrupted => _wasCorrupted && _pages.Any(pair => pair.Key * PageBytes < Math.Max(Length, DurableLength) && pair.Value.IsCorrupted);
 
     /// <summary>Gets the number of allocated bytes, which count toward the disk's capacity.</summary>
     public long AllocatedBytes { get; private set; }
@@ -94,7 +94,7 @@ internal sealed class FakeInode
     {
         foreach (FakePage page in _dirty)
         {
-            page.Forget();
+            page.FailSync();
         }
 
         _dirty.Clear();
@@ -117,19 +117,19 @@ internal sealed class FakeInode
     /// <summary>Flips a bit, both on the medium and for readers.</summary>
     public void FlipBit(long offset, int bit)
     {
-        _wasDamaged = true;
+        _wasCorrupted = true;
         PageToWrite(offset / PageBytes).FlipBit((int)(offset % PageBytes), bit);
     }
 
     /// <summary>Corrupts a range with the given bytes, both on the medium and for readers.</summary>
-    public void Damage(long offset, ReadOnlySpan<byte> data)
+    public void Corrupt(long offset, ReadOnlySpan<byte> data)
     {
-        _wasDamaged = true;
+        _wasCorrupted = true;
         for (int done = 0; done < data.Length;)
         {
             int within = (int)((offset + done) % PageBytes);
             int part = Math.Min(PageBytes - within, data.Length - done);
-            PageToWrite((offset + done) / PageBytes).Damage(within, data.Slice(done, part));
+            PageToWrite((offset + done) / PageBytes).Corrupt(within, data.Slice(done, part));
             done += part;
         }
     }
@@ -137,7 +137,7 @@ internal sealed class FakeInode
     /// <summary>Reverts a range to the content that the medium held before the range was last synced.</summary>
     public void MakeStale(long offset, int length)
     {
-        _wasDamaged = true;
+        _wasCorrupted = true;
         for (int done = 0; done < length;)
         {
             int within = (int)((offset + done) % PageBytes);

@@ -11,9 +11,9 @@ internal sealed class FakePage
     private byte[]? _previous;
     private byte _dirty;
     private byte _ghost;
-    private List<(int From, int To)>? _damage;
+    private List<(int From, int To)>? _corruption;
     // corrupted ranges on the medium, while it differs from the current content
-    private List<(int From, int To)>? _damageBeneath;
+    private List<(int From, int To)>? _mediumCorruption;
 
     /// <summary>Gets the content that readers see. Callers must not modify it. Blank pages share one array of zeros.</summary>
     public byte[] Current { get; private set; } = PageArrays.Zeros;
@@ -41,7 +41,7 @@ internal sealed class FakePage
     /// <summary>
     /// Gets whether the current content or the medium has corrupted bytes that have not been overwritten since.
     /// </summary>
-    public bool IsDamaged => _damage is { Count: > 0 } || _damageBeneath is { Count: > 0 };
+    public bool IsCorrupted => _corruption is { Count: > 0 } || _mediumCorruption is { Count: > 0 };
 
     public void Write(int offset, ReadOnlySpan<byte> data)
     {
@@ -54,12 +54,12 @@ internal sealed class FakePage
             int end = offset + data.Length;
             _durable.AsSpan(0, offset).CopyTo(Current);
             _durable.AsSpan(end).CopyTo(Current.AsSpan(end));
-            if (_damage is not null) _damageBeneath = [.. _damage];
+            if (_corruption is not null) _mediumCorruption = [.. _corruption];
         }
 
         data.CopyTo(Current.AsSpan(offset));
         int to = offset + data.Length;
-        _damage?.RemoveAll(damaged => offset <= damaged.From && damaged.To <= to);
+        _corruption?.RemoveAll(range => offset <= range.From && range.To <= to);
         for (int sector = offset / FakeInode.SectorBytes; sector * FakeInode.SectorBytes < offset + data.Length; sector++)
         {
             _dirty |= (byte)(1 << sector);
@@ -75,7 +75,7 @@ internal sealed class FakePage
             PageArrays.Return(_previous);
             _previous = _durable;
             _durable = null;
-            _damageBeneath = null;
+            _mediumCorruption = null;
         }
         else
         {
@@ -88,7 +88,7 @@ internal sealed class FakePage
         _dirty = 0;
     }
 
-    public void Forget()
+    public void FailSync()
     {
         _ghost |= _dirty;
         _dirty = 0;
@@ -116,13 +116,13 @@ internal sealed class FakePage
         _dirty = 0;
         _ghost = 0;
         // Either version of each sector may have survived, so keep the corrupted ranges of both.
-        if (_damageBeneath is { } beneath) (_damage, _damageBeneath) = ([.. beneath, .. _damage ?? []], null);
+        if (_mediumCorruption is { } onMedium) (_corruption, _mediumCorruption) = ([.. onMedium, .. _corruption ?? []], null);
     }
 
-    public void Damage(int offset, ReadOnlySpan<byte> data)
+    public void Corrupt(int offset, ReadOnlySpan<byte> data)
     {
-        NoteDamage(offset, data);
-        Current = PageArrays.Owned(Current);
+        RecordCorruption(offset, data);
+        Current = PageArrays.EnsureWritable(Current);
         data.CopyTo(Current.AsSpan(offset));
         if (_durable is not null) data.CopyTo(Durable().AsSpan(offset));
     }
@@ -131,14 +131,14 @@ internal sealed class FakePage
     /// Reverts a range to its content before the last sync of this page, or to zeros if the page was never synced.
     /// </summary>
     public void MakeStale(int offset, int length) =>
-        Damage(offset, _previous is null ? new byte[length] : _previous.AsSpan(offset, length).ToArray());
+        Corrupt(offset, _previous is null ? new byte[length] : _previous.AsSpan(offset, length).ToArray());
 
     public void FlipBit(int offset, int bit)
     {
-        Current = PageArrays.Owned(Current);
+        Current = PageArrays.EnsureWritable(Current);
         Current[offset] ^= (byte)(1 << bit);
         if (_durable is not null) Durable()[offset] ^= (byte)(1 << bit);
-        NoteDamage(offset, offset + 1);
+        RecordCorruption(offset, offset + 1);
     }
 
     /// <summary>Returns the page's arrays to the pool.</summary>
@@ -149,24 +149,24 @@ internal sealed class FakePage
         PageArrays.Return(_previous);
         Current = PageArrays.Zeros;
         _durable = _previous = null;
-        _damage = _damageBeneath = null;
+        _corruption = _mediumCorruption = null;
     }
 
     /// <summary>Records a range as corrupted, excluding the prefix that the new bytes leave unchanged.</summary>
-    private void NoteDamage(int offset, ReadOnlySpan<byte> data)
+    private void RecordCorruption(int offset, ReadOnlySpan<byte> data)
     {
         int same = Math.Min(data.CommonPrefixLength(Current.AsSpan(offset)), _durable is null ? int.MaxValue : data.CommonPrefixLength(_durable.AsSpan(offset)));
-        if (same < data.Length) NoteDamage(offset + same, offset + data.Length);
+        if (same < data.Length) RecordCorruption(offset + same, offset + data.Length);
     }
 
-    private void NoteDamage(int from, int to)
+    private void RecordCorruption(int from, int to)
     {
-        (_damage ??= []).Add((from, to));
-        if (_durable is not null) (_damageBeneath ??= []).Add((from, to));
+        (_corruption ??= []).Add((from, to));
+        if (_durable is not null) (_mediumCorruption ??= []).Add((from, to));
     }
 
     /// <summary>Returns a writable array with the medium's content.</summary>
-    private byte[] Durable() => _durable = PageArrays.Owned(_durable!);
+    private byte[] Durable() => _durable = PageArrays.EnsureWritable(_durable!);
 
     private void Keep(int sector, int from, int to)
     {

@@ -50,7 +50,7 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
     /// <summary>Gets a hash of the time and loop of every slice. Identical runs have equal digests.</summary>
     public ulong Digest { get; private set; }
 
-    public ILoopHandle Start(string name, ILoopBody body, bool givesWay = false)
+    public ILoopHandle Start(string name, ILoopBody body, bool lowPriority = false)
     {
         var loop = new Loop(this, name, body, _loops.Count);
         _loops.Add(loop);
@@ -61,7 +61,7 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
     /// Gets or sets a callback that receives a loop's name when the loop stalls as if in the middle of a slice (true) and when it
     /// resumes (false).
     /// </summary>
-    public Action<string, bool>? Stands { get; set; }
+    public Action<string, bool>? StallChanged { get; set; }
 
     /// <summary>
     /// Stalls the loops with this name until the given time, even if they are woken. Simulates a slow disk or a busy core.
@@ -75,7 +75,7 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
     }
 
     /// <summary>Returns the time at which a loop with this name stalled, or null if none is stalled.</summary>
-    public long? StandsSince(string name)
+    public long? StalledSince(string name)
     {
         long now = clock.MonotonicMicroseconds;
         foreach (Loop loop in _loops)
@@ -89,18 +89,18 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
     /// <summary>
     /// Until the given time, stalls the loops with this name after each slice. Simulates a disk on which every call is slow.
     /// </summary>
-    public void Slow(string name, long microsecondsASlice, long untilMicroseconds)
+    public void Slow(string name, long microsecondsPerSlice, long untilMicroseconds)
     {
         foreach (Loop loop in _loops)
         {
             if (loop.ToString() != name) continue;
-            loop.SliceTakes = microsecondsASlice;
+            loop.SliceMicroseconds = microsecondsPerSlice;
             loop.SlowUntil = untilMicroseconds;
         }
     }
 
     /// <summary>Makes all current stalls and slowdowns last until the loop is held or slowed again.</summary>
-    public void StayAsTheyAre()
+    public void MakeStallsPermanent()
     {
         long now = clock.MonotonicMicroseconds;
         foreach (Loop loop in _loops)
@@ -121,10 +121,10 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
         }
 
         if (due == 0) return false;
-        int drawn = due == 1 ? 0 : (int)_random.NextBelow(due);
+        int selected = due == 1 ? 0 : (int)_random.NextBelow(due);
         foreach (Loop loop in _loops)
         {
-            if (loop.RunsAt > now || drawn-- > 0) continue;
+            if (loop.RunsAt > now || selected-- > 0) continue;
             Slices++;
             Digest = SplitMix64.Mix(Digest ^ (ulong)now) + (ulong)loop.Number;
             LastLoop = loop.ToString();
@@ -156,7 +156,7 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
 
         public long DueAt { get; private set; }
 
-        private bool _stands;
+        private bool _isStalled;
 
         public long HeldUntil { get; private set; }
 
@@ -164,18 +164,18 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
 
         public long Slices { get; private set; }
 
-        public long SliceTakes { get; set; }
+        public long SliceMicroseconds { get; set; }
 
         public long SlowUntil { get; set; }
 
-        public long RunsAt => _stands ? HeldUntil : DueAt;
+        public long RunsAt => _isStalled ? HeldUntil : DueAt;
 
         public void Run(long now)
         {
-            if (_stands)
+            if (_isStalled)
             {
-                _stands = false;
-                host.Stands?.Invoke(name, false);
+                _isStalled = false;
+                host.StallChanged?.Invoke(name, false);
                 if (DueAt > now) return;
             }
 
@@ -183,16 +183,16 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
             DueAt = ILoopBody.Never;
             long next = body.RunOnce();
             DueAt = Math.Min(DueAt, next);
-            if (now < SlowUntil && now + SliceTakes > HeldUntil) Hold(now, now + SliceTakes);
+            if (now < SlowUntil && now + SliceMicroseconds > HeldUntil) Hold(now, now + SliceMicroseconds);
         }
 
         public void Hold(long now, long until)
         {
             HeldUntil = until;
-            if (_stands || until <= now) return;
-            _stands = true;
+            if (_isStalled || until <= now) return;
+            _isStalled = true;
             HeldSince = now;
-            host.Stands?.Invoke(name, true);
+            host.StallChanged?.Invoke(name, true);
         }
 
         public void Wake() => DueAt = 0;

@@ -6,7 +6,7 @@ namespace RaftQueue.TestKit;
 /// </summary>
 internal static class PageArrays
 {
-    private const int MostKept = 16_384;
+    private const int MaxKept = 16_384;
 
     [ThreadStatic]
     private static Stack<byte[]>? _spares;
@@ -21,11 +21,11 @@ internal static class PageArrays
     {
         if (array is null || ReferenceEquals(array, Zeros)) return;
         _spares ??= new Stack<byte[]>();
-        if (_spares.Count < MostKept) _spares.Push(array);
+        if (_spares.Count < MaxKept) _spares.Push(array);
     }
 
     /// <summary>Returns the array itself, or a writable copy if it is <see cref="Zeros"/>.</summary>
-    public static byte[] Owned(byte[] array)
+    public static byte[] EnsureWritable(byte[] array)
     {
         if (!ReferenceEquals(array, Zeros)) return array;
         byte[] copy = Rent();

@@ -11,7 +11,7 @@ public sealed class DependencyTests : IDisposable
 
     public sealed class PartHandler : IJobHandler<Part>
     {
-        public Task HandleAsync(Part job, JobContext context, CancellationToken cancel)
+        public Task HandleAsync(Part job, JobContext context, CancellationToken cancellationToken)
         {
             context.Outcome = job.Size < 0 ? JobOutcome.Dead("there is no such part") : JobOutcome.Done(JsonText.From(job.Size));
             return Task.CompletedTask;
@@ -22,9 +22,9 @@ public sealed class DependencyTests : IDisposable
 
     public sealed class WholeHandler : IJobHandler<Whole>
     {
-        public Task HandleAsync(Whole job, JobContext context, CancellationToken cancel)
+        public Task HandleAsync(Whole job, JobContext context, CancellationToken cancellationToken)
         {
-            context.Outcome = JobOutcome.Done(JsonText.From(context.DependencyResults<int?>()));
+            context.Outcome = JobOutcome.Done(JsonText.From(context.GetDependencyResults<int?>()));
             return Task.CompletedTask;
         }
     }
@@ -33,7 +33,7 @@ public sealed class DependencyTests : IDisposable
 
     public sealed class BindingHandler : IJobHandler<Binding>
     {
-        public Task HandleAsync(Binding job, JobContext context, CancellationToken cancel)
+        public Task HandleAsync(Binding job, JobContext context, CancellationToken cancellationToken)
         {
             context.Then("wholes", new Whole("bound"), new NewJob { DependsOn = [job.After ?? context.Job.Id] });
             context.Outcome = JobOutcome.Done(JsonText.From(7));
@@ -54,29 +54,29 @@ public sealed class DependencyTests : IDisposable
     [Theory]
     [InlineData("parts")]
     [InlineData("wholes")]
-    public async Task TheLastJobOfABatchRunsAfterTheOthersAndHasTheirResults(string queue)
+    public async Task TheLastJobOfABatchRunsAfterTheOthersAndReceivesTheirResults(string queue)
     {
         EnqueuedJob whole = await Queue.Client.BatchAsync("parts", [NewJob.Of(new Part(3)), NewJob.Of(new Part(4))], Last with { Queue = queue });
         Assert.Equal([JobState.Ready, JobState.Ready, JobState.Blocked], Queue.Jobs.Select(job => job.State));
-        Assert.Equal([true, true], Queue.Jobs[2].Dependencies.Select(part => part.IsOpen));
+        Assert.Equal([true, true], Queue.Jobs[2].Dependencies.Select(part => part.IsPending));
         Assert.Equal(3, await Queue.RunDueJobsAsync());
         Job done = (await Queue.Client.GetJobAsync(whole.Id))!;
         Assert.Equal((queue, JobState.Succeeded, "[3,4]"), (done.Queue, done.State, done.Result?.Text));
     }
 
     [Fact]
-    public async Task AJobDiesWithOneThatItWaitsForUnlessItIsToRun()
+    public async Task AJobDiesWithItsDependencyUnlessConfiguredToRun()
     {
         EnqueuedJob dead = await Queue.Client.BatchAsync("parts", [NewJob.Of(new Part(3)), NewJob.Of(new Part(-1))], Last);
         await Queue.Client.EnqueueAsync("wholes", new Whole("after a dead one"), new NewJob { DependsOn = [dead.Id] });
-        await Queue.Client.BatchAsync("parts", [NewJob.Of(new Part(3)), NewJob.Of(new Part(-1))], Last with { OnDependencyFailure = DependencyFailure.Run });
+        await Queue.Client.BatchAsync("parts", [NewJob.Of(new Part(3)), NewJob.Of(new Part(-1))], Last with { OnDependencyFailure = DependencyFailureBehavior.Run });
         Assert.Equal(5, await Queue.RunDueJobsAsync());
         Assert.Equal([(JobState.Dead, "dependency"), (JobState.Dead, "dependency")], Queue.Jobs.Skip(2).Take(2).Select(job => (job.State, job.Reason)));
         Assert.Equal((JobState.Succeeded, null, "[3,null]"), (Queue.Jobs[^1].State, Queue.Jobs[^1].Reason, Queue.Jobs[^1].Result?.Text));
     }
 
     [Fact]
-    public async Task AJobThatFollowsMayWaitForOthersAsWell()
+    public async Task AFollowUpJobCanHaveDependencies()
     {
         await Queue.Client.EnqueueAsync("bindings", new Binding(After: null));
         Assert.Equal(2, await Queue.RunDueJobsAsync());
@@ -87,7 +87,7 @@ public sealed class DependencyTests : IDisposable
     }
 
     [Fact]
-    public async Task WhoWaitsForAnUnknownJobIsRefusedWithTheWholeBatch()
+    public async Task AnUnknownDependencyRejectsTheWholeBatch()
     {
         NewJob[] jobs = [new NewJob(), new NewJob { DependsOn = ["unknown"] }];
         RaftQueueException refused = await Assert.ThrowsAsync<RaftQueueException>(() => Queue.Client.EnqueueBatchAsync("parts", jobs));
@@ -96,7 +96,7 @@ public sealed class DependencyTests : IDisposable
     }
 
     [Fact]
-    public async Task AScheduleMakesNoJobThatWaitsForOthers()
+    public async Task AScheduledJobCannotHaveDependencies()
     {
         var weekly = new NewSchedule("parts") { Cron = "@weekly", Job = new NewJob { DependsOn = ["test-1"] } };
         RaftQueueException refused = await Assert.ThrowsAsync<RaftQueueException>(() => Queue.Client.PutScheduleAsync("weekly", weekly));

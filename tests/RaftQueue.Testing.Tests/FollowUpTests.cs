@@ -13,7 +13,7 @@ public sealed class FollowUpTests
     {
         private int _calls;
 
-        public Task HandleAsync(Order job, JobContext context, CancellationToken cancel)
+        public Task HandleAsync(Order job, JobContext context, CancellationToken cancellationToken)
         {
             NewJob Options(string queue) =>
                 new() { Delay = TimeSpan.FromDays(1), DependsOn = job.Refused == queue ? ["unknown"] : null };
@@ -22,8 +22,8 @@ public sealed class FollowUpTests
             context.Outcome = job.Ending switch
             {
                 "done" => JobOutcome.Done(),
-                "again" => JobOutcome.Again(TimeSpan.FromDays(1)),
-                "hand back" => JobOutcome.HandBack(TimeSpan.FromDays(1)),
+                "again" => JobOutcome.Reschedule(TimeSpan.FromDays(1)),
+                "hand back" => JobOutcome.Release(TimeSpan.FromDays(1)),
                 "fail" => JobOutcome.Failed("bank down", TimeSpan.FromDays(1)),
                 "dead" => JobOutcome.Dead("card declined"),
                 "throw once" when _calls++ > 0 => JobOutcome.Done(),
@@ -39,7 +39,7 @@ public sealed class FollowUpTests
     /// </summary>
     private sealed class RetryFilter(int calls, bool rethrows) : IJobFilter
     {
-        public async Task HandleAsync(JobContext context, Func<Task> next, CancellationToken cancel)
+        public async Task HandleAsync(JobContext context, Func<Task> next, CancellationToken cancellationToken)
         {
             for (int call = 1; call <= calls; call++)
             {

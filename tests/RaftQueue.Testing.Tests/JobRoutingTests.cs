@@ -52,7 +52,7 @@ public sealed class JobRoutingTests
 
     public sealed class Recorder<T>(Runs runs) : IJobHandler<T>
     {
-        public Task HandleAsync(T job, JobContext context, CancellationToken cancel)
+        public Task HandleAsync(T job, JobContext context, CancellationToken cancellationToken)
         {
             runs.Add((typeof(T), job!));
             return Task.CompletedTask;

@@ -14,13 +14,13 @@ public sealed class TestQueueTests
 
     public sealed class WelcomeHandler(RaftQueueClient queue) : IJobHandler<Welcome>
     {
-        public Task HandleAsync(Welcome job, JobContext context, CancellationToken cancel) =>
-            queue.EnqueueAsync("mail", new Reminder(job.Name), new NewJob { Delay = TimeSpan.FromDays(7) }, cancel);
+        public Task HandleAsync(Welcome job, JobContext context, CancellationToken cancellationToken) =>
+            queue.EnqueueAsync("mail", new Reminder(job.Name), new NewJob { Delay = TimeSpan.FromDays(7) }, cancellationToken);
     }
 
     public sealed class ReminderHandler : IJobHandler<Reminder>
     {
-        public Task HandleAsync(Reminder job, JobContext context, CancellationToken cancel)
+        public Task HandleAsync(Reminder job, JobContext context, CancellationToken cancellationToken)
         {
             if (context.Attempt == 1) throw new InvalidOperationException("mailbox full");
             context.Outcome = JobOutcome.Done(JsonText.FromString(job.Name));
@@ -32,25 +32,25 @@ public sealed class TestQueueTests
 
     public sealed class ExportHandler(TestQueue queue) : IJobHandler<Export>
     {
-        public async Task HandleAsync(Export job, JobContext context, CancellationToken cancel)
+        public async Task HandleAsync(Export job, JobContext context, CancellationToken cancellationToken)
         {
             context.Progress = JsonText.From(50);
-            Job? seen = await queue.Client.GetJobAsync(context.Job.Id, cancel: cancel);
+            Job? seen = await queue.Client.GetJobAsync(context.Job.Id, cancellationToken: cancellationToken);
             context.Outcome = JobOutcome.Done(seen!.Progress);
         }
     }
 
-    private sealed class HandClock : TimeProvider
+    private sealed class ManualClock : TimeProvider
     {
         public DateTimeOffset Now { get; set; } = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
         public override DateTimeOffset GetUtcNow() => Now;
     }
 
-    private readonly HandClock _clock = new();
+    private readonly ManualClock _clock = new();
 
     [Fact]
-    public async Task HandlersRunWhenTheTestSaysAndWhenItsClockSays()
+    public async Task HandlersRunOnDemandAndFollowTheTestClock()
     {
         using IHost host = Build();
         await host.StartAsync();
@@ -74,7 +74,7 @@ public sealed class TestQueueTests
     }
 
     [Fact]
-    public async Task ASchedulesJobIsDoneWhenTheTestRunsIt()
+    public async Task AScheduleCreatesAJobOnlyWhenTheTestRunsIt()
     {
         using IHost host = Build();
         TestQueue queue = host.Services.GetRequiredService<TestQueue>();
@@ -88,7 +88,7 @@ public sealed class TestQueueTests
     }
 
     [Fact]
-    public async Task AHeldKeyMakesNoSecondJobAndARefusedBatchNone()
+    public async Task AHeldUniqueKeyDeduplicatesAndARejectedBatchEnqueuesNothing()
     {
         using IHost host = Build();
         TestQueue queue = host.Services.GetRequiredService<TestQueue>();
@@ -103,7 +103,7 @@ public sealed class TestQueueTests
     }
 
     [Fact]
-    public async Task NothingBehindAFailedJobOfItsGroupRuns()
+    public async Task AFailedJobBlocksTheRestOfItsGroup()
     {
         using IHost host = Build();
         TestQueue queue = host.Services.GetRequiredService<TestQueue>();
@@ -118,7 +118,7 @@ public sealed class TestQueueTests
 
     /// <summary>The final progress of a short job is never sent to a real cluster, so applications must not rely on it.</summary>
     [Fact]
-    public async Task ProgressIsSeenWhileTheHandlerRunsAndNotAfterwards()
+    public async Task ProgressIsVisibleOnlyWhileTheHandlerRuns()
     {
         using IHost host = Build();
         TestQueue queue = host.Services.GetRequiredService<TestQueue>();
@@ -128,7 +128,7 @@ public sealed class TestQueueTests
     }
 
     [Fact]
-    public async Task WhatItCannotDoIsAnErrorThatSaysSo()
+    public async Task AnUnsupportedOperationThrowsADescriptiveError()
     {
         using IHost host = Build();
         TestQueue queue = host.Services.GetRequiredService<TestQueue>();
@@ -140,7 +140,7 @@ public sealed class TestQueueTests
 
     /// <summary>On a real cluster, the job would be released for another worker that handles the type.</summary>
     [Fact]
-    public async Task AJobOfATypeWithoutAHandlerIsAnErrorThatNamesIt()
+    public async Task AJobWithoutAHandlerThrowsAnErrorThatNamesItsType()
     {
         using IHost host = Build();
         TestQueue queue = host.Services.GetRequiredService<TestQueue>();
@@ -158,7 +158,7 @@ public sealed class TestQueueTests
 
     public sealed class ReportHandler(Tenant tenant) : IJobHandler<Report>
     {
-        public Task HandleAsync(Report job, JobContext context, CancellationToken cancel)
+        public Task HandleAsync(Report job, JobContext context, CancellationToken cancellationToken)
         {
             context.Outcome = JobOutcome.Done(JsonText.From($"{job.Year} of {tenant.Name}"));
             return Task.CompletedTask;
@@ -173,7 +173,7 @@ public sealed class TestQueueTests
             return next();
         }
 
-        public Task HandleAsync(JobContext context, Func<Task> next, CancellationToken cancel)
+        public Task HandleAsync(JobContext context, Func<Task> next, CancellationToken cancellationToken)
         {
             context.Services.GetRequiredService<Tenant>().Name = context.Job.Headers["tenant"];
             return next();
@@ -190,7 +190,7 @@ public sealed class TestQueueTests
             Seen.Add($"{context.Enqueued!.Count} enqueued for {context.Jobs[0].Headers!["tenant"]}");
         }
 
-        public async Task HandleAsync(JobContext context, Func<Task> next, CancellationToken cancel)
+        public async Task HandleAsync(JobContext context, Func<Task> next, CancellationToken cancellationToken)
         {
             await next();
             Seen.Add($"done: {context.Outcome.IsSuccess}");
@@ -198,7 +198,7 @@ public sealed class TestQueueTests
     }
 
     [Fact]
-    public async Task FiltersGoAroundEveryEnqueueAndEveryHandler()
+    public async Task FiltersWrapEveryEnqueueAndEveryHandler()
     {
         var counting = new CountingFilter();
         await using ServiceProvider services = new ServiceCollection().AddScoped<Tenant>()
@@ -206,8 +206,8 @@ public sealed class TestQueueTests
             .AddJobHandler<Report, ReportHandler>("reports").AddTestQueue().BuildServiceProvider(validateScopes: true);
         TestQueue queue = services.GetRequiredService<TestQueue>();
         await queue.Client.EnqueueAsync("reports", new Report(2026));
-        NewJob ofItsOwn = NewJob.Of(new Report(2028)) with { Headers = new Dictionary<string, string> { ["a"] = "b" } };
-        await queue.Client.EnqueueBatchAsync("reports", [NewJob.Of(new Report(2027)), ofItsOwn]);
+        NewJob withHeaders = NewJob.Of(new Report(2028)) with { Headers = new Dictionary<string, string> { ["a"] = "b" } };
+        await queue.Client.EnqueueBatchAsync("reports", [NewJob.Of(new Report(2027)), withHeaders]);
         Assert.Equal(3, await queue.RunDueJobsAsync());
         Assert.Equal(["2026 of acme", "2027 of acme", "2028 of acme"], queue.Jobs.Select(job => job.Result?.To<string>()));
         Assert.Equal("b", queue.Jobs[2].Headers["a"]);
@@ -215,7 +215,7 @@ public sealed class TestQueueTests
     }
 
     [Fact]
-    public async Task AHandlerTakesTheTypesThatItNames()
+    public async Task AHandlerReceivesItsRegisteredTypes()
     {
         await using ServiceProvider services = new ServiceCollection().AddScoped<Tenant>()
             .AddJobHandler<Report, ReportHandler>("reports", types: ["report", JobTypes.NameOf(typeof(Report))!]).AddTestQueue()
@@ -230,7 +230,7 @@ public sealed class TestQueueTests
 
     public sealed class OrderHandler : IJobHandler<Order>
     {
-        public Task HandleAsync(Order job, JobContext context, CancellationToken cancel)
+        public Task HandleAsync(Order job, JobContext context, CancellationToken cancellationToken)
         {
             context.Then("parcels", new Report(job.Id), new NewJob { Delay = TimeSpan.FromDays(context.Attempt) });
             if (context.Attempt == 1) throw new InvalidOperationException("the bank is closed");
@@ -241,7 +241,7 @@ public sealed class TestQueueTests
 
     /// <summary>Filters apply to a follow-up job like any other job.</summary>
     [Fact]
-    public async Task TheNextJobIsThereWhenTheHandlerSucceeded()
+    public async Task AFollowUpJobIsEnqueuedWhenTheHandlerSucceeds()
     {
         await using ServiceProvider services = new ServiceCollection().AddScoped<Tenant>().AddSingleton<TimeProvider>(_clock)
             .AddSingleton<IJobFilter, TenantFilter>().AddSingleton<IJobFilter>(new CountingFilter()).AddJobHandler<Order, OrderHandler>("orders").AddTestQueue().BuildServiceProvider();

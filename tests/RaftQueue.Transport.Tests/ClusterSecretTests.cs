@@ -13,13 +13,13 @@ public sealed class ClusterSecretTests
     [InlineData(Secret, null, Secret, null)]
     [InlineData(Next, Secret, Secret, null)]
     [InlineData(Next, Secret, Next, null)]
-    public async Task NodesWithASecretInCommonConnectWhoeverCalls(string one, string? onePrevious, string two, string? twoPrevious)
+    public async Task NodesThatShareASecretConnectInEitherDirection(string one, string? onePrevious, string two, string? twoPrevious)
     {
-        foreach (bool oneCalls in new[] { true, false })
+        foreach (bool oneDials in new[] { true, false })
         {
             await using TestNode first = Node(1, one, onePrevious);
             await using TestNode second = Node(2, two, twoPrevious);
-            Call(oneCalls ? first : second, oneCalls ? second : first);
+            Dial(oneDials ? first : second, oneDials ? second : first);
             await first.UntilConnectedAsync(second);
             await second.UntilConnectedAsync(first);
             Assert.True(first.Send(second, [7]));
@@ -30,17 +30,17 @@ public sealed class ClusterSecretTests
     [Theory]
     [InlineData(Next, "another ClusterSecret")]
     [InlineData(null, "ClusterSecret is")]
-    public async Task WithoutTheSecretNobodyIsConnectedAndBothSayWhy(string? other, string why)
+    public async Task ASecretMismatchPreventsTheConnectionAndIsReportedOnBothSides(string? other, string reason)
     {
-        foreach (bool strangerCalls in new[] { true, false })
+        foreach (bool outsiderDials in new[] { true, false })
         {
             await using TestNode node = Node(1, Secret);
-            await using TestNode stranger = Node(2, other);
-            Call(strangerCalls ? stranger : node, strangerCalls ? node : stranger);
-            foreach (TestNode one in new[] { node, stranger })
+            await using TestNode outsider = Node(2, other);
+            Dial(outsiderDials ? outsider : node, outsiderDials ? node : outsider);
+            foreach (TestNode one in new[] { node, outsider })
             {
                 await one.Handler.UntilAsync("refused");
-                Assert.Contains(why, one.Handler.Events.First(item => item.What == "refused").Text, StringComparison.Ordinal);
+                Assert.Contains(reason, one.Handler.Events.First(item => item.What == "refused").Text, StringComparison.Ordinal);
                 Assert.DoesNotContain(one.Handler.Events, item => item.What == "connected");
             }
         }
@@ -50,31 +50,31 @@ public sealed class ClusterSecretTests
     /// An attacker at the address of a node that is down relays the authentication exchange between two other nodes.
     /// </summary>
     [Fact]
-    public async Task AProofForOneNodeIsWorthNothingWithAnother()
+    public async Task AProofCannotBeRelayedToAnotherNode()
     {
-        using var stranger = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        stranger.Bind(new System.Net.IPEndPoint(System.Net.IPAddress.Loopback, 0));
-        stranger.Listen();
+        using var outsider = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        outsider.Bind(new System.Net.IPEndPoint(System.Net.IPAddress.Loopback, 0));
+        outsider.Listen();
         await using TestNode one = Node(1, Secret);
         await using TestNode two = Node(2, Secret);
         two.Network.UpdatePeers([one.Address]);
         two.Network.Start(two.Handler);
-        one.Network.UpdatePeers([new PeerAddress(new Primitives.NodeId(3), stranger.LocalEndPoint!.ToString()!)]);
+        one.Network.UpdatePeers([new PeerAddress(new Primitives.NodeId(3), outsider.LocalEndPoint!.ToString()!)]);
         one.Network.Start(one.Handler);
-        using Socket fromOne = await stranger.AcceptAsync();
+        using Socket fromOne = await outsider.AcceptAsync();
         using var toTwo = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await toTwo.ConnectAsync(two.Network.LocalEndPoint);
         byte[] greeting = new byte[40];
-        await PassOnAsync(fromOne, toTwo, greeting);
+        await RelayAsync(fromOne, toTwo, greeting);
         await ReadAsync(toTwo, greeting);
         greeting[4] = 3; // the id of the node that node 1 dialed
         await fromOne.SendAsync(greeting);
-        await PassOnAsync(fromOne, toTwo, new byte[64]);
+        await RelayAsync(fromOne, toTwo, new byte[64]);
         await two.Handler.UntilAsync(events => events.Any(item => item.What == "refused" && item.Text!.Contains("another ClusterSecret", StringComparison.Ordinal)));
         Assert.Equal(0, await toTwo.ReceiveAsync(new byte[1]));
     }
 
-    private static async Task PassOnAsync(Socket from, Socket to, byte[] buffer)
+    private static async Task RelayAsync(Socket from, Socket to, byte[] buffer)
     {
         await ReadAsync(from, buffer);
         await to.SendAsync(buffer);
@@ -94,7 +94,7 @@ public sealed class ClusterSecretTests
         new(id, options: options => options with { Secret = secret is null ? null : new ClusterSecret(secret, previous) });
 
     /// <summary>Starts both nodes such that only <paramref name="caller"/> knows the other's address.</summary>
-    private static void Call(TestNode caller, TestNode called)
+    private static void Dial(TestNode caller, TestNode called)
     {
         called.Network.UpdatePeers([new PeerAddress(caller.Id, "127.0.0.1:1")]);
         called.Network.Start(called.Handler);

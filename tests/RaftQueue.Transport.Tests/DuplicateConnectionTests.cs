@@ -6,7 +6,7 @@ namespace RaftQueue.Transport.Tests;
 public sealed class DuplicateConnectionTests
 {
     [Fact]
-    public async Task TheLowerIdGivesUpItsOwnDialForTheHigherOnes()
+    public async Task TheLowerIdAbandonsItsDialInFavorOfTheHigherId()
     {
         using var listener = new RawListener();
         await using var one = new TestNode(1);
@@ -23,31 +23,31 @@ public sealed class DuplicateConnectionTests
     }
 
     [Fact]
-    public async Task TheHigherIdRefusesTheLowerOnesDialWhileItsOwnIsUnderWay()
+    public async Task TheHigherIdRejectsTheLowerIdWhileItsOwnDialIsInProgress()
     {
         using var listener = new RawListener();
         await using var two = new TestNode(2);
         two.Network.UpdatePeers([listener.AddressOf(1)]);
         two.Network.Start(two.Handler);
         using RawPeer dialledByTwo = await listener.AcceptAsync();
-        await dialledByTwo.HelloArrivesAsync();
+        await dialledByTwo.ExpectHelloAsync();
         using RawPeer dialledByOne = await RawPeer.DialAsync(two, self: 1);
         await dialledByOne.HelloAsync(TestNode.HandshakeOf(1, 2));
         await AssertDuplicateAsync(dialledByOne);
         Assert.Empty(two.Handler.Events);
-        await dialledByTwo.AnswerAsync(1, 2);
+        await dialledByTwo.SendHelloReplyAsync(1, 2);
         await two.Handler.UntilAsync("connected");
     }
 
     [Fact]
-    public async Task AConnectionInUseGivesWayOnlyToACallerThatInsists()
+    public async Task AnActiveConnectionIsReplacedOnlyIfTheCallerInsists()
     {
         using var listener = new RawListener();
         await using var one = new TestNode(1);
         one.Network.UpdatePeers([listener.AddressOf(2)]);
         one.Network.Start(one.Handler);
         using RawPeer first = await listener.AcceptAsync();
-        await first.AgreeAsync(2, 1);
+        await first.AcceptHelloAsync(2, 1);
         await one.Handler.UntilAsync("connected");
 
         using RawPeer second = await RawPeer.DialAsync(one);
@@ -68,12 +68,12 @@ public sealed class DuplicateConnectionTests
 
     /// <summary>Models a copy of a data directory that is started while the original is running.</summary>
     [Fact]
-    public async Task ASecondProcessOfANodeIsRefusedWhileTheFirstLives()
+    public async Task ASecondProcessOfANodeIsRejectedWhileTheFirstIsAlive()
     {
-        await using var one = new TestNode(1, options: options => options with { AnswerTimeoutMs = 30_000 });
-        await using var copy = new TestNode(2, said => said with { Process = 2 });
-        await using var next = new TestNode(2, said => said with { Process = 3 });
-        await using (var two = new TestNode(2, said => said with { Process = 1 }))
+        await using var one = new TestNode(1, options: options => options with { PingTimeoutMs = 30_000 });
+        await using var copy = new TestNode(2, handshake => handshake with { Process = 2 });
+        await using var next = new TestNode(2, handshake => handshake with { Process = 3 });
+        await using (var two = new TestNode(2, handshake => handshake with { Process = 1 }))
         {
             two.Start(one);
             one.Start(two);
@@ -81,10 +81,10 @@ public sealed class DuplicateConnectionTests
             await two.UntilConnectedAsync(one);
             copy.Start(one);
             await copy.Handler.UntilAsync("runs already");
-            RecordingHandler.Event told = one.Handler.Events.Find(item => item.What == "runs already")!;
+            RecordingHandler.Event reported = one.Handler.Events.Find(item => item.What == "runs already")!;
             Assert.Equal("node 2 is already running at node2:81: node 1 rejects a second process with the same NodeId."
-                + " A copy of a data directory is not a backup and must not be started", told.Text);
-            Assert.Equal((two.Id, told.Text), (copy.Handler.Events[0].Peer, copy.Handler.Events[0].Text));
+                + " A copy of a data directory is not a backup and must not be started", reported.Text);
+            Assert.Equal((two.Id, reported.Text), (copy.Handler.Events[0].Peer, copy.Handler.Events[0].Text));
             Assert.Equal(0, one.Handler.Count("disconnected") + copy.Handler.Count("connected") + two.Handler.Count("runs already"));
             await copy.Network.DisposeAsync();
         }
@@ -96,14 +96,14 @@ public sealed class DuplicateConnectionTests
 
     /// <summary>The old process lost power or was partitioned, so nothing signals that its connection is dead.</summary>
     [Fact]
-    public async Task TheNextProcessOfANodeIsTakenWhenTheLastDoesNotAnswer()
+    public async Task ANewProcessOfANodeIsAcceptedIfTheOldOneDoesNotRespond()
     {
         using var listener = new RawListener();
-        await using var one = new TestNode(1, options: options => options with { AnswerTimeoutMs = 100 });
+        await using var one = new TestNode(1, options: options => options with { PingTimeoutMs = 100 });
         one.Network.UpdatePeers([listener.AddressOf(2)]);
         one.Network.Start(one.Handler);
         using RawPeer last = await listener.AcceptAsync();
-        await last.AgreeAsync(2, 1);
+        await last.AcceptHelloAsync(2, 1);
         await one.Handler.UntilAsync("connected");
         using RawPeer next = await RawPeer.DialAsync(one);
         await next.HelloAsync(TestNode.HandshakeOf(2, 1) with { Process = 1 });
@@ -119,21 +119,21 @@ public sealed class DuplicateConnectionTests
     /// The duplicate process may have reached only this peer first, just after the peer started, while all other peers reject it.
     /// </summary>
     [Fact]
-    public async Task WhoWasConnectedBeforeEndsOnlyWhenItIsRefusedAgain()
+    public async Task APreviouslyConnectedNodeStopsOnlyAfterASecondRejection()
     {
         using var listener = new RawListener();
         await using var one = new TestNode(1, options: options => options with { RefusedRetryMs = 50 });
         one.Network.UpdatePeers([listener.AddressOf(2)]);
         one.Network.Start(one.Handler);
-        using (RawPeer before = await listener.AcceptAsync()) await before.AgreeAsync(2, 1);
+        using (RawPeer before = await listener.AcceptAsync()) await before.AcceptHelloAsync(2, 1);
         await one.Handler.UntilAsync("disconnected");
         for (int refusals = 0; refusals < 2; refusals++)
         {
             Assert.Equal(0, one.Handler.Count("runs already"));
             using RawPeer refused = await listener.AcceptAsync();
-            await refused.HelloArrivesAsync();
+            await refused.ExpectHelloAsync();
             Assert.Equal(0, one.Handler.Count("runs already"));
-            await refused.SayGoodbyeAsync(GoodbyeMessage.Cause.RunsAlready, "elsewhere");
+            await refused.SendGoodbyeAsync(GoodbyeMessage.Cause.AlreadyRunning, "elsewhere");
         }
 
         await one.Handler.UntilAsync("runs already");
@@ -141,7 +141,7 @@ public sealed class DuplicateConnectionTests
     }
 
     [Fact]
-    public async Task ADiallerThatIsToldOfAConnectionItDoesNotHaveInsistsNextTime()
+    public async Task ADialerRejectedAsADuplicateInsistsNextTime()
     {
         using var listener = new RawListener();
         await using var one = new TestNode(1);
@@ -149,14 +149,14 @@ public sealed class DuplicateConnectionTests
         one.Network.Start(one.Handler);
         using RawPeer refused = await listener.AcceptAsync();
         Assert.False(await InsistsAsync(refused));
-        await refused.SayGoodbyeAsync(GoodbyeMessage.Cause.Duplicate, "");
+        await refused.SendGoodbyeAsync(GoodbyeMessage.Cause.Duplicate, "");
         using RawPeer next = await listener.AcceptAsync();
         Assert.True(await InsistsAsync(next));
         Assert.Empty(one.Handler.Events);
     }
 
     [Fact]
-    public async Task WhoeverDialsFirstExactlyOneConnectionStays()
+    public async Task ConcurrentDialsLeaveExactlyOneConnection()
     {
         for (int round = 0; round < 25; round++)
         {
@@ -167,49 +167,49 @@ public sealed class DuplicateConnectionTests
             await one.UntilConnectedAsync(two);
             await two.UntilConnectedAsync(one);
             await Task.WhenAll(ExchangeAsync(one, two), ExchangeAsync(two, one));
-            await SettledAsync(() => one.Network.InboundConnections + two.Network.InboundConnections == 1);
+            await WaitUntilAsync(() => one.Network.InboundConnections + two.Network.InboundConnections == 1);
             Assert.True(one.Handler.IsConnected(two.Id) && two.Handler.IsConnected(one.Id));
             Assert.Equal(0, one.Handler.Count("runs already") + two.Handler.Count("runs already"));
         }
     }
 
     [Fact]
-    public async Task NothingOfAReplacedConnectionIsHeardAnyMore()
+    public async Task EventsFromAReplacedConnectionAreIgnored()
     {
         var options = new TransportOptions { Self = new NodeId(1), ListenAddress = "127.0.0.1:0" };
         var handler = new RecordingHandler(target => TestNode.HandshakeOf(1, target.Value));
         using var link = new PeerLink(new NodeId(2), "127.0.0.1:1", options, handler);
         using var listener = new RawListener();
         (PeerConnection old, Socket oldEnd) = await listener.PairAsync(options);
-        (PeerConnection young, Socket youngEnd) = await listener.PairAsync(options);
+        (PeerConnection replacement, Socket replacementEnd) = await listener.PairAsync(options);
         using (oldEnd)
-        using (youngEnd)
+        using (replacementEnd)
         {
             Task first = link.AcceptAsync(old, Hello(insists: false), TestNode.HandshakeOf(1, 2), CancellationToken.None);
             await handler.UntilAsync("connected");
-            Task second = link.AcceptAsync(young, Hello(insists: true), TestNode.HandshakeOf(1, 2), CancellationToken.None);
+            Task second = link.AcceptAsync(replacement, Hello(insists: true), TestNode.HandshakeOf(1, 2), CancellationToken.None);
             await handler.UntilAsync("connected", 2);
             await first;
             var header = new FrameHeader(FrameKind.Raft, FrameFlags.None, default, 1, new Incarnation(200), new Incarnation(100));
             link.Received(old, header, new byte[] { 1 });
             link.Closed(old, orderly: true, "late");
-            link.Received(young, header, new byte[] { 2 });
+            link.Received(replacement, header, new byte[] { 2 });
             Assert.Equal("connected disconnected connected received", string.Join(" ", handler.Events.Select(item => item.What)));
             Assert.Equal([2], handler.Events[^1].Payload);
-            young.Abort();
+            replacement.Abort();
             await second;
         }
 
-        Assert.Null(handler.Broken);
+        Assert.Null(handler.Violation);
         old.Dispose();
-        young.Dispose();
+        replacement.Dispose();
     }
 
     [Fact]
-    public async Task AfterAnyAmountOfComingAndGoingAllAreConnectedOnceAgain()
+    public async Task AllNodesReconnectAfterRandomPeerChurn()
     {
         int seed = Environment.GetEnvironmentVariable("RAFTQUEUE_SEED") is { Length: > 0 } text ? int.Parse(text) : Random.Shared.Next();
-        string replay = $"RAFTQUEUE_SEED={seed} dotnet test tests/RaftQueue.Transport.Tests --filter {nameof(AfterAnyAmountOfComingAndGoingAllAreConnectedOnceAgain)}";
+        string replay = $"RAFTQUEUE_SEED={seed} dotnet test tests/RaftQueue.Transport.Tests --filter {nameof(AllNodesReconnectAfterRandomPeerChurn)}";
         var random = new Random(seed);
         TestNode[] nodes = [.. Enumerable.Range(1, 3).Select(id => new TestNode(id, options: Quick))];
         try
@@ -224,7 +224,7 @@ public sealed class DuplicateConnectionTests
             }
 
             foreach (TestNode node in nodes) node.Network.UpdatePeers([.. nodes.Select(other => other.Address)]);
-            await SettledAsync(() => nodes.All(node => nodes.All(other => other == node || node.Handler.IsConnected(other.Id)))
+            await WaitUntilAsync(() => nodes.All(node => nodes.All(other => other == node || node.Handler.IsConnected(other.Id)))
                 && nodes.Sum(node => node.Network.InboundConnections) == 3);
             Assert.All(nodes, node => Assert.Equal(0, node.Handler.Count("runs already")));
         }
@@ -259,7 +259,7 @@ public sealed class DuplicateConnectionTests
         }
     }
 
-    private static async Task SettledAsync(Func<bool> condition)
+    private static async Task WaitUntilAsync(Func<bool> condition)
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         while (!condition()) await Task.Delay(5, limit.Token);
@@ -279,6 +279,6 @@ public sealed class DuplicateConnectionTests
         (FrameHeader header, byte[] payload) = (await peer.ReadAsync())!.Value;
         Assert.Equal(FrameKind.Hello, header.Kind);
         Assert.True(ControlMessageCodec.TryDecode(payload, out HelloMessage? hello));
-        return hello.Insists;
+        return hello.ReplacesExisting;
     }
 }

@@ -10,7 +10,7 @@ public sealed class FrameTests
     private static readonly Incarnation s_target = new(2);
 
     [Fact]
-    public void WhateverPiecesTheStreamComesInMessagesAreTheSame()
+    public void MessagesSurviveArbitraryStreamFragmentation()
     {
         Gen<(int[] Sizes, int Seed)> cases =
             from count in Gen.Choose(1, 8)
@@ -54,7 +54,7 @@ public sealed class FrameTests
     }
 
     [Fact]
-    public void AllThatWaitsInALaneGoesInOneSend()
+    public void AllQueuedFramesOfALaneAreSentTogether()
     {
         using var queue = new SendQueue(long.MaxValue, long.MaxValue);
         for (int i = 0; i < 1_000; i++) Assert.True(queue.TryAdd(FrameKind.Raft, default, false, s_sender, s_target, new byte[100]));
@@ -67,7 +67,7 @@ public sealed class FrameTests
     }
 
     [Fact]
-    public void WhatWasSentInPartGoesOnBeforeAnythingElse()
+    public void APartialSendIsResumedBeforeAnythingElse()
     {
         using var queue = new SendQueue(long.MaxValue, long.MaxValue);
         Assert.True(queue.TryAdd(FrameKind.Raft, default, urgent: false, s_sender, s_target, [1, 2, 3]));
@@ -84,7 +84,7 @@ public sealed class FrameTests
     }
 
     [Fact]
-    public void WhatIsBeingSentOutlivesTheQueue()
+    public void ABufferInFlightOutlivesTheQueue()
     {
         var queue = new SendQueue(long.MaxValue, long.MaxValue);
         Assert.True(queue.TryAdd(FrameKind.Raft, default, urgent: false, s_sender, s_target, [1, 2, 3]));
@@ -102,7 +102,7 @@ public sealed class FrameTests
     }
 
     [Fact]
-    public void ALaneIsBoundedAndFreesWhatIsSent()
+    public void ALaneIsBoundedAndFreesSentData()
     {
         using var queue = new SendQueue(maxBulkBytes: 1_000, maxUrgentBytes: 100);
         byte[] message = new byte[500 - FrameHeader.Size];
@@ -139,41 +139,41 @@ public sealed class FrameTests
     }
 
     [Fact]
-    public void EveryFlippedBitOfAFrameIsSeen()
+    public void EveryFlippedBitOfAFrameIsDetected()
     {
         byte[] frame = RawPeer.Frame(FrameKind.Raft, [1, 2, 3], 4, 5);
         for (int bit = 0; bit < frame.Length * 8; bit++)
         {
-            byte[] damaged = [.. frame];
-            damaged[bit / 8] ^= (byte)(1 << (bit % 8));
+            byte[] corrupted = [.. frame];
+            corrupted[bit / 8] ^= (byte)(1 << (bit % 8));
             using var parser = new FrameParser();
-            damaged.CopyTo(parser.NextBuffer());
-            parser.Advance(damaged.Length);
-            Assert.NotEqual(FrameParser.Found.Frame, parser.Take(out _, out _));
+            corrupted.CopyTo(parser.NextBuffer());
+            parser.Advance(corrupted.Length);
+            Assert.NotEqual(FrameParser.ParseResult.Frame, parser.Take(out _, out _));
         }
     }
 
     [Fact]
-    public void BeforeTheHandshakeLargePayloadsAreRefusedByTheirHeader()
+    public void BeforeTheHandshakeLargePayloadsAreRejectedByTheirHeader()
     {
         byte[] frame = RawPeer.Frame(FrameKind.Hello, new byte[FrameHeader.MaxPayloadBytesBeforeHandshake + 1]);
         using var before = new FrameParser();
         frame.AsSpan(0, FrameHeader.Size).CopyTo(before.NextBuffer().Span);
         before.Advance(FrameHeader.Size);
-        Assert.Equal(FrameParser.Found.Damaged, before.Take(out _, out _));
-        Assert.Equal("a frame of 4097 bytes where 4096 are allowed", before.Damage);
-        Assert.Equal(FrameParser.Found.Damaged, before.Take(out _, out _));
+        Assert.Equal(FrameParser.ParseResult.Corrupt, before.Take(out _, out _));
+        Assert.Equal("a frame of 4097 bytes where 4096 are allowed", before.Corruption);
+        Assert.Equal(FrameParser.ParseResult.Corrupt, before.Take(out _, out _));
 
         using var after = new FrameParser();
-        after.HandshakeIsComplete();
+        after.CompleteHandshake();
         frame.CopyTo(after.NextBuffer());
         after.Advance(frame.Length);
-        Assert.Equal(FrameParser.Found.Frame, after.Take(out _, out byte[] payload));
+        Assert.Equal(FrameParser.ParseResult.Frame, after.Take(out _, out byte[] payload));
         Assert.Equal(4_097, payload.Length);
     }
 
     [Fact]
-    public void FragmentsThatDoNotBelongTogetherAreRefused()
+    public void MismatchedFragmentsAreRejected()
     {
         var joiner = new MessageJoiner();
         Assert.False(joiner.TryAdd(Header(FrameFlags.Continues, 1), [1], out _));
@@ -212,7 +212,7 @@ public sealed class FrameTests
     private static List<byte[]> Join(List<byte[]> chunks, Random random)
     {
         using var parser = new FrameParser();
-        parser.HandshakeIsComplete();
+        parser.CompleteHandshake();
         var joiner = new MessageJoiner();
         var messages = new List<byte[]>();
         using var whole = new MemoryStream();
@@ -220,18 +220,18 @@ public sealed class FrameTests
         ReadOnlyMemory<byte> stream = whole.ToArray();
         while (true)
         {
-            while (parser.Take(out FrameHeader header, out byte[] payload) == FrameParser.Found.Frame)
+            while (parser.Take(out FrameHeader header, out byte[] payload) == FrameParser.ParseResult.Frame)
             {
                 Assert.Equal(new ShardId(7), header.Shard);
                 Assert.True(joiner.TryAdd(header, payload, out ReadOnlyMemory<byte>? message));
-                if (!MessageJoiner.IsWhole(header)) parser.TakeBack(payload);
+                if (!MessageJoiner.IsUnfragmented(header)) parser.Recycle(payload);
                 if (message is { } joined) messages.Add(joined.ToArray());
             }
 
             if (stream.IsEmpty) return messages;
-            Memory<byte> room = parser.NextBuffer();
-            int count = Math.Min(Math.Min(room.Length, stream.Length), random.Next(1, random.Next(2) == 0 ? 50 : 100_000));
-            stream[..count].CopyTo(room);
+            Memory<byte> buffer = parser.NextBuffer();
+            int count = Math.Min(Math.Min(buffer.Length, stream.Length), random.Next(1, random.Next(2) == 0 ? 50 : 100_000));
+            stream[..count].CopyTo(buffer);
             stream = stream[count..];
             parser.Advance(count);
         }

@@ -32,8 +32,8 @@ public sealed class FuzzTests
         bytes => ControlMessageCodec.TryDecode(bytes, out GoodbyeMessage? _));
 
     [Fact]
-    public void BootstrapAnswers() => Fuzz(
-        Gen.ArrayOf(Gen.Elements(true, false)).Select(blank => Wire.Encode(new BootstrapAnswer
+    public void BootstrapResponses() => Fuzz(
+        Gen.ArrayOf(Gen.Elements(true, false)).Select(blank => Wire.Encode(new BootstrapResponse
         {
             ClusterId = "c",
             Incarnation = new Incarnation(5),
@@ -41,7 +41,7 @@ public sealed class FuzzTests
             Shards = blank.Length,
             BlankShards = blank,
         })),
-        bytes => BootstrapAnswer.TryDecode(bytes, out _));
+        bytes => BootstrapResponse.TryDecode(bytes, out _));
 
     [Fact]
     public void TransferRequests() => Fuzz(
@@ -67,32 +67,32 @@ public sealed class FuzzTests
     [InlineData("ddffffffff")]
     [InlineData("dd7fffffff00")]
     [InlineData("df7fffffff00")]
-    public void NoControlMessageIsMadeOfGarbage(string hex)
+    public void GarbageNeverDecodesAsAControlMessage(string hex)
     {
         byte[] bytes = Convert.FromHexString(hex);
         Assert.False(ControlMessageCodec.TryDecode(bytes, out Handshake? _));
         Assert.False(ControlMessageCodec.TryDecode(bytes, out HelloMessage? _));
         Assert.False(ControlMessageCodec.TryDecode(bytes, out GoodbyeMessage? _));
-        Assert.False(BootstrapAnswer.TryDecode(bytes, out _));
+        Assert.False(BootstrapResponse.TryDecode(bytes, out _));
         Assert.False(ControlMessageCodec.TryDecode(bytes, out TransferRequest? _));
         Assert.False(ControlMessageCodec.TryDecode(bytes, out TransferHead? _));
-        Assert.False(ControlMessageCodec.TryDecode(bytes, out PageQuestion? _));
-        Assert.False(ControlMessageCodec.TryDecode(bytes, out PageAnswer? _));
+        Assert.False(ControlMessageCodec.TryDecode(bytes, out PageRequest? _));
+        Assert.False(ControlMessageCodec.TryDecode(bytes, out PageResponse? _));
     }
 
     [Fact]
-    public void PageQuestions() => Fuzz(
-        Wire.PageNames.ArrayOf().Select(names => Wire.Encode(new PageQuestion([.. names.Take(TransferLimits.MaxNames)]))),
-        bytes => ControlMessageCodec.TryDecode(bytes, out PageQuestion? _));
+    public void PageRequests() => Fuzz(
+        Wire.PageNames.ArrayOf().Select(names => Wire.Encode(new PageRequest([.. names.Take(TransferLimits.MaxNames)]))),
+        bytes => ControlMessageCodec.TryDecode(bytes, out PageRequest? _));
 
     [Fact]
-    public void PageAnswers()
+    public void PageResponses()
     {
         PageName[] names = [new(3, 0, 5), new(0, 7, 9), new(1, 2, 3)];
         Fuzz(
-            s_garbage.Select(content => Wire.Encode(new PageAnswer(
+            s_garbage.Select(content => Wire.Encode(new PageResponse(
                 [true, false, true], (byte[])[.. content, .. new byte[Math.Max(0, (2 * PageName.NodeBytes) - content.Length)]]))),
-            bytes => ControlMessageCodec.TryDecode(bytes, out PageAnswer? answer) && answer.To(names) is not null);
+            bytes => ControlMessageCodec.TryDecode(bytes, out PageResponse? response) && response.ToResult(names) is not null);
     }
 
     [Fact]
@@ -107,7 +107,7 @@ public sealed class FuzzTests
     private static void Fuzz(Gen<byte[]> valid, Func<byte[], bool> decode, long allowedAlways = AllowedAlways)
     {
         Prop.ForAll(s_garbage.ToArbitrary(), bytes => Survives(bytes, decode, allowedAlways)).Check(s_config);
-        Prop.ForAll(Wire.Damaged(valid).ToArbitrary(), bytes => Survives(bytes, decode, allowedAlways)).Check(s_config);
+        Prop.ForAll(Wire.Corrupted(valid).ToArbitrary(), bytes => Survives(bytes, decode, allowedAlways)).Check(s_config);
         bool anyAccepted = false;
         Prop.ForAll(valid.ToArbitrary(), bytes =>
         {
@@ -132,9 +132,9 @@ public sealed class FuzzTests
         bool any = false;
         while (true)
         {
-            FrameParser.Found found = parser.Take(out FrameHeader header, out byte[] payload);
-            if (found == FrameParser.Found.Damaged) return any;
-            if (found == FrameParser.Found.Frame)
+            FrameParser.ParseResult found = parser.Take(out FrameHeader header, out byte[] payload);
+            if (found == FrameParser.ParseResult.Corrupt) return any;
+            if (found == FrameParser.ParseResult.Frame)
             {
                 any = true;
                 if (!joiner.TryAdd(header, payload, out _)) return any;

@@ -35,7 +35,7 @@ public sealed class HandshakeTests
 
     [Theory]
     [MemberData(nameof(Differences))]
-    public async Task ADifferenceIsNamedOnBothSides(string setting, string one, string two)
+    public async Task ASettingMismatchIsReportedOnBothSides(string setting, string one, string two)
     {
         await using var first = new TestNode(1);
         await using var second = new TestNode(2, mine => Change(mine, setting));
@@ -49,7 +49,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public async Task AnAddressThatLeadsToTheWrongNodeIsNamedOnBothSides()
+    public async Task AnAddressOfTheWrongNodeIsReportedOnBothSides()
     {
         await using var one = new TestNode(1);
         await using var two = new TestNode(2);
@@ -63,7 +63,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public async Task ANodeThatDialsItselfIsRefused()
+    public async Task ANodeThatDialsItselfIsRejected()
     {
         await using var one = new TestNode(1);
         await using var impostor = new TestNode(1);
@@ -79,7 +79,7 @@ public sealed class HandshakeTests
         Assert.Null(Handshake.Compare(TestNode.HandshakeOf(1, 2), TestNode.HandshakeOf(2, 1) with { Blank = true, HttpAddress = "x:1" }));
 
     [Fact]
-    public void AHandshakeReadsBack() => Prop.ForAll(Wire.Handshakes.ToArbitrary(), handshake =>
+    public void AHandshakeRoundTrips() => Prop.ForAll(Wire.Handshakes.ToArbitrary(), handshake =>
         ControlMessageCodec.TryDecode(Wire.Encode(handshake), out Handshake? read) && read == handshake).Check(Config.QuickThrowOnFailure);
 
     [Fact]
@@ -95,7 +95,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void TextThatWouldSpoilALogIsRefused()
+    public void TextThatIsUnsafeToLogIsRejected()
     {
         foreach (string text in new[] { "a\nb", new string('x', Handshake.MaxTextBytes + 1) })
             Assert.False(ControlMessageCodec.TryDecode(Wire.Encode(TestNode.HandshakeOf(1, 2) with { ClusterId = text }), out Handshake? _));

@@ -11,7 +11,7 @@ public sealed class HostileConnectionTests
     [InlineData("too long")]
     [InlineData("absurd length")]
     [InlineData("bad checksum")]
-    public async Task WhatIsNoHelloIsClosedAndReported(string what)
+    public async Task AnInvalidHelloIsClosedAndReported(string what)
     {
         await using var one = new TestNode(1);
         await using var two = new TestNode(2);
@@ -23,8 +23,8 @@ public sealed class HostileConnectionTests
             "other kind" => RawPeer.Frame(FrameKind.Raft, [1]),
             "invalid hello message" => RawPeer.Frame(FrameKind.Hello, [1, 2, 3]),
             "too long" => RawPeer.Frame(FrameKind.Hello, new byte[FrameHeader.MaxPayloadBytesBeforeHandshake + 1]).AsSpan(0, FrameHeader.Size).ToArray(),
-            "absurd length" => Absurd(),
-            _ => Flipped(),
+            "absurd length" => FrameWithHugeLength(),
+            _ => FrameWithFlippedBit(),
         };
         await raw.WriteAsync(bytes);
         await raw.UntilClosedAsync();
@@ -66,8 +66,8 @@ public sealed class HostileConnectionTests
         await raw.WriteAsync(what switch
         {
             "garbage" => [.. Enumerable.Range(0, 500).Select(i => (byte)(i * 7))],
-            "absurd length" => Absurd(),
-            "bad checksum" => Flipped(),
+            "absurd length" => FrameWithHugeLength(),
+            "bad checksum" => FrameWithFlippedBit(),
             "another sender" => RawPeer.Frame(FrameKind.Raft, [1], sender: 201, target: 100),
             "a second hello" => RawPeer.Frame(FrameKind.Hello, [1], sender: 200, target: 100),
             _ => RawPeer.Frame(FrameKind.Raft, [1], 200, 100, FrameFlags.Continues),
@@ -78,7 +78,7 @@ public sealed class HostileConnectionTests
     }
 
     [Fact]
-    public async Task AFrameThatStallsHoldsUpNobodyElse()
+    public async Task AStalledFrameDoesNotBlockOtherPeers()
     {
         await using var one = new TestNode(1);
         await using var two = new TestNode(2);
@@ -99,7 +99,7 @@ public sealed class HostileConnectionTests
     }
 
     [Fact]
-    public async Task ADiallerLivesThroughAnswersOfAllKinds()
+    public async Task ADialerSurvivesMalformedResponses()
     {
         using var listener = new RawListener();
         await using var one = new TestNode(1);
@@ -108,14 +108,14 @@ public sealed class HostileConnectionTests
         using (RawPeer garbage = await listener.AcceptAsync()) await garbage.WriteAsync(new byte[1_000]);
         using (RawPeer oversized = await listener.AcceptAsync())
             await oversized.WriteAsync(RawPeer.Frame(FrameKind.HelloReply, new byte[100_000]));
-        using (RawPeer wrong = await listener.AcceptAsync()) await wrong.WriteAsync(RawPeer.Frame(FrameKind.HelloReply, [1]));
+        using (RawPeer malformed = await listener.AcceptAsync()) await malformed.WriteAsync(RawPeer.Frame(FrameKind.HelloReply, [1]));
         using RawPeer agreeing = await listener.AcceptAsync();
-        await agreeing.AgreeAsync(2, 1);
+        await agreeing.AcceptHelloAsync(2, 1);
         await one.Handler.UntilAsync("connected");
     }
 
     [Fact]
-    public async Task ADiallerClosesASilentConnectionAndDialsAgain()
+    public async Task ADialerClosesASilentConnectionAndDialsAgain()
     {
         using var listener = new RawListener();
         await using var one = new TestNode(1, options: options => options with { HandshakeTimeoutMs = 200 });
@@ -127,12 +127,12 @@ public sealed class HostileConnectionTests
     }
 
     [Fact]
-    public async Task AConnectionThatTakesNothingIsClosed()
+    public async Task AConnectionThatStopsReadingIsClosed()
     {
         await using var one = new TestNode(1, options: options => options with { UnacknowledgedMs = 200 });
         one.Network.UpdatePeers([new PeerAddress(new NodeId(2), "127.0.0.1:1")]);
         one.Network.Start(one.Handler);
-        using RawPeer deaf = await RawPeer.HandshakenAsync(one, 2);
+        using RawPeer unresponsive = await RawPeer.HandshakenAsync(one, 2);
         await one.Handler.UntilAsync("connected");
         // Send more than the kernel's buffers can hold.
         for (int i = 0; i < 30; i++) one.Network.Send(new NodeId(2), FrameKind.Raft, default, urgent: false, new byte[1_000_000]);
@@ -160,7 +160,7 @@ public sealed class HostileConnectionTests
     }
 
     [Fact]
-    public async Task WhatWaitsForASlowPeerIsBoundedAndUrgentMessagesOvertakeIt()
+    public async Task TheSendQueueOfASlowPeerIsBoundedAndUrgentMessagesOvertakeIt()
     {
         await using var one = new TestNode(1);
         await using var two = new TestNode(2);
@@ -188,7 +188,7 @@ public sealed class HostileConnectionTests
     }
 
     [Fact]
-    public async Task SmallMessagesThatASlowPeerDoesNotTakeArriveWholeAndInOrder()
+    public async Task SmallMessagesToASlowPeerArriveIntactAndInOrder()
     {
         await using var one = new TestNode(1);
         await using var two = new TestNode(2);
@@ -213,14 +213,14 @@ public sealed class HostileConnectionTests
         return payload;
     }
 
-    private static byte[] Absurd()
+    private static byte[] FrameWithHugeLength()
     {
         byte[] frame = RawPeer.Frame(FrameKind.Hello, [1], 200, 100);
         System.Buffers.Binary.BinaryPrimitives.WriteUInt32LittleEndian(frame.AsSpan(8), uint.MaxValue);
         return frame;
     }
 
-    private static byte[] Flipped()
+    private static byte[] FrameWithFlippedBit()
     {
         byte[] frame = RawPeer.Frame(FrameKind.Hello, [1], 200, 100);
         frame[^1] ^= 1;

@@ -9,7 +9,7 @@ namespace RaftQueue.Transport.Tests;
 public sealed class MessageCodecTests
 {
     [Fact]
-    public void MessagesReadBack() => Prop.ForAll(Wire.Messages.ArrayOf().ToArbitrary(), messages =>
+    public void MessagesRoundTrip() => Prop.ForAll(Wire.Messages.ArrayOf().ToArbitrary(), messages =>
     {
         byte[] payload = Encode(messages);
         Assert.Equal(4 + messages.Sum(MessageCodec.EncodedBytes), payload.Length);
@@ -31,7 +31,7 @@ public sealed class MessageCodecTests
     }
 
     [Fact]
-    public void AStartAndTheEntryBehindItAreTheWholePayload()
+    public void TheEncodedStartFollowedByTheEntryEqualsTheFullPayload()
     {
         Message message = Append(new LogIndex(5), Wire.Entry(new ShardId(2), new LogIndex(6), 10));
         using var start = new PooledBuffer();
@@ -41,7 +41,7 @@ public sealed class MessageCodecTests
     }
 
     [Fact]
-    public void EntriesThatDoNotFollowOrAreOfAnotherShardAreRefused()
+    public void NonContiguousEntriesAndEntriesOfAnotherShardAreRejected()
     {
         LogEntry six = Wire.Entry(new ShardId(2), new LogIndex(6), 10);
         LogEntry seven = Wire.Entry(new ShardId(2), new LogIndex(7), 10);
@@ -63,16 +63,16 @@ public sealed class MessageCodecTests
     }
 
     [Fact]
-    public void AFlippedBitInAnEntryIsSeenAndLeavesNothingBehind()
+    public void AFlippedBitInAnEntryIsDetectedAndYieldsNoMessages()
     {
         byte[] payload = Encode([Append(new LogIndex(5), Wire.Entry(new ShardId(2), new LogIndex(6), 10))]);
         int entries = payload.Length - EntryHeader.Size - CommandFrame.HeaderSize - 10;
         for (int bit = entries * 8; bit < payload.Length * 8; bit++)
         {
-            byte[] damaged = [.. payload];
-            damaged[bit / 8] ^= (byte)(1 << (bit % 8));
+            byte[] corrupted = [.. payload];
+            corrupted[bit / 8] ^= (byte)(1 << (bit % 8));
             var read = new List<Message>();
-            Assert.False(MessageCodec.TryDecode(damaged, read));
+            Assert.False(MessageCodec.TryDecode(corrupted, read));
             Assert.Empty(read);
         }
     }
@@ -85,7 +85,7 @@ public sealed class MessageCodecTests
     [InlineData(null, 0)]
     [InlineData(0L, 1)]
     [InlineData(750L, 751)]
-    public void HowLongApplyStandsStillTravelsInThePlaceOfAHint(long? stuckMs, long onTheWire)
+    public void TheApplyStallDurationIsEncodedInTheHintField(long? stuckMs, long onTheWire)
     {
         byte[] payload = Encode([new Message { Kind = MessageKind.HeartbeatReply, From = new NodeId(2), To = new NodeId(1), ApplyStuckMs = stuckMs }]);
         Assert.Equal(onTheWire, System.Buffers.Binary.BinaryPrimitives.ReadInt64LittleEndian(payload.AsSpan(4 + 48)));
@@ -95,7 +95,7 @@ public sealed class MessageCodecTests
     }
 
     [Fact]
-    public void ACountThatCannotBeAllocatesNothingLarge()
+    public void AnImpossibleCountCausesNoLargeAllocation()
     {
         byte[] payload = Encode([Append(new LogIndex(5), Wire.Entry(new ShardId(2), new LogIndex(6), 10))]);
         System.Buffers.Binary.BinaryPrimitives.WriteInt32LittleEndian(payload.AsSpan(16), int.MaxValue);

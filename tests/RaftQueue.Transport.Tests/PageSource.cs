@@ -10,12 +10,12 @@ internal sealed class PageSource(int pages) : ITransferSource
 {
     private int _open;
 
-    public (ShardId Shard, LogIndex AtLeast) Asked { get; private set; }
+    public (ShardId Shard, LogIndex AtLeast) LastRequest { get; private set; }
 
     public byte[] Info { get; set; } = [1, 2, 3];
 
     /// <summary>Gets or sets whether opening a checkpoint returns null instead of a reader.</summary>
-    public bool HasNone { get; set; }
+    public bool HasNoCheckpoint { get; set; }
 
     /// <summary>
     /// Gets the number of requests after which a reader's checkpoint disappears. Another one can then be opened.
@@ -38,8 +38,8 @@ internal sealed class PageSource(int pages) : ITransferSource
 
     ITransferReader? ITransferSource.Open(ShardId shard, LogIndex atLeast)
     {
-        Asked = (shard, atLeast);
-        if (HasNone) return null;
+        LastRequest = (shard, atLeast);
+        if (HasNoCheckpoint) return null;
         Opened++;
         Interlocked.Increment(ref _open);
         return new Reader(this);
@@ -48,14 +48,14 @@ internal sealed class PageSource(int pages) : ITransferSource
     private sealed class Reader(PageSource source) : ITransferReader
     {
         private readonly int _pages = source.PagesNow;
-        private int _questions;
+        private int _requests;
 
         public ReadOnlyMemory<byte> InfoBytes { get; } = source.Info;
 
         public bool TryRead(ReadOnlySpan<PageName> names, Span<bool> found, Span<byte> contents, out int written)
         {
             written = 0;
-            if (++_questions > source.GoneAfter) return false;
+            if (++_requests > source.GoneAfter) return false;
             for (int i = 0; i < names.Length; i++)
             {
                 found[i] = names[i].Level > 0 || names[i].Number <= _pages;

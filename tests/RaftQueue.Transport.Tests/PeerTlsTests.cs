@@ -45,7 +45,7 @@ public sealed class PeerTlsTests : IDisposable
     [InlineData("another authority's")]
     [InlineData("none")]
     [InlineData("for another host")]
-    public async Task WithoutTheRightCertificateNobodyIsConnectedAndBothSay(string certificate)
+    public async Task AnInvalidCertificatePreventsTheConnectionAndIsReported(string certificate)
     {
         await using TestNode one = Node(1, Of(_authority));
         await using TestNode two = Node(2, certificate switch
@@ -65,7 +65,7 @@ public sealed class PeerTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task ACertificateSpeaksForNoOtherNode()
+    public async Task ACertificateCannotAuthenticateAnotherNode()
     {
         await using TestNode one = Node(1, Of(_authority));
         await using TestNode three = Node(2, Of(_authority, IPAddress.Parse("127.0.0.3"))); // claims to be node 2
@@ -85,7 +85,7 @@ public sealed class PeerTlsTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task ANodeWhoseAddressIsNotKnownYetIsLetIn(bool hasTls)
+    public async Task ANodeWhoseAddressIsNotKnownYetIsAdmitted(bool hasTls)
     {
         await using TestNode one = Node(1, hasTls ? Of(_authority) : null);
         await using TestNode two = Node(2, hasTls ? Of(_authority, IPAddress.Parse("127.0.0.2")) : null);
@@ -96,7 +96,7 @@ public sealed class PeerTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task NothingIsAnsweredToACallerWithoutACertificate()
+    public async Task ACallerWithoutACertificateGetsNoResponse()
     {
         await using TestNode one = Node(1, Of(_authority));
         one.Start();
@@ -112,12 +112,12 @@ public sealed class PeerTlsTests : IDisposable
     }
 
     [Fact]
-    public void ACertificateThatOthersWouldNotBelieveIsFoundAtTheStart()
+    public void ACertificateThatPeersWouldRejectIsDetectedAtStartup()
     {
-        Assert.Null(Of(_authority).FindFault());
-        Assert.NotNull(new PeerTls(Leaf(_other, IPAddress.Loopback), [], [_authority]).FindFault());
-        Assert.NotNull(new PeerTls(Leaf(_authority, IPAddress.Loopback, "1.3.6.1.5.5.7.3.1"), [], [_authority]).FindFault());
-        Assert.Null(new PeerTls(Leaf(_authority, IPAddress.Loopback, "1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"), [], [_authority]).FindFault());
+        Assert.Null(Of(_authority).FindValidationError());
+        Assert.NotNull(new PeerTls(Leaf(_other, IPAddress.Loopback), [], [_authority]).FindValidationError());
+        Assert.NotNull(new PeerTls(Leaf(_authority, IPAddress.Loopback, "1.3.6.1.5.5.7.3.1"), [], [_authority]).FindValidationError());
+        Assert.Null(new PeerTls(Leaf(_authority, IPAddress.Loopback, "1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"), [], [_authority]).FindValidationError());
     }
 
     private static TestNode Node(int id, PeerTls? tls) => new(id, options: options => options with { Tls = tls is null ? null : () => tls });
@@ -139,7 +139,7 @@ public sealed class PeerTlsTests : IDisposable
         request.CertificateExtensions.Add(names.Build());
         if (purposes.Length > 0) request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([.. purposes.Select(purpose => new Oid(purpose))], false));
         using X509Certificate2 signed = request.Create(authority, DateTimeOffset.UtcNow.AddHours(-1), DateTimeOffset.UtcNow.AddHours(1), RandomNumberGenerator.GetBytes(8));
-        using X509Certificate2 whole = signed.CopyWithPrivateKey(_key);
-        return X509CertificateLoader.LoadPkcs12(whole.Export(X509ContentType.Pkcs12), null);
+        using X509Certificate2 withKey = signed.CopyWithPrivateKey(_key);
+        return X509CertificateLoader.LoadPkcs12(withKey.Export(X509ContentType.Pkcs12), null);
     }
 }

@@ -10,8 +10,8 @@ internal sealed class RawPeer : IDisposable
     private readonly FrameParser _parser = new();
     private readonly Socket _socket;
     private readonly byte[] _greeting = new byte[40]; // the greeting received from the other side
-    private int _greeted;
-    private bool _large;
+    private int _greetingBytesRead;
+    private bool _handshakeComplete;
 
     private RawPeer(Socket socket) => _socket = socket;
 
@@ -57,27 +57,27 @@ internal sealed class RawPeer : IDisposable
     }
 
     /// <summary>Reads the caller's hello and accepts it with a matching handshake.</summary>
-    public async Task AgreeAsync(int self, int target)
+    public async Task AcceptHelloAsync(int self, int target)
     {
-        await HelloArrivesAsync();
-        await AnswerAsync(self, target);
+        await ExpectHelloAsync();
+        await SendHelloReplyAsync(self, target);
     }
 
     /// <summary>Waits for the other side's hello, which proves that it has registered its dial as in progress.</summary>
-    public async Task HelloArrivesAsync()
+    public async Task ExpectHelloAsync()
     {
         (FrameHeader header, _) = await ReadAsync() ?? throw new InvalidOperationException("The connection was closed before the hello.");
         Assert.Equal(FrameKind.Hello, header.Kind);
     }
 
-    public async Task AnswerAsync(int self, int target)
+    public async Task SendHelloReplyAsync(int self, int target)
     {
         await WriteAsync(Frame(FrameKind.HelloReply, Wire.Encode(TestNode.HandshakeOf(self, target))));
     }
 
-    public async Task SayGoodbyeAsync(GoodbyeMessage.Cause why, string reason)
+    public async Task SendGoodbyeAsync(GoodbyeMessage.Cause cause, string reason)
     {
-        await WriteAsync(Frame(FrameKind.Goodbye, Wire.Encode(new GoodbyeMessage(why, reason))));
+        await WriteAsync(Frame(FrameKind.Goodbye, Wire.Encode(new GoodbyeMessage(cause, reason))));
     }
 
     /// <summary>Discards frames until the other side closes the connection.</summary>
@@ -100,19 +100,19 @@ internal sealed class RawPeer : IDisposable
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         while (true)
         {
-            FrameParser.Found found = _parser.Take(out FrameHeader header, out byte[] payload);
-            Assert.NotEqual(FrameParser.Found.Damaged, found);
-            if (found == FrameParser.Found.Frame)
+            FrameParser.ParseResult found = _parser.Take(out FrameHeader header, out byte[] payload);
+            Assert.NotEqual(FrameParser.ParseResult.Corrupt, found);
+            if (found == FrameParser.ParseResult.Frame)
             {
-                if (!_large) _parser.HandshakeIsComplete();
-                _large = true;
+                if (!_handshakeComplete) _parser.CompleteHandshake();
+                _handshakeComplete = true;
                 return (header, payload);
             }
 
             int count;
             try
             {
-                count = await _socket.ReceiveAsync(_greeted < _greeting.Length ? _greeting.AsMemory(_greeted) : _parser.NextBuffer(), limit.Token);
+                count = await _socket.ReceiveAsync(_greetingBytesRead < _greeting.Length ? _greeting.AsMemory(_greetingBytesRead) : _parser.NextBuffer(), limit.Token);
             }
             catch (SocketException exception) when (exception.SocketErrorCode == SocketError.ConnectionReset)
             {
@@ -120,7 +120,7 @@ internal sealed class RawPeer : IDisposable
             }
 
             if (count == 0) return null;
-            if (_greeted < _greeting.Length) _greeted += count;
+            if (_greetingBytesRead < _greeting.Length) _greetingBytesRead += count;
             else _parser.Advance(count);
         }
     }

@@ -39,22 +39,22 @@ public sealed class RecordedBytesTests
     [Fact]
     public void HelloKeepsItsBytes()
     {
-        var hello = new HelloMessage(ConnectionPurpose.Transfer, Insists: true, s_handshake);
+        var hello = new HelloMessage(ConnectionPurpose.Transfer, ReplacesExisting: true, s_handshake);
         AssertBytes("9301c3" + s_handshakeHex, hello);
     }
 
     [Fact]
     public void GoodbyeKeepsItsBytes()
     {
-        var goodbye = new GoodbyeMessage(GoodbyeMessage.Cause.RunsAlready, new string('g', 300));
+        var goodbye = new GoodbyeMessage(GoodbyeMessage.Cause.AlreadyRunning, new string('g', 300));
         string hex = "9203da012c" + string.Concat(Enumerable.Repeat("67", 300));
         AssertBytes(hex, goodbye);
     }
 
     [Fact]
-    public void BootstrapAnswerKeepsItsBytes()
+    public void BootstrapResponseKeepsItsBytes()
     {
-        var answer = new BootstrapAnswer
+        var response = new BootstrapResponse
         {
             Incarnation = new Incarnation(5),
             ClusterId = "c",
@@ -64,11 +64,11 @@ public sealed class RecordedBytesTests
             States = [7, 0, 0],
         };
         string hex = "9605a16303cf8000000000000000c40301000193070000";
-        Assert.Equal(hex, Hex(answer));
-        Assert.True(BootstrapAnswer.TryDecode(Convert.FromHexString(hex), out BootstrapAnswer? read));
-        Assert.Equal(answer.BlankShards, read.BlankShards);
-        Assert.Equal(answer.States, read.States);
-        Assert.Equal(answer, read with { BlankShards = answer.BlankShards, States = answer.States });
+        Assert.Equal(hex, Hex(response));
+        Assert.True(BootstrapResponse.TryDecode(Convert.FromHexString(hex), out BootstrapResponse? read));
+        Assert.Equal(response.BlankShards, read.BlankShards);
+        Assert.Equal(response.States, read.States);
+        Assert.Equal(response, read with { BlankShards = response.BlankShards, States = response.States });
     }
 
     [Fact]
@@ -89,20 +89,20 @@ public sealed class RecordedBytesTests
     }
 
     [Fact]
-    public void PageQuestionKeepsItsBytes()
+    public void PageRequestKeepsItsBytes()
     {
         string hex = "9192930007cf00000001000000009303cd010005";
-        Assert.Equal(hex, Hex(new PageQuestion([new PageName(0, 7, 1UL << 32), new PageName(3, 256, 5)])));
-        Assert.True(ControlMessageCodec.TryDecode(Convert.FromHexString("9191930007cf0000000100000000"), out PageQuestion? read));
+        Assert.Equal(hex, Hex(new PageRequest([new PageName(0, 7, 1UL << 32), new PageName(3, 256, 5)])));
+        Assert.True(ControlMessageCodec.TryDecode(Convert.FromHexString("9191930007cf0000000100000000"), out PageRequest? read));
         Assert.Equal([new PageName(0, 7, 1UL << 32)], read.Names);
     }
 
     [Fact]
-    public void PageAnswerKeepsItsBytes()
+    public void PageResponseKeepsItsBytes()
     {
         string hex = "92c4020100c403010203";
-        Assert.Equal(hex, Hex(new PageAnswer([true, false], new byte[] { 1, 2, 3 })));
-        Assert.True(ControlMessageCodec.TryDecode(Convert.FromHexString(hex), out PageAnswer? read));
+        Assert.Equal(hex, Hex(new PageResponse([true, false], new byte[] { 1, 2, 3 })));
+        Assert.True(ControlMessageCodec.TryDecode(Convert.FromHexString(hex), out PageResponse? read));
         Assert.Equal([true, false], read.Found);
         Assert.Equal([1, 2, 3], read.Contents.ToArray());
     }

@@ -15,9 +15,9 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
     public sealed record Event(string What, NodeId? Peer, string Text, FrameKind? Kind, byte[] Payload);
 
     /// <summary>Gets the first ordering violation, or null if there was none.</summary>
-    public string? Broken { get; private set; }
+    public string? Violation { get; private set; }
 
-    public BootstrapAnswer Answer { get; set; } = new()
+    public BootstrapResponse BootstrapReply { get; set; } = new()
     {
         Incarnation = new Incarnation(1),
         ClusterId = "c",
@@ -48,24 +48,24 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
 
     public void Refused(NodeId? peer, string reason) => Add(new Event("refused", peer, reason, null, []), connects: null);
 
-    public void Called(Handshake theirs) => Add(new Event("called", theirs.Node, theirs.PeerAddress, null, []), connects: null);
+    public void UnknownPeerDialed(Handshake theirs) => Add(new Event("called", theirs.Node, theirs.PeerAddress, null, []), connects: null);
 
-    public void RunsAlready(NodeId node, string reason) => Add(new Event("runs already", node, reason, null, []), connects: null);
+    public void AlreadyRunning(NodeId node, string reason) => Add(new Event("runs already", node, reason, null, []), connects: null);
 
     public void Received(NodeId peer, FrameKind kind, ShardId shard, ReadOnlyMemory<byte> payload)
     {
-        if (!IsConnected(peer)) Broken ??= "received while not connected";
+        if (!IsConnected(peer)) Violation ??= "received while not connected";
         Add(new Event("received", peer, $"shard {shard}", kind, payload.ToArray()), connects: null);
     }
 
-    public BootstrapAnswer AnswerBootstrap() => Answer;
+    public BootstrapResponse RespondToBootstrap() => BootstrapReply;
 
     public Handshake OurHandshake(NodeId target) => handshake(target);
 
     /// <summary>
     /// Waits until the recorded events satisfy the predicate. The timeout of 30 seconds allows for a busy machine.
     /// </summary>
-    public async Task UntilAsync(Func<List<Event>, bool> wanted)
+    public async Task UntilAsync(Func<List<Event>, bool> predicate)
     {
         var limit = Task.Delay(TimeSpan.FromSeconds(30));
         while (true)
@@ -73,7 +73,7 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
             Task changed;
             lock (_lock)
             {
-                if (wanted(_events)) return;
+                if (predicate(_events)) return;
                 changed = _changed.Task;
             }
 
@@ -89,12 +89,12 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
     private void Add(Event item, bool? connects)
     {
         bool ofPeer = item.Peer is not null && item.What is not ("refused" or "called" or "runs already");
-        if (ofPeer && _inside.AddOrUpdate(item.Peer!.Value, 1, (_, inside) => inside + 1) != 1) Broken ??= "calls for one peer overlap";
+        if (ofPeer && _inside.AddOrUpdate(item.Peer!.Value, 1, (_, inside) => inside + 1) != 1) Violation ??= "calls for one peer overlap";
         lock (_lock)
         {
             if (connects is { } now)
             {
-                if (_connected.GetValueOrDefault(item.Peer!.Value) == now) Broken ??= $"{item.What} twice";
+                if (_connected.GetValueOrDefault(item.Peer!.Value) == now) Violation ??= $"{item.What} twice";
                 _connected[item.Peer!.Value] = now;
             }
 

@@ -5,7 +5,7 @@ namespace RaftQueue.Transport.Tests;
 public sealed class TcpPeerNetworkTests
 {
     [Fact]
-    public async Task MessagesOfAllSizesArriveWholeAndInOrder()
+    public async Task MessagesOfAllSizesArriveIntactAndInOrder()
     {
         await using var one = new TestNode(1);
         await using var two = new TestNode(2);
@@ -28,7 +28,7 @@ public sealed class TcpPeerNetworkTests
     }
 
     [Fact]
-    public async Task ANodeThatStopsSaysGoodbyeAndIsFoundAgain()
+    public async Task AStoppingNodeSendsGoodbyeAndReconnectsAfterARestart()
     {
         await using var one = new TestNode(1);
         var two = new TestNode(2);
@@ -72,7 +72,7 @@ public sealed class TcpPeerNetworkTests
     }
 
     [Fact]
-    public async Task PeersComeAndGoAtRunTime()
+    public async Task PeersCanBeAddedAndRemovedAtRunTime()
     {
         await using var one = new TestNode(1);
         await using var two = new TestNode(2);
@@ -103,11 +103,11 @@ public sealed class TcpPeerNetworkTests
     }
 
     [Fact]
-    public async Task ABootstrapQuestionIsAnswered()
+    public async Task ABootstrapRequestGetsAResponse()
     {
         await using var one = new TestNode(1);
         await using var two = new TestNode(2);
-        two.Handler.Answer = new BootstrapAnswer
+        two.Handler.BootstrapReply = new BootstrapResponse
         {
             Incarnation = new Incarnation(200),
             ClusterId = "c",
@@ -118,20 +118,20 @@ public sealed class TcpPeerNetworkTests
         one.Start(two);
         two.Start(one);
         await one.UntilConnectedAsync(two);
-        Assert.True(one.Send(two, [], urgent: true, FrameKind.BootstrapAsk));
+        Assert.True(one.Send(two, [], urgent: true, FrameKind.BootstrapRequest));
         await one.Handler.UntilAsync("received");
         RecordingHandler.Event got = one.Handler.Events.Single(item => item.What == "received");
-        Assert.Equal(FrameKind.BootstrapAnswer, got.Kind);
-        Assert.True(BootstrapAnswer.TryDecode(got.Payload, out BootstrapAnswer? answer));
-        Assert.Equal([true, false, true], answer.BlankShards);
-        Assert.Equal((new Incarnation(200), "c", 3, 99UL), (answer.Incarnation, answer.ClusterId, answer.Shards, answer.MembersDigest));
-        Assert.False(answer.IsBlank);
+        Assert.Equal(FrameKind.BootstrapResponse, got.Kind);
+        Assert.True(BootstrapResponse.TryDecode(got.Payload, out BootstrapResponse? response));
+        Assert.Equal([true, false, true], response.BlankShards);
+        Assert.Equal((new Incarnation(200), "c", 3, 99UL), (response.Incarnation, response.ClusterId, response.Shards, response.MembersDigest));
+        Assert.False(response.IsBlank);
     }
 
     [Theory]
     [InlineData(200, 99)]
     [InlineData(199, 100)]
-    public async Task AFrameBetweenOtherIncarnationsEndsTheConnection(ulong sender, ulong target)
+    public async Task AFrameWithAWrongIncarnationClosesTheConnection(ulong sender, ulong target)
     {
         await using var one = new TestNode(1);
         await using var two = new TestNode(2);
@@ -145,7 +145,7 @@ public sealed class TcpPeerNetworkTests
     }
 
     [Fact]
-    public async Task AWipedNodeIsLearnedByItsHandshake()
+    public async Task TheHandshakeRevealsTheNewIncarnationOfAWipedNode()
     {
         await using var one = new TestNode(1);
         await using var two = new TestNode(2, mine => mine with { Incarnation = new Incarnation(555), Blank = true });
@@ -207,7 +207,7 @@ public sealed class TcpPeerNetworkTests
     [InlineData("node1:-1")]
     [InlineData("::1:7001")]
     [InlineData("[]:1")]
-    public void WhatIsNoAddressIsRefused(string text) => Assert.False(HostAndPort.TryParse(text, out _));
+    public void AnInvalidAddressIsRejected(string text) => Assert.False(HostAndPort.TryParse(text, out _));
 
     [Fact]
     public async Task TheHandlerMayUseTheNetworkInsideACallback()
@@ -235,9 +235,9 @@ public sealed class TcpPeerNetworkTests
 
         public void Refused(NodeId? peer, string reason) => inner.Refused(peer, reason);
 
-        public void Called(Handshake theirs) => inner.Called(theirs);
+        public void UnknownPeerDialed(Handshake theirs) => inner.UnknownPeerDialed(theirs);
 
-        public void RunsAlready(NodeId node, string reason) => inner.RunsAlready(node, reason);
+        public void AlreadyRunning(NodeId node, string reason) => inner.AlreadyRunning(node, reason);
 
         public void Received(NodeId peer, FrameKind kind, ShardId shard, ReadOnlyMemory<byte> payload)
         {
@@ -245,7 +245,7 @@ public sealed class TcpPeerNetworkTests
             network.Send(peer, kind, shard, urgent: false, payload.Span);
         }
 
-        public BootstrapAnswer AnswerBootstrap() => inner.AnswerBootstrap();
+        public BootstrapResponse RespondToBootstrap() => inner.RespondToBootstrap();
 
         public Handshake OurHandshake(NodeId target) => inner.OurHandshake(target);
     }
@@ -264,18 +264,18 @@ public sealed class TcpPeerNetworkTests
         {
         }
 
-        public void Called(Handshake theirs)
+        public void UnknownPeerDialed(Handshake theirs)
         {
         }
 
-        public void RunsAlready(NodeId node, string reason)
+        public void AlreadyRunning(NodeId node, string reason)
         {
         }
 
         public void Received(NodeId peer, FrameKind kind, ShardId shard, ReadOnlyMemory<byte> payload) =>
             throw new InvalidOperationException("a bug");
 
-        public BootstrapAnswer AnswerBootstrap() => throw new NotSupportedException();
+        public BootstrapResponse RespondToBootstrap() => throw new NotSupportedException();
 
         public Handshake OurHandshake(NodeId target) => TestNode.HandshakeOf(2, target.Value);
     }

@@ -9,7 +9,7 @@ namespace RaftQueue.Transport.Tests;
 internal sealed class TestNode : IAsyncDisposable
 {
     /// <summary>A generous timeout that allows for a busy machine.</summary>
-    private const int PatienceMs = 30_000;
+    private const int TimeoutMs = 30_000;
     private readonly ConcurrentQueue<Exception> _bugs = new();
 
     public TestNode(int id, Func<Handshake, Handshake>? change = null, Func<TransportOptions, TransportOptions>? options = null, int port = 0)
@@ -22,12 +22,12 @@ internal sealed class TestNode : IAsyncDisposable
             Self = Id,
             ListenAddress = $"127.0.0.1:{port}",
             OnBug = _bugs.Enqueue,
-            ConnectTimeoutMs = PatienceMs,
-            HandshakeTimeoutMs = PatienceMs,
-            AnswerTimeoutMs = PatienceMs,
-            TransferIdleMs = PatienceMs,
-            CloseTimeoutMs = PatienceMs,
-            UnacknowledgedMs = PatienceMs,
+            ConnectTimeoutMs = TimeoutMs,
+            HandshakeTimeoutMs = TimeoutMs,
+            PingTimeoutMs = TimeoutMs,
+            TransferIdleMs = TimeoutMs,
+            CloseTimeoutMs = TimeoutMs,
+            UnacknowledgedMs = TimeoutMs,
         }));
         Handler = new RecordingHandler(target => change(HandshakeOf(id, target.Value)));
     }
@@ -70,6 +70,6 @@ internal sealed class TestNode : IAsyncDisposable
     {
         await Network.DisposeAsync();
         Assert.Empty(_bugs);
-        Assert.Null(Handler.Broken);
+        Assert.Null(Handler.Violation);
     }
 }

@@ -7,7 +7,7 @@ public sealed class TransferTests
     private static readonly ShardId s_shard = new(3);
 
     [Fact]
-    public async Task PagesAndNodesArriveInTheOrderOfTheQuestions()
+    public async Task PagesAndNodesArriveInRequestOrder()
     {
         await using var one = new TestNode(1);
         await using var two = new TestNode(2);
@@ -18,16 +18,16 @@ public sealed class TransferTests
         await using (ITransferStream stream = await OpenAsync(one, two, new LogIndex(100)))
         {
             Assert.Equal(source.Info, stream.Info.ToArray());
-            Assert.Equal((s_shard, new LogIndex(100)), source.Asked);
+            Assert.Equal((s_shard, new LogIndex(100)), source.LastRequest);
             uint next = 1;
             uint taken = 0;
             while (taken < 5_010)
             {
-                while (next <= 5_010 && stream.Unanswered < TransferLimits.MaxUnanswered)
+                while (next <= 5_010 && stream.Outstanding < TransferLimits.MaxOutstanding)
                 {
                     PageName[] names = new PageName[1 + (next % TransferLimits.MaxNames)];
                     for (int i = 0; i < names.Length; i++) names[i] = next % 7 == 3 ? new PageName(1, next, next++) : PageSource.Page(next++);
-                    Assert.Null(await stream.AskAsync(names, CancellationToken.None));
+                    Assert.Null(await stream.RequestAsync(names, CancellationToken.None));
                 }
 
                 taken += Check(await stream.ReadAsync(CancellationToken.None), pages: 5_000);
@@ -49,24 +49,24 @@ public sealed class TransferTests
         await using ITransferStream stream = await OpenAsync(one, two, default);
         for (int round = 1; round <= 3; round++)
         {
-            for (uint i = 1; i <= 4; i++) Assert.Null(await stream.AskAsync(new[] { PageSource.Page(i) }, CancellationToken.None));
+            for (uint i = 1; i <= 4; i++) Assert.Null(await stream.RequestAsync(new[] { PageSource.Page(i) }, CancellationToken.None));
             Assert.Equal(1u, Check(await stream.ReadAsync(CancellationToken.None), 100));
             Assert.Equal(1u, Check(await stream.ReadAsync(CancellationToken.None), 100));
             Assert.True((await stream.ReadAsync(CancellationToken.None)).IsGone);
             Assert.True((await stream.ReadAsync(CancellationToken.None)).IsGone);
             source.Info = [(byte)round];
-            Assert.Equal(TransferOutcome.Opened, await stream.OpenAgainAsync(new LogIndex(round), CancellationToken.None));
+            Assert.Equal(TransferOutcome.Opened, await stream.ReopenAsync(new LogIndex(round), CancellationToken.None));
             Assert.Equal(source.Info, stream.Info.ToArray());
             Assert.Equal((round + 1, 1), (source.Opened, source.Open));
         }
 
-        source.HasNone = true;
-        Assert.Equal(TransferOutcome.NotAvailable, await stream.OpenAgainAsync(default, CancellationToken.None));
+        source.HasNoCheckpoint = true;
+        Assert.Equal(TransferOutcome.NotAvailable, await stream.ReopenAsync(default, CancellationToken.None));
         Assert.Equal(0, source.Open);
     }
 
     [Fact]
-    public async Task WhatCannotBeFetchedIsAnOutcome()
+    public async Task AFailureToOpenIsReturnedAsAnOutcome()
     {
         await using var one = new TestNode(1);
         await using var two = new TestNode(2);
@@ -74,8 +74,8 @@ public sealed class TransferTests
         two.Start(one);
         TransferOpening none = await one.Network.Transfers.OpenAsync(two.Id, s_shard, default, CancellationToken.None);
         Assert.Equal(TransferOutcome.NotAvailable, none.Outcome);
-        TransferOpening stranger = await one.Network.Transfers.OpenAsync(new NodeId(9), s_shard, default, CancellationToken.None);
-        Assert.Equal(TransferOutcome.Unreachable, stranger.Outcome);
+        TransferOpening unknownNode = await one.Network.Transfers.OpenAsync(new NodeId(9), s_shard, default, CancellationToken.None);
+        Assert.Equal(TransferOutcome.Unreachable, unknownNode.Outcome);
         await using var other = new TestNode(3, mine => mine with { ClusterId = "d" });
         other.Start(two);
         TransferOpening refused = await other.Network.Transfers.OpenAsync(two.Id, s_shard, default, CancellationToken.None);
@@ -83,7 +83,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public async Task WhenTheSenderStopsTheStreamIsBrokenForGood()
+    public async Task TheStreamFailsPermanentlyWhenTheSenderStops()
     {
         await using var one = new TestNode(1);
         var two = new TestNode(2);
@@ -91,20 +91,20 @@ public sealed class TransferTests
         one.Start(two);
         two.Start(one);
         await using ITransferStream stream = await OpenAsync(one, two, default);
-        Assert.Null(await stream.AskAsync(new[] { PageSource.Page(1) }, CancellationToken.None));
+        Assert.Null(await stream.RequestAsync(new[] { PageSource.Page(1) }, CancellationToken.None));
         Assert.Equal(1u, Check(await stream.ReadAsync(CancellationToken.None), 100));
-        Assert.Null(await stream.AskAsync(new[] { PageSource.Page(2) }, CancellationToken.None));
+        Assert.Null(await stream.RequestAsync(new[] { PageSource.Page(2) }, CancellationToken.None));
         await two.DisposeAsync();
-        TransferAnswer answer = await stream.ReadAsync(CancellationToken.None);
-        if (answer.Broken is null)
+        TransferReadResult response = await stream.ReadAsync(CancellationToken.None);
+        if (response.Broken is null)
         {
             // That response was already in flight.
-            Assert.Null(await stream.AskAsync(new[] { PageSource.Page(3) }, CancellationToken.None));
-            answer = await stream.ReadAsync(CancellationToken.None);
+            Assert.Null(await stream.RequestAsync(new[] { PageSource.Page(3) }, CancellationToken.None));
+            response = await stream.ReadAsync(CancellationToken.None);
         }
 
-        Assert.NotNull(answer.Broken);
-        Assert.NotNull(await stream.AskAsync(new[] { PageSource.Page(3) }, CancellationToken.None));
+        Assert.NotNull(response.Broken);
+        Assert.NotNull(await stream.RequestAsync(new[] { PageSource.Page(3) }, CancellationToken.None));
     }
 
     [Theory]
@@ -116,7 +116,7 @@ public sealed class TransferTests
     [InlineData("not a request")]
     [InlineData("another kind")]
     [InlineData("no frame")]
-    public async Task ABadQuestionClosesTheConnectionAndNothingElse(string what)
+    public async Task AnInvalidRequestClosesOnlyItsOwnConnection(string what)
     {
         await using var one = new TestNode(1);
         await using var two = new TestNode(2);
@@ -135,11 +135,11 @@ public sealed class TransferTests
 
             await raw.WriteAsync(what switch
             {
-                "no checkpoint is open" => Question(1, 0, 1, 1),
-                "no names" => Question(0, 0, 1, 1),
-                "too many names" => Question(TransferLimits.MaxNames + 1, 0, 1, 1),
-                "an impossible name" => Question(1, 4, 0, 1),
-                "half a name" => RawPeer.Frame(FrameKind.PageQuestion, [0x91, 0x91, 0x93, 0, 1], sender: 100, target: 200),
+                "no checkpoint is open" => RequestFrame(1, 0, 1, 1),
+                "no names" => RequestFrame(0, 0, 1, 1),
+                "too many names" => RequestFrame(TransferLimits.MaxNames + 1, 0, 1, 1),
+                "an impossible name" => RequestFrame(1, 4, 0, 1),
+                "half a name" => RawPeer.Frame(FrameKind.PageRequest, [0x91, 0x91, 0x93, 0, 1], sender: 100, target: 200),
                 "not a request" => RawPeer.Frame(FrameKind.TransferRequest, [0x92, 3], sender: 100, target: 200),
                 "another kind" => RawPeer.Frame(FrameKind.Forward, [1], sender: 100, target: 200),
                 _ => new byte[200],
@@ -159,7 +159,7 @@ public sealed class TransferTests
     [InlineData("found more than was asked for")]
     [InlineData("found nothing and sends it")]
     [InlineData("no frame")]
-    public async Task ABadAnswerBreaksTheStream(string what)
+    public async Task AnInvalidResponseFailsTheStream(string what)
     {
         await using var one = new TestNode(1);
         using var listener = new RawListener();
@@ -169,23 +169,23 @@ public sealed class TransferTests
         byte[] page = PageSource.ContentOf(PageSource.Page(1));
         byte[] bad = what switch
         {
-            "another kind" => RawPeer.Frame(FrameKind.TransferHead, Wire.Encode(new PageAnswer([true], page)), 200, 100),
-            "too short" => Answer([true], page[1..]),
-            "too long" => Answer([true], [.. page, 0]),
-            "found more than was asked for" => Answer([true, true], [.. page, .. page]),
-            "found nothing and sends it" => Answer([false], page),
+            "another kind" => RawPeer.Frame(FrameKind.TransferHead, Wire.Encode(new PageResponse([true], page)), 200, 100),
+            "too short" => ResponseFrame([true], page[1..]),
+            "too long" => ResponseFrame([true], [.. page, 0]),
+            "found more than was asked for" => ResponseFrame([true, true], [.. page, .. page]),
+            "found nothing and sends it" => ResponseFrame([false], page),
             _ => new byte[200],
         };
         Task<TransferOpening> opening = one.Network.Transfers.OpenAsync(new NodeId(2), s_shard, default, CancellationToken.None);
         using RawPeer sender = await AcceptTransferAsync(listener);
         await using ITransferStream stream = (await opening).Stream!;
-        Assert.Null(await stream.AskAsync(new[] { PageSource.Page(1) }, CancellationToken.None));
+        Assert.Null(await stream.RequestAsync(new[] { PageSource.Page(1) }, CancellationToken.None));
         await sender.WriteAsync(bad);
         Assert.NotNull((await stream.ReadAsync(CancellationToken.None)).Broken);
     }
 
     [Fact]
-    public async Task ASenderThatStallsIsLeft()
+    public async Task AStalledSenderTimesOut()
     {
         await using var one = new TestNode(1, options: options => options with { TransferIdleMs = 300 });
         using var listener = new RawListener();
@@ -199,7 +199,7 @@ public sealed class TransferTests
             using RawPeer sender = await AcceptTransferAsync(listener);
             await using ITransferStream? stream = (await opening).Stream;
             if (stream is null) continue; // the same timeout also covers opening the transfer, and the sender was too slow
-            Assert.Null(await stream.AskAsync(new[] { PageSource.Page(1) }, CancellationToken.None));
+            Assert.Null(await stream.RequestAsync(new[] { PageSource.Page(1) }, CancellationToken.None));
             Assert.NotNull((await stream.ReadAsync(CancellationToken.None)).Broken);
             break;
         }
@@ -213,28 +213,28 @@ public sealed class TransferTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task AReceiverThatStallsIsClosedAndItsCheckpointLetGo(bool asks)
+    public async Task AStalledReceiverIsClosedAndItsCheckpointReleased(bool sendsRequests)
     {
         await using var two = new TestNode(2, options: options => options with { TransferIdleMs = 300 });
         await using var one = new TestNode(1);
         var source = new PageSource(pages: 1_000_000);
         two.Network.TransferSource = source;
         two.Start(one);
-        byte[] question = Question(TransferLimits.MaxNames, 0, 1, 1);
+        byte[] request = RequestFrame(TransferLimits.MaxNames, 0, 1, 1);
         using RawPeer raw = await OpenRawTransferAsync(two);
 
         // The receiver requests more than the socket buffers hold and reads nothing. The node may close the connection before all
         // requests are written.
         Exception? closed = await Record.ExceptionAsync(async () =>
         {
-            for (int i = 0; asks && i < 2_000; i++) await raw.WriteAsync(question);
+            for (int i = 0; sendsRequests && i < 2_000; i++) await raw.WriteAsync(request);
         });
         if (closed is not null) Assert.IsType<System.Net.Sockets.SocketException>(closed);
         await UntilClosedAsync(source);
     }
 
     [Fact]
-    public async Task WhatIsGivenEachSecondIsBounded()
+    public async Task TheTransferRateIsBounded()
     {
         var budget = new TransferBudget(bytesPerSecond: 1);
         using var stops = new CancellationTokenSource();
@@ -266,7 +266,7 @@ public sealed class TransferTests
                 continue;
             }
 
-            await caller.AnswerAsync(self: 2, target: 1);
+            await caller.SendHelloReplyAsync(self: 2, target: 1);
             Assert.Equal(FrameKind.TransferRequest, (await caller.ReadAsync())!.Value.Header.Kind);
             await caller.WriteAsync(RawPeer.Frame(FrameKind.TransferHead, [0x92, 0, 0xc4, 1, 7], 200, 100));
             return caller;
@@ -287,31 +287,31 @@ public sealed class TransferTests
         throw new InvalidOperationException("The node opened no transfer.");
     }
 
-    private static byte[] Question(int count, int level, uint number, ulong hash)
+    private static byte[] RequestFrame(int count, int level, uint number, ulong hash)
     {
         PageName[] names = [.. Enumerable.Repeat(new PageName(level, number, hash), count)];
-        return RawPeer.Frame(FrameKind.PageQuestion, Wire.Encode(new PageQuestion(names)), sender: 100, target: 200);
+        return RawPeer.Frame(FrameKind.PageRequest, Wire.Encode(new PageRequest(names)), sender: 100, target: 200);
     }
 
-    private static byte[] Answer(bool[] found, byte[] contents) =>
-        RawPeer.Frame(FrameKind.PageAnswer, Wire.Encode(new PageAnswer(found, contents)), sender: 200, target: 100);
+    private static byte[] ResponseFrame(bool[] found, byte[] contents) =>
+        RawPeer.Frame(FrameKind.PageResponse, Wire.Encode(new PageResponse(found, contents)), sender: 200, target: 100);
 
-    private static uint Check(TransferAnswer answer, int pages)
+    private static uint Check(TransferReadResult response, int pages)
     {
-        Assert.Null(answer.Broken);
-        Assert.False(answer.IsGone);
-        ReadOnlyMemory<byte> contents = answer.Contents;
-        for (int i = 0; i < answer.Names.Count; i++)
+        Assert.Null(response.Broken);
+        Assert.False(response.IsGone);
+        ReadOnlyMemory<byte> contents = response.Contents;
+        for (int i = 0; i < response.Names.Count; i++)
         {
-            PageName name = answer.Names[i];
-            Assert.Equal(name.Level > 0 || name.Number <= pages, answer.Found[i]);
-            if (!answer.Found[i]) continue;
+            PageName name = response.Names[i];
+            Assert.Equal(name.Level > 0 || name.Number <= pages, response.Found[i]);
+            if (!response.Found[i]) continue;
             Assert.True(contents.Span[..name.ContentBytes].SequenceEqual(PageSource.ContentOf(name)), $"{name}");
             contents = contents[name.ContentBytes..];
         }
 
         Assert.True(contents.IsEmpty);
-        return (uint)answer.Names.Count;
+        return (uint)response.Names.Count;
     }
 
     private static async Task UntilClosedAsync(PageSource source)

@@ -110,7 +110,7 @@ internal static class Wire
     /// <summary>
     /// Corrupts valid input by truncating it, appending a byte or replacing a byte. The result is occasionally unchanged.
     /// </summary>
-    public static Gen<byte[]> Damaged(Gen<byte[]> valid) =>
+    public static Gen<byte[]> Corrupted(Gen<byte[]> valid) =>
         from bytes in valid
         from at in Gen.Choose(0, Math.Max(0, bytes.Length - 1))
         from value in Gen.Choose(0, 255)

@@ -49,7 +49,7 @@ internal static class CommandText
                 return model.Retry(retry.Sequence, retry.IfVersion, KeyOf(retry.Envelope));
             case CommandType.Purge or CommandType.Redrive:
                 Require.Readable(QueueCommand.TryRead(frame.Body, out QueueCommand queue));
-                return model.Operate(Text(queue.Queue), type == CommandType.Purge, KeyOf(queue.Envelope));
+                return model.PurgeOrRedrive(Text(queue.Queue), type == CommandType.Purge, KeyOf(queue.Envelope));
             case CommandType.DeleteQueue:
                 Require.Readable(DeleteQueueCommand.TryRead(frame.Body, out DeleteQueueCommand deletion));
                 return model.DeleteQueue(Text(deletion.Queue), deletion.Force, KeyOf(deletion.Envelope));
@@ -58,7 +58,7 @@ internal static class CommandText
                 return model.PauseQueue(Text(pause.Queue), type == CommandType.Pause, KeyOf(pause.Envelope));
             case CommandType.Bulk:
                 Require.Readable(BulkCommand.TryRead(frame.Body, out BulkCommand bulk));
-                return model.Bulk(bulk.Action, ModelFilter.Of(bulk.Filter), KeyOf(bulk.Envelope), Shots.Text(bulk.To));
+                return model.Bulk(bulk.Action, ModelFilter.Of(bulk.Filter), KeyOf(bulk.Envelope), ViewText.Text(bulk.To));
             case CommandType.Change:
                 Require.Readable(ChangeCommand.TryRead(frame.Body, out ChangeCommand change));
                 return model.Change(change.Sequence, change.IfVersion, change.Fields, Plain(change.Job), KeyOf(change.Envelope));
@@ -76,14 +76,14 @@ internal static class CommandText
                 if (type == CommandType.DeleteSchedule) return model.DeleteSchedule(name);
                 return type == CommandType.RunSchedule ? model.RunSchedule(name, KeyOf(schedule.Envelope)) : model.Pause(name, type == CommandType.PauseSchedule, KeyOf(schedule.Envelope));
             case CommandType.DeadLetter or CommandType.MovedJob or CommandType.FollowUps or CommandType.Await or CommandType.DependencyChanged:
-                return OfOtherShard(model, type, frame.Body);
+                return ApplyShardMessage(model, type, frame.Body);
             case CommandType.HoldDependencies:
                 return HoldDependencies(model, frame.Body);
             case CommandType.Delivered:
                 Require.Readable(DeliveredCommand.TryRead(frame.Body, out DeliveredCommand delivered));
                 var result = new MessagePackReader(delivered.Result);
                 Require.Readable(JobReference.TryRead(ref result, out JobReference there));
-                return model.Moved(delivered.Sequence, Shots.Place(there.Id.Sequence, Shots.Text(there.Queue)));
+                return model.Moved(delivered.Sequence, ViewText.Reference(there.Id.Sequence, ViewText.Text(there.Queue)));
             case CommandType.ScheduleTimes:
                 return ScheduleTimes(model, frame.Body);
             default:
@@ -92,15 +92,15 @@ internal static class CommandText
     }
 
     /// <summary>Applies a message that the leader of another shard delivered.</summary>
-    private static string OfOtherShard(JobModel model, CommandType type, ReadOnlySpan<byte> body)
+    private static string ApplyShardMessage(JobModel model, CommandType type, ReadOnlySpan<byte> body)
     {
         switch (type)
         {
             case CommandType.MovedJob:
                 Require.Readable(MovedJobCommand.TryRead(body, out MovedJobCommand moved));
-                string origin = Shots.Place(moved.Origin.Id.Sequence, Text(moved.Origin.Queue))!;
+                string origin = ViewText.Reference(moved.Origin.Id.Sequence, Text(moved.Origin.Queue))!;
                 Int128? predecessor = KeyOf(new CommandEnvelope { ScopedKey = moved.PredecessorKey, BodyHash = moved.PredecessorKey })?.Key;
-                return model.TakeMoved(new ModelMove(Text(moved.Queue), origin, Plain(moved.Job)), KeyOf(moved.Envelope), predecessor);
+                return model.ReceiveMoved(new ModelMove(Text(moved.Queue), origin, Plain(moved.Job)), KeyOf(moved.Envelope), predecessor);
             case CommandType.DeadLetter:
                 return DeadLetter(model, body);
             case CommandType.FollowUps:
@@ -111,7 +111,7 @@ internal static class CommandText
             default:
                 Require.Readable(DependencyChangedCommand.TryRead(body, out DependencyChangedCommand changed));
                 return model.DependencyChanged(
-                    changed.Number, changed.Version, changed.Status, changed.WasCancelled, Shots.Text(changed.Result), KeyOf(changed.Envelope));
+                    changed.Number, changed.Version, changed.Status, changed.WasCancelled, ViewText.Text(changed.Result), KeyOf(changed.Envelope));
         }
     }
 
@@ -166,17 +166,17 @@ internal static class CommandText
             attempts.Add(new ModelAttempt
             {
                 Number = attempt.Attempt,
-                Worker = Shots.Text(attempt.Worker),
+                Worker = ViewText.Text(attempt.Worker),
                 StartedAt = attempt.StartedAtMs,
                 EndedAt = attempt.EndedAtMs,
                 Outcome = attempt.Outcome,
-                Error = Shots.Text(attempt.Error),
+                Error = ViewText.Text(attempt.Error),
             });
         }
 
-        string origin = Shots.Place(command.Origin.Id.Sequence, Text(command.Origin.Queue))!;
+        string origin = ViewText.Reference(command.Origin.Id.Sequence, Text(command.Origin.Queue))!;
         ulong[] diedIn = System.Runtime.InteropServices.MemoryMarshal.Cast<byte, ulong>(command.DiedIn).ToArray();
-        return model.DeadLetter(new ModelLetter(Text(command.Queue), origin, command.Reason, diedIn, attempts, Plain(command.Job)), KeyOf(command.Envelope));
+        return model.DeadLetter(new ModelDeadLetter(Text(command.Queue), origin, command.Reason, diedIn, attempts, Plain(command.Job)), KeyOf(command.Envelope));
     }
 
     private static string HoldDependencies(JobModel model, ReadOnlySpan<byte> body)
@@ -202,8 +202,8 @@ internal static class CommandText
         Require.Readable(JobSpec.TryRead(ref enqueue.Jobs, out JobSpec job));
         return model.PutSchedule(Text(command.Name), new PlainSchedule
         {
-            Cron = Shots.Text(command.Spec.Cron),
-            TimeZone = Shots.Text(command.Spec.TimeZone),
+            Cron = ViewText.Text(command.Spec.Cron),
+            TimeZone = ViewText.Text(command.Spec.TimeZone),
             EveryMs = command.Spec.EveryMs,
             Missed = command.Spec.Missed,
             SkipsOverlap = command.Spec.SkipsOverlap,
@@ -221,7 +221,7 @@ internal static class CommandText
             Require.Readable(ScheduleTimesItem.TryRead(ref reader, out ScheduleTimesItem item));
             long[] times = new long[item.Count];
             foreach (ref long time in times.AsSpan()) Require.Readable(item.Times.TryReadInt64(out time));
-            model.Tell(Text(item.Name), item.Number, item.AfterMs, times);
+            model.AddOccurrences(Text(item.Name), item.Number, item.AfterMs, times);
         }
 
         return ResultText.Head(ResultCode.Ok, false, model.Index);
@@ -236,14 +236,14 @@ internal static class CommandText
         while (dependencies.MoveNext()) dependsOn.Add(dependencies.Current);
         return new PlainJob
         {
-            Payload = spec.PayloadKind == PayloadKind.None ? null : Shots.PayloadText(spec.PayloadKind, spec.Payload),
+            Payload = spec.PayloadKind == PayloadKind.None ? null : ViewText.PayloadText(spec.PayloadKind, spec.Payload),
             Bytes = spec.PayloadKind == PayloadKind.Bytes,
-            ContentType = Shots.Text(spec.ContentType),
+            ContentType = ViewText.Text(spec.ContentType),
             Content = PlainContent.Read(spec.Content),
             Priority = spec.Priority,
             DelayMs = spec.DelayMs,
             RunAtMs = spec.RunAtMs,
-            Key = Shots.Text(spec.UniqueKey),
+            Key = ViewText.Text(spec.UniqueKey),
             Until = hasKey ? spec.UniqueUntil : UniqueUntil.Finished,
             WindowMs = spec.UniqueWindowMs,
             OnConflict = hasKey ? spec.OnConflict : ConflictChoice.Return,
@@ -253,12 +253,12 @@ internal static class CommandText
             KeepMs = spec.KeepMs,
             KeepDeadMs = spec.KeepDeadMs,
             TimeoutMs = spec.TimeoutMs,
-            Group = Shots.Text(spec.Group),
-            Limits = Shots.Names(spec.Limits),
+            Group = ViewText.Text(spec.Group),
+            Limits = ViewText.Names(spec.Limits),
             DependsOn = dependsOn,
             RunsAfterFailure = runsAfterFailure,
             IsDead = spec.IsDead,
-            Error = Shots.Text(spec.Error),
+            Error = ViewText.Text(spec.Error),
         };
     }
 
@@ -281,8 +281,8 @@ internal static class CommandText
         }
 
         // The first job is granted regardless of its size. With a byte budget of 0, no further job fits.
-        int most = command.MaxBytes == 0 ? 1 : command.MaxJobs;
-        return model.Lease(names, most, command.LeaseMs, Text(command.Worker), command.PullAheadMs, KeyOf(command.Envelope));
+        int maxJobs = command.MaxBytes == 0 ? 1 : command.MaxJobs;
+        return model.Lease(names, maxJobs, command.LeaseMs, Text(command.Worker), command.PullAheadMs, KeyOf(command.Envelope));
     }
 
     private static string OnTokens(JobModel model, CommandType type, ReadOnlySpan<byte> body)
@@ -309,27 +309,27 @@ internal static class CommandText
         {
             case CommandType.Ack:
                 Require.Readable(AckItem.TryRead(ref reader, out AckItem ack));
-                return new ModelItem(TokenOf(ack.Lease)) { Text = Shots.Text(ack.Result), FollowUps = Plain(ack.FollowUps) };
+                return new ModelItem(TokenOf(ack.Lease)) { Text = ViewText.Text(ack.Result), FollowUps = Plain(ack.FollowUps) };
             case CommandType.Nack:
                 Require.Readable(NackItem.TryRead(ref reader, out NackItem nack));
-                return new ModelItem(TokenOf(nack.Lease)) { Text = Shots.Text(nack.Error), DelayMs = nack.DelayMs, Dead = nack.Dead, FollowUps = Plain(nack.FollowUps) };
+                return new ModelItem(TokenOf(nack.Lease)) { Text = ViewText.Text(nack.Error), DelayMs = nack.DelayMs, Dead = nack.Dead, FollowUps = Plain(nack.FollowUps) };
             case CommandType.Extend:
                 Require.Readable(ExtendItem.TryRead(ref reader, out ExtendItem extend));
-                return new ModelItem(TokenOf(extend.Lease)) { LeaseMs = extend.LeaseMs, Text = Shots.Text(extend.Progress) };
+                return new ModelItem(TokenOf(extend.Lease)) { LeaseMs = extend.LeaseMs, Text = ViewText.Text(extend.Progress) };
             case CommandType.Release or CommandType.Revoke:
                 Require.Readable(ReleaseItem.TryRead(ref reader, out ReleaseItem release));
                 return new ModelItem(TokenOf(release.Lease)) { DelayMs = release.DelayMs };
             default:
-                Require.Readable(RescheduleItem.TryRead(ref reader, out RescheduleItem again));
-                return new ModelItem(TokenOf(again.Lease))
+                Require.Readable(RescheduleItem.TryRead(ref reader, out RescheduleItem reschedule));
+                return new ModelItem(TokenOf(reschedule.Lease))
                 {
-                    DelayMs = again.DelayMs,
-                    RunAtMs = again.RunAtMs,
-                    PayloadKind = again.PayloadKind,
-                    Payload = again.PayloadKind is null or PayloadKind.None ? null : Shots.PayloadText(again.PayloadKind.Value, again.Payload),
-                    ContentType = Shots.Text(again.ContentType),
-                    Priority = again.Priority,
-                    FollowUps = Plain(again.FollowUps),
+                    DelayMs = reschedule.DelayMs,
+                    RunAtMs = reschedule.RunAtMs,
+                    PayloadKind = reschedule.PayloadKind,
+                    Payload = reschedule.PayloadKind is null or PayloadKind.None ? null : ViewText.PayloadText(reschedule.PayloadKind.Value, reschedule.Payload),
+                    ContentType = ViewText.Text(reschedule.ContentType),
+                    Priority = reschedule.Priority,
+                    FollowUps = Plain(reschedule.FollowUps),
                 };
         }
     }

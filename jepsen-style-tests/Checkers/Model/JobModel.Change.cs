@@ -13,32 +13,32 @@ public sealed partial class JobModel
     public string Change(ulong sequence, long? ifVersion, ChangedFields fields, PlainJob given, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known)) return known;
+        if (TryRespondFromKey(key, out string known)) return known;
         ModelJob? job = Touch(sequence);
         if (job is null) return Head(ResultCode.JobNotFound);
         if (ifVersion is { } version && version != job.Version) return Head(ResultCode.VersionMismatch);
         bool isTimed = fields.HasFlag(ChangedFields.Schedule);
-        if (job.State == JobState.Leased || job.IsUnderWay || (isTimed && job.State.IsFinished())) return Head(ResultCode.WrongState);
+        if (job.State == JobState.Leased || job.IsInTransit || (isTimed && job.State.IsFinished())) return Head(ResultCode.WrongState);
         if (fields.HasFlag(ChangedFields.Payload) && StateIsFull) return Head(ResultCode.StateFull);
 
-        Steered.Add($"change of {(job.EndedBy == Expiry ? "expired " : job.CameBack ? "returned " : job.Retrying ? "retried " : "")}{job.State}{(isTimed ? " and its time" : "")}");
+        Coverage.Add($"change of {(job.EndedBy == Expiry ? "expired " : job.WasRequeued ? "returned " : job.Retrying ? "retried " : "")}{job.State}{(isTimed ? " and its time" : "")}");
         job.Version++;
         if (fields.HasFlag(ChangedFields.Payload)) ChangePayload(job, given);
         if (fields.HasFlag(ChangedFields.Tags)) job.Spec = job.Spec with { Tags = (string[]?)job.Queue.Settings.Complete(given.Content)["tags"] };
         int priority = fields.HasFlag(ChangedFields.Priority) ? (int)(given.Priority ?? job.Queue.Settings.Default("priority") ?? 0) : job.Priority;
-        bool leavesItsPlace = isTimed || (job.State == JobState.Ready && priority != job.Priority);
-        if (leavesItsPlace) LeaveLine(job);
+        bool losesPosition = isTimed || (job.State == JobState.Ready && priority != job.Priority);
+        if (losesPosition) RemoveFromLists(job);
         if (isTimed && job.Attempt == 0) LeaveGroup(job);
         job.Priority = priority;
         if (isTimed) ChangeTime(job, RunAt(given.DelayMs, given.RunAtMs, job.Queue.Settings.Default("delayMs")));
-        else if (leavesItsPlace) ToTheEnd(job);
-        Touched(job);
-        return Accept(key, Rows([job.ShotInAnswer(withPayload: true).ToString()]));
+        else if (losesPosition) AppendToReady(job);
+        OnJobChanged(job);
+        return Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()]));
     }
 
     private static void ChangePayload(ModelJob job, PlainJob given)
     {
-        ForgetExpiry(job);
+        InvalidateExpiredToken(job);
         job.Payload = given.Payload;
         job.PayloadKind = given.PayloadKind;
         job.ContentType = ContentTypeOf(job.Queue, given);

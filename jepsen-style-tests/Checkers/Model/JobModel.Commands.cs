@@ -8,7 +8,7 @@ public sealed partial class JobModel
     public string Enqueue(string name, bool single, IReadOnlyList<PlainJob> specs, (Int128 Key, Int128 Body)? key)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known)) return known;
+        if (TryRespondFromKey(key, out string response)) return response;
         (ResultCode code, string rows) = EnqueueAll(name, single, specs);
         return code == ResultCode.Ok ? Accept(key, rows) : Head(code) + rows;
     }
@@ -18,9 +18,9 @@ public sealed partial class JobModel
         ModelQueue? queue = Queue(name);
         if (queue is null && _queues.Count >= Settings.MaxQueues) return (ResultCode.TooManyQueues, "");
         if (StateIsFull) return (ResultCode.StateFull, "");
-        List<string> refusals = Refusals(queue, specs);
-        if (refusals.Count > 0) return (ResultCode.UniqueConflict, Rows(refusals));
-        if (queue is not null && RoomFor(queue, specs) is not ResultCode.Ok and var full) return (full, "");
+        List<string> conflicts = UniqueConflicts(queue, specs);
+        if (conflicts.Count > 0) return (ResultCode.UniqueConflict, Rows(conflicts));
+        if (queue is not null && CheckCapacity(queue, specs) is not ResultCode.Ok and var full) return (full, "");
         List<string> missing = Missing(queue, specs);
         if (missing.Count > 0) return (ResultCode.JobNotFound, Rows(missing));
         queue ??= AddQueue(name);
@@ -31,7 +31,7 @@ public sealed partial class JobModel
             (ModelJob job, bool created, bool? replaced) = EnqueueOne(queue, spec);
             string row = ResultText.Enqueued(job.Sequence, job.State, created, replaced);
             Last.Enqueued.Add((job, created, replaced));
-            rows.Add(single ? $"{row} {job.ShotInAnswer(withPayload: false)}" : row);
+            rows.Add(single ? $"{row} {job.SnapshotForResponse(withPayload: false)}" : row);
             _earlier.Add(job);
         }
 
@@ -52,44 +52,44 @@ public sealed partial class JobModel
     public string Lease(string[] names, int max, long? leaseMs, string worker, long pullAhead, (Int128 Key, Int128 Body)? key)
     {
         Last = new ModelEffect();
-        if (key is { } replay && Remembers(replay.Key) is { Leases: not null } first && first.Body == replay.Body)
+        if (key is { } replay && FindKey(replay.Key) is { Leases: not null } first && first.Body == replay.Body)
         {
             Last.Replayed = true;
-            return ResultText.Head(ResultCode.Ok, true, first.Index) + Rows([.. Living(first).Select(GrantText)]);
+            return ResultText.Head(ResultCode.Ok, true, first.Index) + Rows([.. ActiveLeases(first).Select(GrantText)]);
         }
 
-        if (Known(key, out string known)) return known;
+        if (TryRespondFromKey(key, out string response)) return response;
         if (key is not null && WasGranted) return Head(ResultCode.DuplicateRequest);
         var granted = new List<ModelJob>();
-        int late = TimersOfAnEntry;
+        int overdueBudget = MaxTimersPerEntry;
         foreach (string name in names)
         {
-            if (granted.Count < max && Queue(name) is { } queue) GrantReady(queue, granted, max, leaseMs, worker, ref late);
+            if (granted.Count < max && Queue(name) is { } queue) GrantReady(queue, granted, max, leaseMs, worker, ref overdueBudget);
         }
 
         bool nothingDue = granted.Count == 0;
         foreach (string name in names)
         {
-            if (nothingDue && pullAhead > 0 && granted.Count < max && Queue(name) is { } queue) GrantAhead(queue, granted, max, leaseMs, worker, pullAhead, ref late);
+            if (nothingDue && pullAhead > 0 && granted.Count < max && Queue(name) is { } queue) GrantAhead(queue, granted, max, leaseMs, worker, pullAhead, ref overdueBudget);
         }
 
         if (granted.Count == 0) return Head(ResultCode.Empty);
-        if (key is { } given) Remember(given.Key, given.Body, "", granted);
+        if (key is { } given) StoreKey(given.Key, given.Body, "", granted);
         return Head(ResultCode.Ok) + Rows([.. granted.Select(GrantText)]);
     }
 
     /// <summary>Grants ready jobs from one queue.</summary>
-    /// <param name="late">The remaining number of overdue timers that the request may process itself.</param>
-    private void GrantReady(ModelQueue queue, List<ModelJob> granted, int max, long? leaseMs, string worker, ref int late)
+    /// <param name="overdueBudget">The remaining number of overdue timers that the request may process itself.</param>
+    private void GrantReady(ModelQueue queue, List<ModelJob> granted, int max, long? leaseMs, string worker, ref int overdueBudget)
     {
-        if (IsBehind) Behind.Leases++;
-        for (bool behind = IsBehind; behind && late > 0 && queue.FirstDue(Now) is { } due; late--) Happen(_jobs[due], BecomesDueAt);
+        if (HasTimerBacklog) Backlog.Leases++;
+        for (bool behind = HasTimerBacklog; behind && overdueBudget > 0 && queue.FirstDue(Now) is { } due; overdueBudget--) FireTimer(_jobs[due], BecomesDueAt);
         if (LeasesLeft(queue) > 0) Nominate(queue);
         while (granted.Count < max && LeasesLeft(queue) > 0 && NextReady(queue) is { } job)
         {
-            if (IsOver(job, ref late, out bool mayGoOn))
+            if (IsExpiredOrClaimed(job, ref overdueBudget, out bool mayContinue))
             {
-                if (!mayGoOn) return;
+                if (!mayContinue) return;
                 continue;
             }
 
@@ -98,13 +98,13 @@ public sealed partial class JobModel
         }
     }
 
-    private void GrantAhead(ModelQueue queue, List<ModelJob> granted, int max, long? leaseMs, string worker, long pullAhead, ref int late)
+    private void GrantAhead(ModelQueue queue, List<ModelJob> granted, int max, long? leaseMs, string worker, long pullAhead, ref int overdueBudget)
     {
         while (granted.Count < max && LeasesLeft(queue) > 0 && FirstAhead(queue, Now + pullAhead) is { } job)
         {
-            if (IsOver(job, ref late, out bool mayGoOn))
+            if (IsExpiredOrClaimed(job, ref overdueBudget, out bool mayContinue))
             {
-                if (!mayGoOn) return;
+                if (!mayContinue) return;
                 continue;
             }
 
@@ -117,30 +117,30 @@ public sealed partial class JobModel
     /// Returns whether the job must not be granted because it has expired or a purge or cancel has yet to process it. The job
     /// dies or is removed now if the request may still process overdue work.
     /// </summary>
-    private bool IsOver(ModelJob job, ref int late, out bool mayGoOn)
+    private bool IsExpiredOrClaimed(ModelJob job, ref int overdueBudget, out bool mayContinue)
     {
-        mayGoOn = true;
+        mayContinue = true;
         bool isClaimed = IsClaimed(job);
         if (!isClaimed && !(job.DiesAt <= Now)) return false;
-        mayGoOn = late > 0;
-        if (!mayGoOn) return true;
-        late--;
+        mayContinue = overdueBudget > 0;
+        if (!mayContinue) return true;
+        overdueBudget--;
         if (isClaimed) SettleClaims(job);
-        else Happen(job, Dies);
+        else FireTimer(job, Dies);
         return true;
     }
 
     public string Cancel(ulong sequence, long? ifVersion, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known, finishes: true)) return known;
+        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
         ModelJob? job = Touch(sequence);
         if (job is null) return Head(ResultCode.JobNotFound);
         if (ifVersion is { } version && version != job.Version) return Head(ResultCode.VersionMismatch);
         if (job.State is JobState.Succeeded or JobState.Dead) return Head(ResultCode.WrongState);
         if (job.State != JobState.Cancelled) TryCancel(job);
         else if (job.EndedByDependency) (job.Reason, job.Version) = (JobReason.None, job.Version + 1);
-        string answer = Accept(key, Rows([job.ShotInAnswer(withPayload: true).ToString()]), isRepeatable: true);
+        string answer = Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()]), isRepeatable: true);
         TrimAfterFinish();
         return answer;
     }
@@ -149,17 +149,17 @@ public sealed partial class JobModel
     public string PutQueue(string name, bool replaceAll, ModelMap patch, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known)) return known;
+        if (TryRespondFromKey(key, out string response)) return response;
         bool created = Queue(name) is null;
         if (created && _queues.Count >= Settings.MaxQueues) return Head(ResultCode.TooManyQueues);
         ModelQueue queue = Queue(name) ?? AddQueue(name);
-        long places = queue.Settings.GroupConcurrency;
+        long previousConcurrency = queue.Settings.GroupConcurrency;
         IReadOnlyList<string> limits = queue.Settings.DefaultLimits;
         queue.Settings.Change(replaceAll, patch);
-        queue.FormerGroupConcurrency.Add((places, Now));
+        queue.FormerGroupConcurrency.Add((previousConcurrency, Now));
         ChangeLimits(queue, limits);
         ChangeRate(queue);
-        LetInLater(queue, places);
+        ScheduleAdmission(queue, previousConcurrency);
         TrimLater(queue);
         return Accept(key, Rows([$"{created} {TextOf(queue)}"]));
     }
@@ -168,10 +168,10 @@ public sealed partial class JobModel
     {
         Granting?.Invoke(job);
         Limits.Take(job.AllLimits, starts: true);
-        NoteOvertaking(job);
-        LeaveLine(job);
-        job.BorrowsPlace = job is { Group: not null, HasPlace: false };
-        if (job.BorrowsPlace) TakePlace(job);
+        RecordOvertaking(job);
+        RemoveFromLists(job);
+        job.BorrowsGroupSlot = job is { Group: not null, HasGroupSlot: false };
+        if (job.BorrowsGroupSlot) TakeSlot(job);
         job.State = JobState.Leased;
         job.DiesAt = null;
         job.StartedThisRun = true;
@@ -188,12 +188,12 @@ public sealed partial class JobModel
         job.Queue.Starts.Add(Now, job.Queue.Rate?.PerMs);
         job.Queue.Rate?.Take(Now);
         AwaitPermit(job.Queue);
-        Touched(job);
+        OnJobChanged(job);
         Last.Granted.Add(job);
         Granted?.Invoke(job);
     }
 
-    private string GrantText(ModelJob job) => $"{job.Fence} {job.LeaseEnd} {job.LeaseEnd - Now} {job.Shot(withPayload: true)}";
+    private string GrantText(ModelJob job) => $"{job.Fence} {job.LeaseEnd} {job.LeaseEnd - Now} {job.Snapshot(withPayload: true)}";
 
     private ModelJob Create(ModelQueue queue, PlainJob spec, string? unique)
     {
@@ -224,7 +224,7 @@ public sealed partial class JobModel
             Key = unique,
             Group = spec.Group ?? settings.DefaultText("group"),
             Limits = spec.Limits,
-            LimitsTaken = Limits,
+            LimitUsage = Limits,
             WindowEnd = spec is { Key: not null, Until: UniqueUntil.Window } ? Now + spec.WindowMs : null,
             CreatedAt = Now,
             Schedule = _firing?.Name,
@@ -236,7 +236,7 @@ public sealed partial class JobModel
         JobState? end = spec.IsDead ? JobState.Dead : Depend(job, Resolve(spec), spec.RunsAfterFailure);
         WaitUntil(job, RunAt(spec.DelayMs, spec.RunAtMs, settings.Default("delayMs")), retry: false);
         job.DiesAt = job.RunAt + job.Spec.ExpireAfterMs;
-        Touched(job);
+        OnJobChanged(job);
         if (spec.Error is { } error) job.Attempts.Add(new ModelAttempt { StartedAt = Now, EndedAt = Now, Outcome = AttemptOutcome.Failed, Error = error });
         if (end is not { } state) return job;
         if (_referenced.Contains(_earlier.Count)) Hold(DependencyOn(job.Sequence), 0);
@@ -252,10 +252,10 @@ public sealed partial class JobModel
         if (holder.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked)) return false;
         if (AddedBy(spec, holder) is not { } added) return false;
         JobState? end = Depend(holder, added, spec.RunsAfterFailure);
-        LeaveLine(holder);
+        RemoveFromLists(holder);
         if (holder.Attempt == 0) LeaveGroup(holder);
-        if (holder.EndedBy == Expiry) Steered.Add("replaced after its lease ran out");
-        ForgetExpiry(holder);
+        if (holder.EndedBy == Expiry) Coverage.Add("replaced after its lease ran out");
+        InvalidateExpiredToken(holder);
         holder.Payload = spec.Payload;
         holder.PayloadKind = spec.PayloadKind;
         holder.ContentType = ContentTypeOf(holder.Queue, spec);
@@ -267,7 +267,7 @@ public sealed partial class JobModel
         (holder.Schedule, holder.ScheduledFor) = (_firing?.Name, _firing is null ? null : _firedFor);
         WaitUntil(holder, RunAt(spec.DelayMs, spec.RunAtMs, holder.Queue.Settings.Default("delayMs")), retry: false);
         holder.DiesAt = holder.StartedThisRun ? null : holder.RunAt + holder.Spec.ExpireAfterMs;
-        Touched(holder);
+        OnJobChanged(holder);
         if (end is { } state) Finish(holder, state, JobReason.Dependency);
         return true;
     }
@@ -278,18 +278,18 @@ public sealed partial class JobModel
     private static string? ContentTypeOf(ModelQueue queue, PlainJob spec) =>
         spec.ContentType ?? (spec.PayloadKind == PayloadKind.Bytes ? queue.Settings.DefaultText("contentType") : null);
 
-    private List<string> Refusals(ModelQueue? queue, IReadOnlyList<PlainJob> specs)
+    private List<string> UniqueConflicts(ModelQueue? queue, IReadOnlyList<PlainJob> specs)
     {
-        var refusals = new List<string>();
+        var conflicts = new List<string>();
         for (int i = 0; i < specs.Count; i++)
         {
             if (specs[i].Key is not { } key || specs[i].OnConflict != ConflictChoice.Reject) continue;
             ModelJob? holder = queue is null ? null : Holder(queue, key);
             if (holder is null && !specs.Take(i).Any(earlier => KeyOf(queue, earlier) == key)) continue;
-            refusals.Add($"{i} {ResultCode.UniqueConflict} {holder?.Sequence}");
+            conflicts.Add($"{i} {ResultCode.UniqueConflict} {holder?.Sequence}");
         }
 
-        return refusals;
+        return conflicts;
     }
 
     private ModelJob? Holder(ModelQueue queue, string key)
@@ -297,10 +297,10 @@ public sealed partial class JobModel
         ModelJob? holder = _holders.GetValueOrDefault((queue, key));
         if (holder is not null) SettleClaims(holder);
         holder = _holders.GetValueOrDefault((queue, key));
-        if (holder is null || !IsBehind) return holder;
-        Behind.Keys++;
+        if (holder is null || !HasTimerBacklog) return holder;
+        Backlog.Keys++;
         Settle(holder);
-        if (holder.HoldsKey && holder.WindowEnd <= Now) Happen(holder, WindowEnds);
+        if (holder.HoldsKey && holder.WindowEnd <= Now) FireTimer(holder, WindowEnds);
         return _holders.GetValueOrDefault((queue, key));
     }
 
@@ -316,27 +316,27 @@ public sealed partial class JobModel
     /// Returns whether the idempotency key alone determines the response: a replay, a conflict, or a rejection because the key
     /// table is full.
     /// </summary>
-    /// <param name="answer">The response, if the key determines it.</param>
+    /// <param name="response">The response, if the key determines it.</param>
     /// <param name="finishes">
     /// Whether the request finishes work or frees capacity. Such a request is never rejected because the key table is full.
     /// </param>
-    private bool Known((Int128 Key, Int128 Body)? key, out string answer, bool finishes = false)
+    private bool TryRespondFromKey((Int128 Key, Int128 Body)? key, out string response, bool finishes = false)
     {
-        answer = "";
+        response = "";
         if (key is not { } given) return false;
-        if (Remembers(given.Key) is { } first)
+        if (FindKey(given.Key) is { } first)
         {
             bool same = first.Body == given.Body;
             Last = same ? first.Effect : new ModelEffect();
             Last.Replayed = same;
-            answer = same
+            response = same
                 ? ResultText.Head(ResultCode.Ok, true, first.Index) + first.Rows
                 : Head(ResultCode.IdempotencyConflict);
             return true;
         }
 
         if (finishes || _keys.Count < Settings.MaxIdempotencyKeys || OldestKey is not null) return false;
-        answer = Head(ResultCode.IdempotencyFull);
+        response = Head(ResultCode.IdempotencyFull);
         return true;
     }
 
@@ -349,8 +349,8 @@ public sealed partial class JobModel
         {
             var timed = _keys.Where(pair => pair.Value.Leases is null).ToList();
             if (timed.Count == 0) return null;
-            (Int128 key, Remembered oldest) = timed.MinBy(pair => (pair.Value.Until, (UInt128)pair.Key));
-            return oldest.Until <= Now + Settings.IdempotencyWindowMs - JobLimits.LeastIdempotencyMs ? key : null;
+            (Int128 key, KeyRecord oldest) = timed.MinBy(pair => (pair.Value.Until, (UInt128)pair.Key));
+            return oldest.Until <= Now + Settings.IdempotencyWindowMs - JobLimits.MinIdempotencyMs ? key : null;
         }
     }
 
@@ -358,44 +358,44 @@ public sealed partial class JobModel
     /// Returns the outcome of the first request with this key, or null if there was none or the key has expired. A key expires at
     /// the end of its window or, for a lease request, with its last lease.
     /// </summary>
-    private Remembered? Remembers(Int128 key)
+    private KeyRecord? FindKey(Int128 key)
     {
-        if (!_keys.TryGetValue(key, out Remembered? first)) return null;
-        if (first.Leases is not null) return Living(first).Count > 0 ? first : null;
+        if (!_keys.TryGetValue(key, out KeyRecord? first)) return null;
+        if (first.Leases is not null) return ActiveLeases(first).Count > 0 ? first : null;
         if (first.Until > Now) return first;
-        ForgetKey(key);
+        RemoveKey(key);
         return null;
     }
 
-    private List<ModelJob> Living(Remembered first) =>
+    private List<ModelJob> ActiveLeases(KeyRecord first) =>
         [.. first.Leases!.Where(l => Touch(l.Sequence) is { State: JobState.Leased } job && job.Fence == l.Fence).Select(l => Find(l.Sequence)!)];
 
-    private void ForgetKey(Int128 key)
+    private void RemoveKey(Int128 key)
     {
-        _keys.Remove(key, out Remembered? first);
-        if (first!.Leases is null) _calendar.Remove((first.Until, KeyEnds, 0, key));
+        _keys.Remove(key, out KeyRecord? first);
+        if (first!.Leases is null) _timers.Remove((first.Until, KeyEnds, 0, key));
     }
 
     private string Accept((Int128 Key, Int128 Body)? key, string rows, bool isRepeatable = false)
     {
-        if (key is { } given && (!isRepeatable || _keys.Count < Settings.MaxIdempotencyKeys / 2)) Remember(given.Key, given.Body, rows, null);
+        if (key is { } given && (!isRepeatable || _keys.Count < Settings.MaxIdempotencyKeys / 2)) StoreKey(given.Key, given.Body, rows, null);
         return Head(ResultCode.Ok) + rows;
     }
 
-    private void Remember(Int128 key, Int128 body, string rows, List<ModelJob>? leased)
+    private void StoreKey(Int128 key, Int128 body, string rows, List<ModelJob>? leased)
     {
-        if (_keys.Count >= Settings.MaxIdempotencyKeys && OldestKey is { } oldest) ForgetKey(oldest);
+        if (_keys.Count >= Settings.MaxIdempotencyKeys && OldestKey is { } oldest) RemoveKey(oldest);
         long until = Now + Settings.IdempotencyWindowMs;
-        _keys[key] = new Remembered(body, until, Index, rows, leased?.ConvertAll(job => (job.Sequence, job.Fence)), Last) { Living = leased?.Count ?? 0 };
+        _keys[key] = new KeyRecord(body, until, Index, rows, leased?.ConvertAll(job => (job.Sequence, job.Fence)), Last) { ActiveLeaseCount = leased?.Count ?? 0 };
         foreach (ModelJob job in leased ?? []) job.LeasedUnder = key;
-        if (leased is null) _calendar.Add((until, KeyEnds, 0, key));
+        if (leased is null) _timers.Add((until, KeyEnds, 0, key));
     }
 
     private void EndLease(ModelJob job, string by)
     {
         LeaseEnded?.Invoke(job, by);
-        Limits.GiveBack(job.AllLimits);
-        if (job.LeasedUnder is { } key && --_keys[key].Living == 0) _keys.Remove(key);
+        Limits.Release(job.AllLimits);
+        if (job.LeasedUnder is { } key && --_keys[key].ActiveLeaseCount == 0) _keys.Remove(key);
         job.LeasedUnder = null;
     }
 

@@ -19,12 +19,12 @@ public sealed partial class JobModel
     public Queue<ResultCode> MoveCodes { get; } = [];
 
     /// <summary>Enqueues a job that died in another shard.</summary>
-    public string DeadLetter(ModelLetter letter, (Int128 Key, Int128 Body)? key = null)
+    public string DeadLetter(ModelDeadLetter letter, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known, finishes: true)) return known;
+        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
         if (key is { } given) Received.Add((given.Key, Now));
-        return Accept(key, Deliver(letter) is { } place ? Rows([place]) : "");
+        return Accept(key, Deliver(letter) is { } reference ? Rows([reference]) : "");
     }
 
     /// <summary>
@@ -35,13 +35,13 @@ public sealed partial class JobModel
     {
         if (!_undelivered.Remove(sequence, out ModelMessage? message)) return Head(ResultCode.JobNotFound);
         message.IsDelivered = true;
-        if (message.Moved is { Job: { Forgotten: false } moved }) moved.MovedTo = movedTo;
+        if (message.Moved is { Job: { IsRemoved: false } moved }) moved.MovedTo = movedTo;
         if (message.Dead is not { } dead || Touch(dead.Job.Sequence) is not { } job) return Head(ResultCode.Ok);
-        Stay(job, StateOf(movedTo), Now + (job.Spec.KeepDeadMs ?? Settings.DefaultKeepDeadMs), movedTo);
+        RetainAs(job, StateOf(movedTo), Now + (job.Spec.KeepDeadMs ?? Settings.DefaultKeepDeadMs), movedTo);
         if (movedTo is not null) DependencyLost(job);
         _finishedIn = job.Queue;
         TrimAfterFinish();
-        Steered.Add(movedTo is null ? "dead letters refused in another shard" : "dead letters in another shard");
+        Coverage.Add(movedTo is null ? "dead letters refused in another shard" : "dead letters in another shard");
         return Head(ResultCode.Ok);
     }
 
@@ -51,30 +51,30 @@ public sealed partial class JobModel
     /// </summary>
     private void MoveDead(ModelJob job)
     {
-        if (job.Queue.Settings.DeadLetterQueue is not { } name || name == job.Queue.Name || job.DiedIn.Contains(ModelLetter.HashOf(name))) return;
+        if (job.Queue.Settings.DeadLetterQueue is not { } name || name == job.Queue.Name || job.DiedIn.Contains(ModelDeadLetter.HashOf(name))) return;
         if (job.Dependencies.Count > 0 || job.HasDependents)
         {
-            Steered.Add("jobs of a flow that stayed out of the dead letter queue");
+            Coverage.Add("jobs of a flow that stayed out of the dead letter queue");
             return;
         }
 
-        job.GoesTo = name;
+        job.TargetQueue = name;
         if (!IsOwn(name))
         {
-            Send(to: default, dead: (job, ModelLetter.Of(job)));
-            Stay(job, JobState.Dead, ModelJob.NotBeforeItMoved, null);
+            Send(to: default, dead: (job, ModelDeadLetter.Of(job)));
+            RetainAs(job, JobState.Dead, ModelJob.RetainUntilMoved, null);
             return;
         }
 
-        string? place = Deliver(ModelLetter.Of(job));
-        if (place is not null) Stay(job, JobState.Cancelled, job.ForgetAt, place);
-        Steered.Add(place is not null ? "dead letters" : "dead letters refused");
+        string? reference = Deliver(ModelDeadLetter.Of(job));
+        if (reference is not null) RetainAs(job, JobState.Cancelled, job.RemoveAt, reference);
+        Coverage.Add(reference is not null ? "dead letters" : "dead letters refused");
     }
 
     /// <summary>Enqueues a dead letter and returns a reference to the new job, or null if there is no capacity for it.</summary>
-    private string? Deliver(ModelLetter letter)
+    private string? Deliver(ModelDeadLetter letter)
     {
-        bool isFull = MoveCodes.TryDequeue(out ResultCode told) && told == ResultCode.StateFull;
+        bool isFull = MoveCodes.TryDequeue(out ResultCode code) && code == ResultCode.StateFull;
         ModelQueue? queue = Queue(letter.Queue);
         if (isFull || (queue is null ? _queues.Count >= Settings.MaxQueues : queue.Unfinished >= queue.Settings.MaxJobs)) return null;
         (ModelSchedule? firing, _firing) = (_firing, null);
@@ -93,19 +93,19 @@ public sealed partial class JobModel
             Outcome = attempt.Outcome,
             Error = attempt.Error,
         }));
-        return Shots.Place(job.Sequence, job.Queue.Name);
+        return ViewText.Reference(job.Sequence, job.Queue.Name);
     }
 
     private static JobState StateOf(string? movedTo) => movedTo is null ? JobState.Dead : JobState.Cancelled;
 
-    private void Stay(ModelJob job, JobState state, long forgetAt, string? movedTo)
+    private void RetainAs(ModelJob job, JobState state, long forgetAt, string? movedTo)
     {
-        LeaveLine(job);
+        RemoveFromLists(job);
         job.State = state;
         job.MovedTo = movedTo;
-        job.ForgetAt = forgetAt;
+        job.RemoveAt = forgetAt;
         job.Version++;
-        (state == JobState.Dead ? job.Queue.Dead : job.Queue.Finished).AddLast(job.Place);
-        Touched(job);
+        (state == JobState.Dead ? job.Queue.Dead : job.Queue.Finished).AddLast(job.ListNode);
+        OnJobChanged(job);
     }
 }

@@ -38,7 +38,7 @@ public sealed partial class JobModel
     public string Await(ShardId from, IReadOnlyList<(ulong Sequence, ulong Number)> jobs, (Int128 Key, Int128 Body)? key)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known, finishes: true)) return known;
+        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
         foreach ((ulong sequence, ulong number) in jobs)
         {
             Touch(sequence);
@@ -49,7 +49,7 @@ public sealed partial class JobModel
         }
 
         if (key is { } given) Received.Add((given.Key, Now));
-        Steered.Add("jobs that others of another shard depend on", jobs.Count);
+        Coverage.Add("jobs that others of another shard depend on", jobs.Count);
         return Accept(key, "");
     }
 
@@ -58,7 +58,7 @@ public sealed partial class JobModel
         ulong number, ulong version, DependencyStatus status, bool wasCancelled, string? result, (Int128 Key, Int128 Body)? key)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known, finishes: true)) return known;
+        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
         if (_dependencies.GetValueOrDefault(number) is { IsInUse: true, IsFinal: false, Job: null } dependency && version > dependency.Version)
         {
             dependency.Version = version;
@@ -140,7 +140,7 @@ public sealed partial class JobModel
         foreach (ushort shard in ids.Where(id => id.Shard != Shard).Select(id => id.Shard.Value).Distinct().Order()) Send(new ShardId(shard));
         job.AwaitsDependencies = job.Unmet.Count > 0;
         if (job.AwaitsDependencies) job.Reason = JobReason.Dependency;
-        Steered.Add(end is not null ? "jobs that died at once of what they depend on"
+        Coverage.Add(end is not null ? "jobs that died at once of what they depend on"
             : job.AwaitsDependencies ? "jobs that wait for others"
             : "jobs that depend on finished ones");
         return end;
@@ -152,7 +152,7 @@ public sealed partial class JobModel
     /// </summary>
     private ModelDependency DependencyOn(ulong sequence)
     {
-        if (Ever(sequence)?.AsDependency is { } shared) return shared;
+        if (FindIncludingRemoved(sequence)?.AsDependency is { } shared) return shared;
         ModelJob? job = Find(sequence);
         ModelDependency dependency = AddDependency(new JobId(sequence, Shard, 0), job);
         dependency.Status = job is null || (job.State == JobState.Cancelled && (job.HasMoved || job.MovedTo is not null)) ? DependencyStatus.Lost
@@ -175,8 +175,8 @@ public sealed partial class JobModel
     private void Hold(ModelDependency dependency, long durationMs)
     {
         if (dependency.HeldUntil >= Now + durationMs) return;
-        if (dependency.HeldUntil is { } before) _calendar.Remove((before, DependentsAreTold, dependency.Number, HoldEnds));
+        if (dependency.HeldUntil is { } before) _timers.Remove((before, NotifyDependents, dependency.Number, HoldEnds));
         dependency.HeldUntil = Now + durationMs;
-        _calendar.Add((Now + durationMs, DependentsAreTold, dependency.Number, HoldEnds));
+        _timers.Add((Now + durationMs, NotifyDependents, dependency.Number, HoldEnds));
     }
 }

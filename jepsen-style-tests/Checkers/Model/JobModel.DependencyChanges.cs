@@ -49,7 +49,7 @@ public sealed partial class JobModel
         dependency.Status = status;
         dependency.WasCancelled = wasCancelled;
         if (dependency.HasSucceeded) dependency.Result = result;
-        if (dependency.LastNotified is null) _calendar.Add((Now, DependentsAreTold, dependency.Number, 0));
+        if (dependency.LastNotified is null) _timers.Add((Now, NotifyDependents, dependency.Number, 0));
         dependency.LastNotified = (false, 0, 0);
     }
 
@@ -59,7 +59,7 @@ public sealed partial class JobModel
         ModelDependency dependency = _dependencies[due.Sequence];
         if (due.Key == HoldEnds)
         {
-            _calendar.Remove(due);
+            _timers.Remove(due);
             dependency.HeldUntil = null;
             return;
         }
@@ -69,7 +69,7 @@ public sealed partial class JobModel
             dependency.Links.GetViewBetween(last with { Shard = last.Shard + 1 }, (true, ulong.MaxValue, 0)).Min;
         if (next == default)
         {
-            _calendar.Remove(due);
+            _timers.Remove(due);
             dependency.LastNotified = null;
             return;
         }
@@ -88,23 +88,23 @@ public sealed partial class JobModel
         if (!job.AwaitsDependencies)
         {
             if (!hadFailed || dependency.Status is not (DependencyStatus.Pending or DependencyStatus.Succeeded) || !job.EndedByDependency) return;
-            Steered.Add(BeginAnew(job) == ResultCode.Ok ? "jobs that were retried with their dependency" : "jobs that could not follow their dependency");
+            Coverage.Add(MakeReadyAgain(job) == ResultCode.Ok ? "jobs that were retried with their dependency" : "jobs that could not follow their dependency");
         }
         else if (end is { } state)
         {
             Finish(job, state, JobReason.Dependency);
-            Steered.Add("jobs that died of what they waited for");
+            Coverage.Add("jobs that died of what they waited for");
         }
         else if (job.Unmet.Count == 0)
         {
-            LeaveLine(job);
+            RemoveFromLists(job);
             job.AwaitsDependencies = false;
             job.Reason = JobReason.None;
             job.Version++;
             job.WaitedUntil = Now;
             WaitUntil(job, Math.Max(job.RunAt, Now), retry: false);
-            Touched(job);
-            Steered.Add("jobs that had waited for others");
+            OnJobChanged(job);
+            Coverage.Add("jobs that had waited for others");
         }
     }
 

@@ -26,11 +26,11 @@ public sealed partial class JobModel
     public string FollowUps(IReadOnlyList<ModelFollowUp> followUps, (Int128 Key, Int128 Body)? key)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known, finishes: true)) return known;
+        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
         foreach (ModelFollowUp followUp in followUps) EnqueueOne(Queue(followUp.Queue) ?? AddQueue(followUp.Queue), followUp.Job);
         TrimAfterFinish(); // a new job may have died immediately
         if (key is { } given) Received.Add((given.Key, Now));
-        Steered.Add("jobs follow one of another shard");
+        Coverage.Add("jobs follow one of another shard");
         return Accept(key, "");
     }
 
@@ -70,7 +70,7 @@ public sealed partial class JobModel
     /// <summary>
     /// Enqueues follow-ups, sending one message to each other shard involved. Returns their sequence numbers as text.
     /// </summary>
-    private string Follow(IReadOnlyList<ModelFollowUp> followUps)
+    private string EnqueueFollowUps(IReadOnlyList<ModelFollowUp> followUps)
     {
         if (followUps.Count == 0) return "";
         var numbers = new List<string>();
@@ -79,11 +79,11 @@ public sealed partial class JobModel
         foreach (ushort shard in followUps.Where(one => !IsOwn(one.Queue)).Select(one => ShardOf(one.Queue).Value).Distinct().Order())
             Send(new ShardId(shard));
 
-        Steered.Add("jobs follow");
+        Coverage.Add("jobs follow");
         return $" then {string.Join(',', numbers)}";
     }
 
-    private void Send(ShardId to, (ModelJob Job, ModelMove Move)? moved = null, (ModelJob Job, ModelLetter Letter)? dead = null)
+    private void Send(ShardId to, (ModelJob Job, ModelMove Move)? moved = null, (ModelJob Job, ModelDeadLetter Letter)? dead = null)
     {
         var message = new ModelMessage(++_sequence, Shard, to) { Moved = moved, Dead = dead };
         Sent.Add(message);

@@ -9,7 +9,7 @@ namespace RaftQueue.Checkers.Model;
 public sealed partial class JobModel
 {
     /// <summary>The maximum number of jobs in busy groups or under exhausted limits that a pull-ahead request skips.</summary>
-    private const int PassedAhead = 100;
+    private const int MaxSkippedAhead = 100;
 
     /// <summary>
     /// Maps a group name to the store's id for it. The id affects only the order in which groups receive additional slots.
@@ -18,20 +18,20 @@ public sealed partial class JobModel
 
     /// <summary>Returns whether the job's group allows it to start.</summary>
     private bool MayStart(ModelJob job) =>
-        job.Group is not { } group || job.HasPlace || (HasRoom(job.Queue, group) && FirstInLine(job.Queue, GroupNumber(group)) is null);
+        job.Group is not { } group || job.HasGroupSlot || (HasFreeSlot(job.Queue, group) && FirstWaiting(job.Queue, GroupNumber(group)) is null);
 
     /// <summary>Returns whether both the job's group and its limits allow it to start.</summary>
-    private bool CouldStart(ModelJob job) => MayStart(job) && Limits.HaveRoom(job);
+    private bool CouldStart(ModelJob job) => MayStart(job) && Limits.HavePermits(job);
 
-    private ModelJob? FirstInLine(ModelQueue queue, long number) =>
+    private ModelJob? FirstWaiting(ModelQueue queue, long number) =>
         queue.Blocked.GetViewBetween((number, 0, 0), (number, long.MaxValue, 0)).Min is (_, > 0, var sequence) ? _jobs[sequence] : null;
 
-    private static bool HasRoom(ModelQueue queue, string group) => queue.Places.GetValueOrDefault(group) < queue.Settings.GroupConcurrency;
+    private static bool HasFreeSlot(ModelQueue queue, string group) => queue.GroupSlots.GetValueOrDefault(group) < queue.Settings.GroupConcurrency;
 
-    private static void TakePlace(ModelJob job)
+    private static void TakeSlot(ModelJob job)
     {
-        job.HasPlace = true;
-        job.Queue.Places[job.Group!] = job.Queue.Places.GetValueOrDefault(job.Group!) + 1;
+        job.HasGroupSlot = true;
+        job.Queue.GroupSlots[job.Group!] = job.Queue.GroupSlots.GetValueOrDefault(job.Group!) + 1;
     }
 
     /// <summary>
@@ -39,24 +39,24 @@ public sealed partial class JobModel
     /// </summary>
     private bool TryEnterGroup(ModelJob job)
     {
-        if (job.Group is null || job.HasPlace) return true;
+        if (job.Group is null || job.HasGroupSlot) return true;
         if (MayStart(job))
         {
-            TakePlace(job);
+            TakeSlot(job);
             return true;
         }
 
         job.State = JobState.Blocked;
-        job.PlaceInLine = ++job.Queue.LastInLine;
-        job.Queue.Blocked.Add((GroupNumber(job.Group), job.PlaceInLine, job.Sequence));
+        job.GroupWaitPosition = ++job.Queue.LastGroupWaitPosition;
+        job.Queue.Blocked.Add((GroupNumber(job.Group), job.GroupWaitPosition, job.Sequence));
         return false;
     }
 
-    private void LeaveLineOfGroup(ModelJob job)
+    private void LeaveGroupWaitList(ModelJob job)
     {
-        if (job.PlaceInLine == 0) return;
-        job.Queue.Blocked.Remove((GroupNumber(job.Group!), job.PlaceInLine, job.Sequence));
-        job.PlaceInLine = 0;
+        if (job.GroupWaitPosition == 0) return;
+        job.Queue.Blocked.Remove((GroupNumber(job.Group!), job.GroupWaitPosition, job.Sequence));
+        job.GroupWaitPosition = 0;
     }
 
     /// <summary>
@@ -64,56 +64,56 @@ public sealed partial class JobModel
     /// </summary>
     private void LeaveGroup(ModelJob job)
     {
-        if (!job.HasPlace) return;
-        job.HasPlace = false;
-        if (--job.Queue.Places[job.Group!] == 0) job.Queue.Places.Remove(job.Group!);
-        LetIn(job.Queue, GroupNumber(job.Group!));
+        if (!job.HasGroupSlot) return;
+        job.HasGroupSlot = false;
+        if (--job.Queue.GroupSlots[job.Group!] == 0) job.Queue.GroupSlots.Remove(job.Group!);
+        AdmitFromGroup(job.Queue, GroupNumber(job.Group!));
     }
 
     /// <summary>Admits the next waiting job of a group. Returns false if there is none or the group has no free slot.</summary>
-    private bool LetIn(ModelQueue queue, long number)
+    private bool AdmitFromGroup(ModelQueue queue, long number)
     {
-        if (FirstInLine(queue, number) is not { } next || !HasRoom(queue, next.Group!)) return false;
-        LeaveLine(next);
-        TakePlace(next);
+        if (FirstWaiting(queue, number) is not { } next || !HasFreeSlot(queue, next.Group!)) return false;
+        RemoveFromLists(next);
+        TakeSlot(next);
         next.Version++;
-        ToTheEnd(next);
-        Touched(next);
-        Steered.Add("jobs that waited for others of their group");
+        AppendToReady(next);
+        OnJobChanged(next);
+        Coverage.Add("jobs that waited for others of their group");
         return true;
     }
 
-    private void LetInLater(ModelQueue queue, long placesBefore)
+    private void ScheduleAdmission(ModelQueue queue, long previousConcurrency)
     {
-        if (queue.Settings.GroupConcurrency <= placesBefore) return;
-        if (queue.LetInThrough is null) _calendar.Add((Now, GroupsGrow, 0, queue.Number));
-        queue.LetInThrough = 0;
+        if (queue.Settings.GroupConcurrency <= previousConcurrency) return;
+        if (queue.AdmittedThroughGroup is null) _timers.Add((Now, GroupConcurrencyRaised, 0, queue.Number));
+        queue.AdmittedThroughGroup = 0;
     }
 
-    private void LetInNext(ModelQueue queue, (long Time, int Kind, ulong Sequence, Int128 Key) due)
+    private void AdmitNext(ModelQueue queue, (long Time, int Kind, ulong Sequence, Int128 Key) due)
     {
-        if (queue.Blocked.GetViewBetween((queue.LetInThrough!.Value, long.MaxValue, 0), (long.MaxValue, 0, 0)).Min is (var number, > 0, _))
+        if (queue.Blocked.GetViewBetween((queue.AdmittedThroughGroup!.Value, long.MaxValue, 0), (long.MaxValue, 0, 0)).Min is (var number, > 0, _))
         {
-            if (!LetIn(queue, number)) queue.LetInThrough = number;
+            if (!AdmitFromGroup(queue, number)) queue.AdmittedThroughGroup = number;
             return;
         }
 
-        _calendar.Remove(due);
-        queue.LetInThrough = null;
+        _timers.Remove(due);
+        queue.AdmittedThroughGroup = null;
     }
 
-    private IEnumerable<ModelJob> ForThoseThatPull(ModelQueue queue, long until)
+    private IEnumerable<ModelJob> PullAheadCandidates(ModelQueue queue, long until)
     {
-        var passed = new List<string?>();
+        var skipped = new List<string?>();
         foreach ((long runAt, ulong sequence) in queue.Scheduled)
         {
-            if (runAt > until || passed.Count == PassedAhead) yield break;
+            if (runAt > until || skipped.Count == MaxSkippedAhead) yield break;
             ModelJob job = _jobs[sequence];
-            bool wouldOvertake = job is { Group: not null, HasPlace: false } && passed.Contains(job.Group);
+            bool wouldOvertake = job is { Group: not null, HasGroupSlot: false } && skipped.Contains(job.Group);
             if (!wouldOvertake && CouldStart(job)) yield return job;
-            else passed.Add(job.Group);
+            else skipped.Add(job.Group);
         }
     }
 
-    private ModelJob? FirstAhead(ModelQueue queue, long until) => ForThoseThatPull(queue, until).FirstOrDefault();
+    private ModelJob? FirstAhead(ModelQueue queue, long until) => PullAheadCandidates(queue, until).FirstOrDefault();
 }

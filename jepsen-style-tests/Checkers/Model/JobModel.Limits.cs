@@ -11,7 +11,7 @@ public sealed partial class JobModel
     public string PauseQueue(string name, bool isPause, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known)) return known;
+        if (TryRespondFromKey(key, out string known)) return known;
         bool created = Queue(name) is null;
         if (created && !isPause) return Head(ResultCode.QueueNotFound);
         if (created && _queues.Count >= Settings.MaxQueues) return Head(ResultCode.TooManyQueues);
@@ -28,12 +28,12 @@ public sealed partial class JobModel
     /// Checks a batch against <c>maxJobs</c>, which limits unfinished jobs. Duplicates of a held unique key create no job and do
     /// not count.
     /// </summary>
-    private ResultCode RoomFor(ModelQueue queue, IReadOnlyList<PlainJob> specs)
+    private ResultCode CheckCapacity(ModelQueue queue, IReadOnlyList<PlainJob> specs)
     {
-        if (queue.Settings.MaxJobs is not { } most || queue.Unfinished + specs.Count <= most) return ResultCode.Ok;
+        if (queue.Settings.MaxJobs is not { } limit || queue.Unfinished + specs.Count <= limit) return ResultCode.Ok;
         int created = specs.Count(spec => KeyOf(queue, spec) is not { } key || Holder(queue, key) is null);
-        if (created == 0 || queue.Unfinished + created <= most) return ResultCode.Ok;
-        return created > most ? ResultCode.BatchTooLarge : ResultCode.QueueFull;
+        if (created == 0 || queue.Unfinished + created <= limit) return ResultCode.Ok;
+        return created > limit ? ResultCode.BatchTooLarge : ResultCode.QueueFull;
     }
 
     /// <summary>Applies a changed rate limit. Earlier starts still count against the new rate.</summary>
@@ -47,12 +47,12 @@ public sealed partial class JobModel
 
     private void AwaitPermit(ModelQueue queue)
     {
-        if (queue.PermitAt is { } old) _calendar.Remove((old, PermitComes, 0, queue.Number));
+        if (queue.PermitAt is { } old) _timers.Remove((old, PermitAvailable, 0, queue.Number));
         queue.PermitAt = queue.Rate?.NextAt(Now);
-        if (queue.PermitAt is { } next) _calendar.Add((next, PermitComes, 0, queue.Number));
+        if (queue.PermitAt is { } next) _timers.Add((next, PermitAvailable, 0, queue.Number));
     }
 
     /// <summary>Returns how many more jobs the queue's <c>concurrency</c> allows to be leased.</summary>
     private static long SlotsLeft(ModelQueue queue) =>
-        queue.Settings.Concurrency is { } most ? Math.Max(0, most - queue.Counts[(int)JobState.Leased]) : long.MaxValue;
+        queue.Settings.Concurrency is { } limit ? Math.Max(0, limit - queue.Counts[(int)JobState.Leased]) : long.MaxValue;
 }

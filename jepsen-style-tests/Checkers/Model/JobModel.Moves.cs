@@ -11,15 +11,15 @@ public sealed partial class JobModel
     /// <summary>
     /// Enqueues a job that was moved from another shard, unless its message arrived before that of its predecessor.
     /// </summary>
-    public string TakeMoved(ModelMove move, (Int128 Key, Int128 Body)? key, Int128? predecessor)
+    public string ReceiveMoved(ModelMove move, (Int128 Key, Int128 Body)? key, Int128? predecessor)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known, finishes: true)) return known;
+        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
         if (predecessor is { } before && !_receipts.ContainsKey(before)) return Head(ResultCode.WrongState);
-        string place = TakeIn(move);
+        string reference = InsertMoved(move);
         if (key is { } given) Received.Add((given.Key, Now));
-        Steered.Add("moved jobs of another shard");
-        return Accept(key, Rows([place]));
+        Coverage.Add("moved jobs of another shard");
+        return Accept(key, Rows([reference]));
     }
 
     /// <summary>
@@ -29,28 +29,28 @@ public sealed partial class JobModel
     {
         string to = operation.To!;
         bool isTied = job.Dependencies.Count > 0 || job.HasDependents;
-        if (to == job.Queue.Name || job.IsUnderWay || isTied) return false;
+        if (to == job.Queue.Name || job.IsInTransit || isTied) return false;
         if (Settings.Shards == 0 || (IsOwn(to) && Queue(to) is null && _queues.Count >= Settings.MaxQueues)) return false;
-        long runAt = job.State == JobState.Dead || job.HasPlace ? Now : job.RunAt;
-        var move = new ModelMove(to, Shots.Place(job.Sequence, job.Queue.Name)!, job.Copy() with { RunAtMs = runAt });
+        long runAt = job.State == JobState.Dead || job.HasGroupSlot ? Now : job.RunAt;
+        var move = new ModelMove(to, ViewText.Reference(job.Sequence, job.Queue.Name)!, job.Copy() with { RunAtMs = runAt });
         if (!job.State.IsFinished()) Finish(job, JobState.Cancelled, JobReason.None);
-        job.GoesTo = to;
-        Stay(job, JobState.Cancelled, job.ForgetAt, movedTo: null);
+        job.TargetQueue = to;
+        RetainAs(job, JobState.Cancelled, job.RemoveAt, movedTo: null);
         job.HasMoved = true;
         _finishedIn = job.Queue;
-        if (IsOwn(to)) job.MovedTo = TakeIn(move);
+        if (IsOwn(to)) job.MovedTo = InsertMoved(move);
         else Send(ShardOf(to), (job, move));
         if (!IsOwn(to)) operation.LastMessage = Sent[^1];
         return true;
     }
 
     /// <summary>Creates the moved job in its target queue, regardless of that queue's limits.</summary>
-    private string TakeIn(ModelMove move)
+    private string InsertMoved(ModelMove move)
     {
         ArgumentNullException.ThrowIfNull(move);
         ModelQueue queue = Queue(move.Queue) ?? AddQueue(move.Queue);
-        ModelJob made = CreateCopy(queue, move.Job);
-        made.Origin = move.Origin;
-        return Shots.Place(made.Sequence, move.Queue)!;
+        ModelJob created = CreateCopy(queue, move.Job);
+        created.Origin = move.Origin;
+        return ViewText.Reference(created.Sequence, move.Queue)!;
     }
 }

@@ -11,7 +11,7 @@ public sealed partial class JobModel
     /// <summary>
     /// Maps a set of limits to the store's id for its wait list. The id affects only the order in which a purge proceeds.
     /// </summary>
-    public Func<IReadOnlyList<string>, long> LineNumber { get; set; } = static _ => 1;
+    public Func<IReadOnlyList<string>, long> WaitListNumber { get; set; } = static _ => 1;
 
     /// <summary>Raised when a late extend restores a worker's lease.</summary>
     public event Action<ModelJob>? Resumed;
@@ -25,7 +25,7 @@ public sealed partial class JobModel
     public string PutLimit(string name, Limit? limit, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known)) return known;
+        if (TryRespondFromKey(key, out string known)) return known;
         bool isNew = Limits.Get(name) is null;
         if (isNew && limit is null) return Head(ResultCode.LimitNotFound);
         if (isNew && Limits.Count >= JobLimits.MaxLimitSettings) return Head(ResultCode.LimitsFull);
@@ -50,40 +50,40 @@ public sealed partial class JobModel
         IEnumerable<(string Limit, long Jobs)> heldBy = queue.Settings.DefaultLimits
             .Select(name => (Limit: name, Jobs: queue.Counts[(int)JobState.Ready]))
             .UnionBy(ofJobs, held => held.Limit)
-            .Where(held => held.Jobs > 0 && !Limits.HasRoom(held.Limit));
+            .Where(held => held.Jobs > 0 && !Limits.HasPermit(held.Limit));
         return queue.Text(firsts.Min(job => (long?)Math.Min(job.RunAt, Now)), heldBy.Take(10));
     }
 
     private void EnterLimited(ModelJob job)
     {
-        long turn = job.CameBack ? (long)job.Sequence : ++job.Queue.LastLimited;
-        job.LimitedPlace = (LineNumber(job.Limits), -job.Priority, !job.CameBack, turn, job.Sequence);
-        job.Queue.Limited.Add(job.LimitedPlace.Value);
-        Steered.Add(Limits.HaveRoom(job) ? "jobs whose limits had room" : "jobs that a limit held back");
+        long turn = job.WasRequeued ? (long)job.Sequence : ++job.Queue.LastLimited;
+        job.LimitedEntry = (WaitListNumber(job.Limits), -job.Priority, !job.WasRequeued, turn, job.Sequence);
+        job.Queue.Limited.Add(job.LimitedEntry.Value);
+        Coverage.Add(Limits.HavePermits(job) ? "jobs whose limits had room" : "jobs that a limit held back");
     }
 
     private void LeaveLimited(ModelJob job)
     {
         if (job.Queue.Nominee == job) Withdraw(job.Queue);
-        if (job.LimitedPlace is { } place) job.Queue.Limited.Remove(place);
-        job.LimitedPlace = null;
+        if (job.LimitedEntry is { } place) job.Queue.Limited.Remove(place);
+        job.LimitedEntry = null;
     }
 
     /// <summary>Returns the ready jobs with limits that all have capacity, in delivery order.</summary>
     private IEnumerable<ModelJob> FreeOfLimits(ModelQueue queue) => queue.Limited
         .OrderBy(place => (place.Priority, place.IsNew, place.Turn))
         .Select(place => _jobs[place.Sequence])
-        .Where(job => Limits.HaveRoom(job));
+        .Where(job => Limits.HavePermits(job));
 
     /// <summary>Returns the next job to deliver, or null if there is none.</summary>
     private ModelJob? NextReady(ModelQueue queue)
     {
-        if (queue is { IsNomineeOvertaken: true, Nominee: { } nominee } && Limits.HaveRoom(nominee)) return nominee;
+        if (queue is { IsNomineeOvertaken: true, Nominee: { } nominee } && Limits.HavePermits(nominee)) return nominee;
         ModelJob? free = FreeOfLimits(queue).FirstOrDefault();
-        ModelJob? other = queue.FirstReady is { } first && Limits.HaveRoom(first) ? first : null;
+        ModelJob? other = queue.FirstReady is { } first && Limits.HavePermits(first) ? first : null;
         if (free is null || other is null) return free ?? other;
-        return PlaceOfReady(free).CompareTo(PlaceOfReady(other)) < 0 ? free : other;
+        return ReadyOrderOf(free).CompareTo(ReadyOrderOf(other)) < 0 ? free : other;
     }
 
-    private static (int Priority, bool IsNew, long RunAt, ulong Sequence) PlaceOfReady(ModelJob job) => (-job.Priority, !job.CameBack, job.RunAt, job.Sequence);
+    private static (int Priority, bool IsNew, long RunAt, ulong Sequence) ReadyOrderOf(ModelJob job) => (-job.Priority, !job.WasRequeued, job.RunAt, job.Sequence);
 }

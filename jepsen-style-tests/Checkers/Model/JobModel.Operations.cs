@@ -10,7 +10,7 @@ public sealed partial class JobModel
     private ulong _operationNumber;
 
     /// <summary>Whether any purge, redrive or bulk change has work left.</summary>
-    public bool AnyRuns => _running.Count > 0;
+    public bool HasRunningOperations => _running.Count > 0;
 
     /// <summary>Every operation that was ever accepted, in order.</summary>
     public List<ModelOperation> AllOperations { get; } = [];
@@ -21,10 +21,10 @@ public sealed partial class JobModel
     public ModelOperation? Operation(ulong number) => _operations.GetValueOrDefault(number);
 
     /// <summary>Starts a purge or, if <paramref name="isPurge"/> is false, a redrive.</summary>
-    public string Operate(string name, bool isPurge, (Int128 Key, Int128 Body)? key = null)
+    public string PurgeOrRedrive(string name, bool isPurge, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known, finishes: isPurge)) return known;
+        if (TryRespondFromKey(key, out string known, finishes: isPurge)) return known;
         if (Queue(name) is not { } queue) return Head(ResultCode.QueueNotFound);
         if (OperationsAreFull) return Head(ResultCode.OperationsFull);
         ModelOperation operation = isPurge
@@ -40,12 +40,12 @@ public sealed partial class JobModel
     public string DeleteQueue(string name, bool force, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known, finishes: true)) return known;
+        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
         if (Queue(name) is not { } queue) return Head(ResultCode.QueueNotFound);
         bool hasWork = queue.Unfinished > 0;
         if (hasWork && !force) return Head(ResultCode.WrongState);
         if (OperationsAreFull) return Head(ResultCode.OperationsFull);
-        Steered.Add(hasWork ? "deleted queues with work" : "deleted queues");
+        Coverage.Add(hasWork ? "deleted queues with work" : "deleted queues");
         queue.IsPaused = false;
         IReadOnlyList<string> limits = queue.Settings.DefaultLimits;
         queue.Settings.Change(replaceAll: true, new ModelMap());
@@ -71,7 +71,7 @@ public sealed partial class JobModel
             AcceptedAt = Index,
             FenceBefore = _fence,
         };
-        List<ModelJob> scope = [.. _jobs.Values.Where(job => !job.Forgotten && (queue ?? job.Queue) == job.Queue)];
+        List<ModelJob> scope = [.. _jobs.Values.Where(job => !job.IsRemoved && (queue ?? job.Queue) == job.Queue)];
         operation.JobsInScope = scope.Count;
         operation.Selected.AddRange(scope.Where(job => Matches(operation, job, job.State)));
         operation.Pending.UnionWith(operation.Selected.Select(job => job.Sequence));
@@ -85,16 +85,16 @@ public sealed partial class JobModel
     public string Retry(ulong sequence, long? ifVersion, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known)) return known;
+        if (TryRespondFromKey(key, out string known)) return known;
         ModelJob? job = Touch(sequence);
         if (job is null) return Head(ResultCode.JobNotFound);
         if (ifVersion is { } version && version != job.Version) return Head(ResultCode.VersionMismatch);
-        if (job.State == JobState.Blocked) return Accept(key, Rows([job.ShotInAnswer(withPayload: true).ToString()]));
+        if (job.State == JobState.Blocked) return Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()]));
         if (!job.State.IsFinished()) return Head(ResultCode.WrongState);
-        string came = $"retry by hand of {job.State}";
-        ResultCode code = BeginAnew(job);
-        Steered.Add(code == ResultCode.Ok ? came : $"{came}, refused");
-        return code == ResultCode.Ok ? Accept(key, Rows([job.ShotInAnswer(withPayload: true).ToString()])) : Head(code);
+        string label = $"retry by hand of {job.State}";
+        ResultCode code = MakeReadyAgain(job);
+        Coverage.Add(code == ResultCode.Ok ? label : $"{label}, refused");
+        return code == ResultCode.Ok ? Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()])) : Head(code);
     }
 
     /// <summary>
@@ -114,7 +114,7 @@ public sealed partial class JobModel
         foreach (ModelQueue queue in _queues.Values.Where(IsGone).ToList())
         {
             _queues.Remove(queue.Name);
-            Steered.Add("queues that went with their last one");
+            Coverage.Add("queues that went with their last one");
         }
     }
 
@@ -122,8 +122,8 @@ public sealed partial class JobModel
     /// Returns whether a queue can be removed automatically because it has no jobs, held keys, settings or pending work.
     /// </summary>
     private bool IsGone(ModelQueue queue) =>
-        queue.Enqueued > 0 && queue.Counts.All(count => count == 0) && queue.KeysHeld == 0 && queue.Settings.AreNone
-        && !queue.IsPaused && !queue.IsTrimming && queue.LetInThrough is null && !_running.Any(operation => operation.Queue == queue && operation.DoneAt is null);
+        queue.Enqueued > 0 && queue.Counts.All(count => count == 0) && queue.KeysHeld == 0 && queue.Settings.IsEmpty
+        && !queue.IsPaused && !queue.IsTrimming && queue.AdmittedThroughGroup is null && !_running.Any(operation => operation.Queue == queue && operation.DoneAt is null);
 
     /// <summary>
     /// Ends an operation. Jobs that the store omitted are processed now, so that the omission shows as a difference from the
@@ -131,13 +131,13 @@ public sealed partial class JobModel
     /// </summary>
     private void EndOperation(ModelOperation operation)
     {
-        foreach (ModelJob job in operation.Selected.Where(job => !job.Forgotten && operation.Pending.Contains(job.Sequence)))
+        foreach (ModelJob job in operation.Selected.Where(job => !job.IsRemoved && operation.Pending.Contains(job.Sequence)))
             Process(operation, job);
         operation.DoneAt = Index;
         foreach (ModelOperation done in _running.FindAll(one => one.DoneAt is not null && !_running.Exists(other => Overrules(one, other))))
         {
             _running.Remove(done);
-            _calendar.Add((Now + Settings.DefaultKeepMs, OperationIsForgotten, done.Number, 0));
+            _timers.Add((Now + Settings.DefaultKeepMs, OperationExpires, done.Number, 0));
         }
     }
 
@@ -160,25 +160,25 @@ public sealed partial class JobModel
         }
 
         job.DiesAt = null;
-        Forget(job);
-        Touched(job);
+        RemoveJob(job);
+        OnJobChanged(job);
     }
 
     /// <summary>
     /// Makes a finished job ready again with its attempt count reset. Fails if the job has moved or another job holds the unique
     /// key that it needs.
     /// </summary>
-    private ResultCode BeginAnew(ModelJob job)
+    private ResultCode MakeReadyAgain(ModelJob job)
     {
-        if (job.MovedTo is not null || job.HasMoved || job.IsUnderWay) return ResultCode.WrongState;
+        if (job.MovedTo is not null || job.HasMoved || job.IsInTransit) return ResultCode.WrongState;
         if (job.Unmet.ContainsValue(DependencyStatus.Lost)) return ResultCode.WrongState;
         bool heldUntilFirstLease = job.Spec.Key is not null && job.Spec.Until == UniqueUntil.Leased;
         bool takesKey = job.Key is not null && job.WindowEnd is null && (!heldUntilFirstLease || job.Fence == 0);
         if (takesKey && Holder(job.Queue, job.Key!) is not null) return ResultCode.UniqueConflict;
-        if (job.Forgotten) return ResultCode.JobNotFound;
+        if (job.IsRemoved) return ResultCode.JobNotFound;
         if (takesKey) TakeKey(job);
-        LeaveLine(job);
-        ForgetExpiry(job);
+        RemoveFromLists(job);
+        InvalidateExpiredToken(job);
         job.Attempt = 0;
         job.Version++;
         long runAt = job.EndedByDependency ? Math.Max(job.RunAt, Now) : Now;
@@ -190,10 +190,10 @@ public sealed partial class JobModel
         DependencyRetried(job);
         job.AwaitsDependencies = job.Unmet.Count > 0;
         if (job.AwaitsDependencies) job.Reason = JobReason.Dependency;
-        if (job.AwaitsDependencies) Steered.Add("jobs that wait for others once more");
+        if (job.AwaitsDependencies) Coverage.Add("jobs that wait for others once more");
         WaitUntil(job, runAt, retry: false);
         job.DiesAt = job.RunAt + job.Spec.ExpireAfterMs;
-        Touched(job);
+        OnJobChanged(job);
         return ResultCode.Ok;
     }
 }

@@ -38,13 +38,13 @@ public sealed partial class JobModel
     }
 
     /// <summary>Called after a job has taken its permits. Claims that the job overtook reserve permits from now on.</summary>
-    private void NoteOvertaking(ModelJob job)
+    private void RecordOvertaking(ModelJob job)
     {
         foreach (string name in job.AllLimits)
         {
-            if (Limits.ClaimOn(name) is not { ReservesSlot: false } claim || Limits.HasRoom(name)) continue;
+            if (Limits.ClaimOn(name) is not { ReservesSlot: false } claim || Limits.HasPermit(name)) continue;
             if (!Precedes(claim.Job, job) || PermitsOf(job).Length >= PermitsOf(claim.Job).Length) continue;
-            Steered.Add("jobs for which permits were reserved");
+            Coverage.Add("jobs for which permits were reserved");
             claim.Job.Queue.IsNomineeOvertaken = true;
             Claim(claim.Job, claim.UntilMs);
         }
@@ -60,7 +60,7 @@ public sealed partial class JobModel
         foreach (string name in needed)
         {
             bool reservesStart =
-                reserves && needed.All(other => Limits.HasRoom(other, job, starts: SpanMsOf(other) > SpanMsOf(name)));
+                reserves && needed.All(other => Limits.HasPermit(other, job, starts: SpanMsOf(other) > SpanMsOf(name)));
             Limits.Claims[name] = new ModelClaim(job, untilMs, reserves, reservesStart);
         }
     }
@@ -84,10 +84,10 @@ public sealed partial class JobModel
     {
         if (before.SequenceEqual(queue.Settings.DefaultLimits)) return;
         Withdraw(queue);
-        foreach (ModelJob job in _jobs.Values.Where(job => job.Queue == queue && job.State == JobState.Leased && !job.Forgotten))
+        foreach (ModelJob job in _jobs.Values.Where(job => job.Queue == queue && job.State == JobState.Leased && !job.IsRemoved))
         {
-            Steered.Add("leases whose queue got other limits");
-            Limits.GiveBack([.. job.Limits.Union(before)]);
+            Coverage.Add("leases whose queue got other limits");
+            Limits.Release([.. job.Limits.Union(before)]);
             Limits.Take(job.AllLimits, starts: false);
         }
     }

@@ -6,7 +6,7 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>Recurring schedules. Each occurrence recorded in the log enqueues a job exactly once.</summary>
 public sealed partial class JobModel
 {
-    private const int MostKnownTimes = 16;
+    private const int MaxKnownTimes = 16;
     private const long MissedAfterMs = 60_000;
 
     private readonly SortedDictionary<string, ModelSchedule> _schedules = new(StringComparer.Ordinal);
@@ -34,7 +34,7 @@ public sealed partial class JobModel
         if (!sameTimes)
         {
             schedule.Times.Clear();
-            Book(schedule);
+            UpdateTimer(schedule);
             schedule.Number = ++_sequence;
             if (created) schedule.FirstNumber = schedule.Number;
             schedule.KnownThrough = Now;
@@ -46,7 +46,7 @@ public sealed partial class JobModel
     public string Pause(string name, bool paused, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known, finishes: paused)) return known;
+        if (TryRespondFromKey(key, out string known, finishes: paused)) return known;
         if (!_schedules.TryGetValue(name, out ModelSchedule? schedule)) return Head(ResultCode.ScheduleNotFound);
         schedule.Paused = paused;
         return Accept(key, Rows([schedule.ToString()]));
@@ -57,7 +57,7 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (!_schedules.Remove(name, out ModelSchedule? schedule)) return Head(ResultCode.ScheduleNotFound);
         schedule.Times.Clear();
-        Book(schedule);
+        UpdateTimer(schedule);
         return Accept(null, "");
     }
 
@@ -65,7 +65,7 @@ public sealed partial class JobModel
     public string RunSchedule(string name, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known)) return known;
+        if (TryRespondFromKey(key, out string known)) return known;
         if (!_schedules.TryGetValue(name, out ModelSchedule? schedule)) return Head(ResultCode.ScheduleNotFound);
         (ResultCode code, string rows) = EnqueueFor(schedule, Now);
         return code == ResultCode.Ok ? Accept(key, rows) : Head(code) + rows;
@@ -75,31 +75,31 @@ public sealed partial class JobModel
     /// Adds the upcoming occurrences that the leader computed. They are ignored if the schedule has changed since the leader read
     /// it.
     /// </summary>
-    public void Tell(string name, ulong number, long after, IEnumerable<long> times)
+    public void AddOccurrences(string name, ulong number, long after, IEnumerable<long> times)
     {
         if (!_schedules.TryGetValue(name, out ModelSchedule? schedule) || (schedule.Number, schedule.KnownThrough) != (number, after)) return;
-        schedule.Times.AddRange(times.Take(MostKnownTimes - schedule.Times.Count));
+        schedule.Times.AddRange(times.Take(MaxKnownTimes - schedule.Times.Count));
         if (schedule.Times.Count > 0) schedule.KnownThrough = schedule.Times[^1];
-        Book(schedule);
+        UpdateTimer(schedule);
     }
 
     /// <summary>
     /// Sets the timer for the next occurrence once the following one is known, because the missed policy "one" depends on whether
     /// that one is missed too.
     /// </summary>
-    private void Book(ModelSchedule schedule)
+    private void UpdateTimer(ModelSchedule schedule)
     {
         long? wanted = schedule.Times.Count > 1 ? schedule.Times[0] : null;
-        if (schedule.Booked is { } before) _calendar.Remove((before, ScheduleIsDue, schedule.Number, 0));
-        if (wanted is { } time) _calendar.Add((time, ScheduleIsDue, schedule.Number, 0));
-        schedule.Booked = wanted;
+        if (schedule.TimerAt is { } before) _timers.Remove((before, ScheduleIsDue, schedule.Number, 0));
+        if (wanted is { } time) _timers.Add((time, ScheduleIsDue, schedule.Number, 0));
+        schedule.TimerAt = wanted;
     }
 
     private void Fire(ModelSchedule schedule)
     {
         long time = schedule.Times[0];
         schedule.Times.RemoveAt(0);
-        Book(schedule);
+        UpdateTimer(schedule);
         if (schedule.Paused) return;
         bool isMissed = Now - time > MissedAfterMs;
         bool isNextMissed = Now - schedule.Times[0] > MissedAfterMs;
@@ -107,7 +107,7 @@ public sealed partial class JobModel
         if (schedule.Spec.SkipsOverlap && _jobs.Values.Any(job => IsUnfinishedOf(schedule, job))) return;
         ModelEffect lastOfCommand = Last;
         bool wasFull = StateIsFull;
-        StateIsFull = FireCodes.TryDequeue(out ResultCode told) && told == ResultCode.StateFull;
+        StateIsFull = FireCodes.TryDequeue(out ResultCode storeCode) && storeCode == ResultCode.StateFull;
         (ResultCode code, _) = EnqueueFor(schedule, time);
         if (code != ResultCode.Ok) (schedule.ErrorAt, schedule.Error) = (Now, code);
         (Last, StateIsFull) = (lastOfCommand, wasFull);
@@ -119,7 +119,7 @@ public sealed partial class JobModel
     /// Jobs of a deleted schedule with the same name do not count.
     /// </summary>
     private static bool IsUnfinishedOf(ModelSchedule schedule, ModelJob job) =>
-        job.Schedule == schedule.Name && job.Sequence > schedule.FirstNumber && !job.Forgotten && !job.State.IsFinished();
+        job.Schedule == schedule.Name && job.Sequence > schedule.FirstNumber && !job.IsRemoved && !job.State.IsFinished();
 
     private (ResultCode Code, string Rows) EnqueueFor(ModelSchedule schedule, long time)
     {

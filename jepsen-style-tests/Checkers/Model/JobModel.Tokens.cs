@@ -5,7 +5,7 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>Commands that present a lease token.</summary>
 public sealed partial class JobModel
 {
-    public string Ack(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) => Finishing(items, key, "ack", (job, item) =>
+    public string Ack(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) => EndLeases(items, key, "ack", (job, item) =>
     {
         EndAttempt(job, "ack", AttemptOutcome.Succeeded, null);
         job.Version--;
@@ -14,20 +14,20 @@ public sealed partial class JobModel
         Finish(job, JobState.Succeeded, JobReason.None);
     });
 
-    public string Nack(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) => Finishing(items, key, "nack", (job, item) =>
+    public string Nack(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) => EndLeases(items, key, "nack", (job, item) =>
     {
         EndAttempt(job, "nack", job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Failed, item.Text);
         if (!EndsWithFailure(job, item.Dead)) BackOff(job, item.DelayMs);
     });
 
     public string Release(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
-        Finishing(items, key, "release", (job, item) => HandBack(job, "release", item.DelayMs ?? 0));
+        EndLeases(items, key, "release", (job, item) => ReturnToQueue(job, "release", item.DelayMs ?? 0));
 
     /// <summary>Returns leases on behalf of the node that requested them. Clients cannot send this command.</summary>
-    public string Revoke(IReadOnlyList<ModelItem> items) => Finishing(items, null, "revoke", (job, _) => HandBack(job, "revoke", 0));
+    public string Revoke(IReadOnlyList<ModelItem> items) => EndLeases(items, null, "revoke", (job, _) => ReturnToQueue(job, "revoke", 0));
 
     public string Reschedule(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
-        Finishing(items, key, "reschedule", (job, item) =>
+        EndLeases(items, key, "reschedule", (job, item) =>
         {
             EndAttempt(job, "reschedule", job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Rescheduled, null);
             if (job.CancelRequested)
@@ -58,7 +58,7 @@ public sealed partial class JobModel
     public string Extend(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known, finishes: true)) return known;
+        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
         var rows = new List<string>();
         foreach (ModelItem item in items)
         {
@@ -69,7 +69,7 @@ public sealed partial class JobModel
                 job!.LeaseEnd = Math.Min(Now + item.LeaseMs, job.LatestEnd);
                 job.Version++;
                 job.Progress = item.Text ?? job.Progress;
-                Touched(job);
+                OnJobChanged(job);
             }
 
             rows.Add(live
@@ -83,18 +83,18 @@ public sealed partial class JobModel
     /// <summary>
     /// Ends leases with a verb. If the idempotency key is known, returns the original response and changes nothing.
     /// </summary>
-    private string Finishing(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key, string verb, Action<ModelJob, ModelItem> end)
+    private string EndLeases(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key, string verb, Action<ModelJob, ModelItem> end)
     {
         Last = new ModelEffect();
-        if (Known(key, out string known, finishes: true)) return known;
+        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
         var rows = new List<string>();
         foreach (ModelItem item in items)
         {
-            if (item.FollowUps.Count > 0 && Counts(item.Token, verb, out ModelJob? ending, out _) && Refusal(item.FollowUps, verb == "ack" && ending!.WindowEnd is null ? ending : null) is { } refusal)
+            if (item.FollowUps.Count > 0 && IsTokenValid(item.Token, verb, out ModelJob? ending, out _) && Refusal(item.FollowUps, verb == "ack" && ending!.WindowEnd is null ? ending : null) is { } refusal)
             {
                 Last.Statuses.Add(TokenStatus.Refused);
                 rows.Add($"Refused {refusal}");
-                Steered.Add("follow-up jobs refused");
+                Coverage.Add("follow-up jobs refused");
                 continue;
             }
 
@@ -109,15 +109,15 @@ public sealed partial class JobModel
 
             HoldDependencies(item.FollowUps);
             end(job!, item);
-            Touched(job!);
-            rows.Add("Ok" + Follow(item.FollowUps));
+            OnJobChanged(job!);
+            rows.Add("Ok" + EnqueueFollowUps(item.FollowUps));
             TrimAfterFinish();
         }
 
         return Accept(key, Rows(rows), isRepeatable: true);
     }
 
-    private void HandBack(ModelJob job, string by, long delayMs)
+    private void ReturnToQueue(ModelJob job, string by, long delayMs)
     {
         EndAttempt(job, by, job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Released, null);
         job.Attempt--;
@@ -130,14 +130,14 @@ public sealed partial class JobModel
         {
             // A job that was pulled ahead waits for its original due time again.
             if (delayMs == 0)
-                Steered.Add($"{by} ahead of its time{(job.HasPlace && !job.BorrowsPlace ? ", head of its group" : "")}");
-            if (delayMs == 0 && job.BorrowsPlace) LeaveGroup(job);
+                Coverage.Add($"{by} ahead of its time{(job.HasGroupSlot && !job.BorrowsGroupSlot ? ", head of its group" : "")}");
+            if (delayMs == 0 && job.BorrowsGroupSlot) LeaveGroup(job);
             WaitUntil(job, delayMs > 0 ? Now + delayMs : job.RunAt, retry: false);
-            job.IsReleasedHead = delayMs > 0 || !job.BorrowsPlace;
+            job.IsReleasedHead = delayMs > 0 || !job.BorrowsGroupSlot;
         }
         else
         {
-            ComesBack(job);
+            Requeue(job);
             job.IsReleasedHead = true;
         }
     }
@@ -148,36 +148,36 @@ public sealed partial class JobModel
     /// </summary>
     private bool IsLive(LeaseToken token, string verb, out ModelJob? job)
     {
-        if (!Counts(token, verb, out job, out bool isLate)) return false;
+        if (!IsTokenValid(token, verb, out job, out bool isLate)) return false;
         if (!isLate) return true;
-        Steered.Add($"late {verb} of {job!.State}");
-        Revive(job);
+        Coverage.Add($"late {verb} of {job!.State}");
+        RestoreLease(job);
         if (verb == "extend") Resumed?.Invoke(job);
         // The expiry of the lease has already been counted as a failure in the totals.
         if (verb == "nack") job.Queue.Failed--;
         return true;
     }
 
-    private bool Counts(LeaseToken token, string verb, out ModelJob? job, out bool isLate)
+    private bool IsTokenValid(LeaseToken token, string verb, out ModelJob? job, out bool isLate)
     {
         isLate = false;
         job = Touch(token.Job.Sequence);
         if (job is null || job.Fence != token.Fence) return false;
         if (job.State == JobState.Leased) return true;
-        bool mayStill = job.State is JobState.Scheduled or JobState.Ready || (job.State == JobState.Dead && verb == "ack" && !job.IsUnderWay);
-        if (!mayStill || job.EndedBy != Expiry) return false;
-        isLate = verb != "extend" || (SlotsLeft(job.Queue) > 0 && Limits.HaveRoom(job, starts: false) && job.LatestEnd > Now);
-        if (!isLate) Steered.Add("late extend without a free slot or time");
+        bool allowsLateCall = job.State is JobState.Scheduled or JobState.Ready || (job.State == JobState.Dead && verb == "ack" && !job.IsInTransit);
+        if (!allowsLateCall || job.EndedBy != Expiry) return false;
+        isLate = verb != "extend" || (SlotsLeft(job.Queue) > 0 && Limits.HavePermits(job, starts: false) && job.LatestEnd > Now);
+        if (!isLate) Coverage.Add("late extend without a free slot or time");
         return isLate;
     }
 
     /// <summary>
     /// Restores an expired lease. The version, the totals and a unique key that the job's death released are not restored.
     /// </summary>
-    private void Revive(ModelJob job)
+    private void RestoreLease(ModelJob job)
     {
         Limits.Take(job.AllLimits, starts: false);
-        LeaveLine(job);
+        RemoveFromLists(job);
         job.State = JobState.Leased;
         job.Reason = JobReason.None;
         job.Retrying = false;
@@ -193,7 +193,7 @@ public sealed partial class JobModel
     /// <summary>
     /// Permanently invalidates the token of an expired lease, because the job now represents different work or starts over.
     /// </summary>
-    private static void ForgetExpiry(ModelJob job)
+    private static void InvalidateExpiredToken(ModelJob job)
     {
         if (job.EndedBy == Expiry) job.EndedBy = null;
     }

@@ -16,7 +16,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     /// <summary>
     /// The maximum number of timers that one entry fires. The remaining timers stay in the state for later entries.
     /// </summary>
-    public const int TimersOfAnEntry = 1_000;
+    public const int MaxTimersPerEntry = 1_000;
 
     internal const int TimerKinds = 6;
 
@@ -25,28 +25,28 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private const int Dies = 2;
     private const int BecomesDueAt = 3;
     private const int WindowEnds = 4;
-    private const int IsForgotten = 5;
+    private const int RetentionEnds = 5;
     private const int KeyEnds = 6;
     private const int Trims = 7;
-    private const int OperationIsForgotten = 8;
-    private const int DependentsAreTold = 9;
+    private const int OperationExpires = 8;
+    private const int NotifyDependents = 9;
     private const int ScheduleIsDue = 12;
-    private const int PermitComes = 13;
-    private const int GroupsGrow = 14;
+    private const int PermitAvailable = 13;
+    private const int GroupConcurrencyRaised = 14;
 
     /// <summary>The end reason of a lease that expired instead of being ended by a verb.</summary>
     private const string Expiry = "expiry";
 
     private readonly Dictionary<string, ModelQueue> _queues = new(StringComparer.Ordinal);
-    private readonly Dictionary<Int128, Remembered> _keys = [];
+    private readonly Dictionary<Int128, KeyRecord> _keys = [];
     private readonly Dictionary<ulong, ModelJob> _jobs = [];
     private readonly Dictionary<(ModelQueue Queue, string Key), ModelJob> _holders = [];
-    private readonly SortedSet<(long Time, int Kind, ulong Sequence, Int128 Key)> _calendar = [];
-    private readonly Dictionary<ulong, JobShot> _bygone = [];
+    private readonly SortedSet<(long Time, int Kind, ulong Sequence, Int128 Key)> _timers = [];
+    private readonly Dictionary<ulong, JobShot> _finishedSnapshots = [];
     private ulong _sequence;
     private ulong _fence;
     private readonly List<ModelQueue> _everyQueue = [];
-    private int _left;
+    private int _timerBudget;
     private ModelQueue? _finishedIn;
 
     /// <summary>The replicated settings, as set by the settings command.</summary>
@@ -91,9 +91,9 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     public long Index { get; set; }
 
     /// <summary>The time at which the next timer or operation step is due.</summary>
-    public long NextDue => AnyRuns ? Math.Min(Now, NextInCalendar) : NextInCalendar;
+    public long NextDue => HasRunningOperations ? Math.Min(Now, NextTimerAt) : NextTimerAt;
 
-    private long NextInCalendar => _calendar.Count == 0 || _calendar.Min.Time == ModelJob.NotBeforeItMoved ? long.MaxValue : _calendar.Min.Time;
+    private long NextTimerAt => _timers.Count == 0 || _timers.Min.Time == ModelJob.RetainUntilMoved ? long.MaxValue : _timers.Min.Time;
 
     public ModelQueue? Queue(string name) => _queues.GetValueOrDefault(name);
 
@@ -102,32 +102,32 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     /// A reader that waits for the job to finish gets this snapshot if the job is removed before the response is sent, by this
     /// entry or by a later one that the node applies in the same batch.
     /// </remarks>
-    public JobShot? Bygone(ulong sequence) => _bygone.GetValueOrDefault(sequence) ?? (Find(sequence) is { } job ? JustFinished(job) : null);
+    public JobShot? SnapshotAtFinish(ulong sequence) => _finishedSnapshots.GetValueOrDefault(sequence) ?? (Find(sequence) is { } job ? JustFinished(job) : null);
 
     private JobShot? JustFinished(ModelJob job) =>
         job.State.IsFinished() && job.FinishedIn == Index
-            ? job.ShotAtEnd ?? job.Shot(withPayload: true) with { Dependents = job.DependentsAtEnd }
+            ? job.SnapshotAtEnd ?? job.Snapshot(withPayload: true) with { Dependents = job.DependentsAtEnd }
             : null;
 
     /// <summary>Returns the job, or null if it never existed or was removed.</summary>
     public ModelJob? Find(ulong sequence) => Kept(sequence) is { Queue.IsDeleted: false } job ? job : null;
 
-    private ModelJob? Kept(ulong sequence) => _jobs.TryGetValue(sequence, out ModelJob? job) && !job.Forgotten ? job : null;
+    private ModelJob? Kept(ulong sequence) => _jobs.TryGetValue(sequence, out ModelJob? job) && !job.IsRemoved ? job : null;
 
     /// <summary>Returns the job even if it has been removed.</summary>
-    public ModelJob? Ever(ulong sequence) => _jobs.GetValueOrDefault(sequence);
+    public ModelJob? FindIncludingRemoved(ulong sequence) => _jobs.GetValueOrDefault(sequence);
 
     /// <summary>Counts how often more work was due than one entry may process, and how many commands were affected.</summary>
-    public ModelBehind Behind { get; } = new();
+    public ModelBacklog Backlog { get; } = new();
 
     /// <summary>Counts the effects of manual retries, bulk changes, late calls and similar actions.</summary>
-    public ModelSteered Steered { get; } = new();
+    public ModelCoverage Coverage { get; } = new();
 
     /// <summary>
     /// Whether more work is due than this entry may still process. A job that a command accesses is then brought up to date with
     /// the entry's timestamp. Other jobs stay unchanged, also for readers, until a later entry.
     /// </summary>
-    private bool IsBehind => _left == 0 && NextInCalendar <= Now;
+    private bool HasTimerBacklog => _timerBudget == 0 && NextTimerAt <= Now;
 
     /// <summary>
     /// Starts an entry: advances time and fires due timers in order of time, kind and job sequence, up to the limit per entry.
@@ -135,50 +135,50 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     public void Begin(long now)
     {
         Limits.Now = Now = Math.Max(Now, now);
-        _left = TimersOfAnEntry;
-        _bygone.Clear();
-        GoOn();
-        if (IsBehind) Behind.Entries++;
+        _timerBudget = MaxTimersPerEntry;
+        _finishedSnapshots.Clear();
+        FireDueTimers();
+        if (HasTimerBacklog) Backlog.Entries++;
     }
 
     /// <summary>
     /// Fires the timers that are due, up to the entry's remaining limit. Called after each command, which may have made more
     /// timers due.
     /// </summary>
-    public void GoOn()
+    public void FireDueTimers()
     {
-        while (_left > 0 && NextInCalendar <= Now)
+        while (_timerBudget > 0 && NextTimerAt <= Now)
         {
-            _left--;
-            (long Time, int Kind, ulong Sequence, Int128 Key) due = _calendar.Min;
+            _timerBudget--;
+            (long Time, int Kind, ulong Sequence, Int128 Key) due = _timers.Min;
             switch (due.Kind)
             {
                 case KeyEnds:
-                    _calendar.Remove(due);
+                    _timers.Remove(due);
                     _keys.Remove(due.Key);
                     break;
                 case Trims:
-                    GoOnTrimming(_everyQueue[(int)due.Key], due);
+                    ContinueTrimming(_everyQueue[(int)due.Key], due);
                     break;
-                case PermitComes:
+                case PermitAvailable:
                     AwaitPermit(_everyQueue[(int)due.Key]);
                     break;
-                case GroupsGrow:
-                    LetInNext(_everyQueue[(int)due.Key], due);
+                case GroupConcurrencyRaised:
+                    AdmitNext(_everyQueue[(int)due.Key], due);
                     break;
-                case DependentsAreTold:
+                case NotifyDependents:
                     NotifyNext(due);
                     TrimAfterFinish();
                     break;
-                case OperationIsForgotten:
-                    _calendar.Remove(due);
+                case OperationExpires:
+                    _timers.Remove(due);
                     _operations.Remove(due.Sequence);
                     break;
                 case ScheduleIsDue:
                     Fire(_schedules.Values.First(schedule => schedule.Number == due.Sequence));
                     break;
                 default:
-                    Happen(_jobs[due.Sequence], due.Kind);
+                    FireTimer(_jobs[due.Sequence], due.Kind);
                     break;
             }
         }
@@ -193,20 +193,20 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         foreach (ModelQueue queue in _queues.Values) TrimLater(queue);
     }
 
-    private void Happen(ModelJob job, int kind)
+    private void FireTimer(ModelJob job, int kind)
     {
         switch (kind)
         {
             case LeaseEnds when !SettleClaims(job): break;
             case Dies when !SettleClaims(job) || job.DiesAt is null: break;
-            case LeaseEnds: LeaseRunsOut(job); break;
+            case LeaseEnds: ExpireLease(job); break;
             case Dies: Finish(job, JobState.Dead, JobReason.Expired); break;
             case BecomesDueAt: BecomesDue(job); break;
             case WindowEnds: ReleaseKey(job); break;
-            default: Forget(job); break;
+            default: RemoveJob(job); break;
         }
 
-        Touched(job);
+        OnJobChanged(job);
         TrimAfterFinish();
     }
 
@@ -217,8 +217,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private ModelJob? Touch(ulong sequence)
     {
         if (Kept(sequence) is not { } job || !SettleClaims(job)) return null;
-        if (IsBehind) Behind.Calls++;
-        if (IsBehind) Settle(job);
+        if (HasTimerBacklog) Backlog.Calls++;
+        if (HasTimerBacklog) Settle(job);
         return Find(sequence);
     }
 
@@ -232,24 +232,24 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         {
             int? over = job.State == JobState.Leased && job.LeaseEnd <= Now ? LeaseEnds
                 : job.DiesAt <= Now ? Dies
-                : job.State.IsFinished() && !job.Forgotten && job.ForgetAt <= Now ? IsForgotten
+                : job.State.IsFinished() && !job.IsRemoved && job.RemoveAt <= Now ? RetentionEnds
                 : null;
             if (over is not { } kind) return;
-            Happen(job, kind);
+            FireTimer(job, kind);
         }
     }
 
     /// <summary>Updates the timers, the counts and the set of scheduled jobs after a job has changed.</summary>
-    private void Touched(ModelJob job)
+    private void OnJobChanged(ModelJob job)
     {
         job.TouchedAt = Index;
         Changed?.Invoke(job);
-        Book(job, LeaseEnds, job is { State: JobState.Leased } ? job.LeaseEnd : null);
-        Book(job, Dies, job.DiesAt);
-        Book(job, BecomesDueAt, job.State == JobState.Scheduled ? job.RunAt : null);
-        Book(job, WindowEnds, job.HoldsKey ? job.WindowEnd : null);
-        Book(job, IsForgotten, job.State.IsFinished() && !job.Forgotten ? job.ForgetAt : null);
-        JobState? counted = job.Forgotten ? null : job.State;
+        SetTimer(job, LeaseEnds, job is { State: JobState.Leased } ? job.LeaseEnd : null);
+        SetTimer(job, Dies, job.DiesAt);
+        SetTimer(job, BecomesDueAt, job.State == JobState.Scheduled ? job.RunAt : null);
+        SetTimer(job, WindowEnds, job.HoldsKey ? job.WindowEnd : null);
+        SetTimer(job, RetentionEnds, job.State.IsFinished() && !job.IsRemoved ? job.RemoveAt : null);
+        JobState? counted = job.IsRemoved ? null : job.State;
         if (counted != job.Counted)
         {
             if (job.Counted is { } before) job.Queue.Counts[(int)before]--;
@@ -258,25 +258,25 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         }
 
         (long At, bool Retrying)? linedUp = job.State == JobState.Scheduled ? (job.RunAt, job.Retrying) : null;
-        if (linedUp == job.LinedUp) return;
+        if (linedUp == job.ScheduledEntry) return;
         LeaveSchedule(job);
         if (linedUp is { } at) job.Queue.Waiting(at.Retrying).Add((at.At, job.Sequence));
-        job.LinedUp = linedUp;
+        job.ScheduledEntry = linedUp;
     }
 
     private static void LeaveSchedule(ModelJob job)
     {
-        if (job.LinedUp is { } old) job.Queue.Waiting(old.Retrying).Remove((old.At, job.Sequence));
-        job.LinedUp = null;
+        if (job.ScheduledEntry is { } old) job.Queue.Waiting(old.Retrying).Remove((old.At, job.Sequence));
+        job.ScheduledEntry = null;
     }
 
-    private void Book(ModelJob job, int kind, long? time)
+    private void SetTimer(ModelJob job, int kind, long? time)
     {
-        ref long booked = ref job.Booked[kind];
+        ref long booked = ref job.Timers[kind];
         long wanted = time ?? long.MaxValue;
         if (booked == wanted) return;
-        if (booked != long.MaxValue) _calendar.Remove((booked, kind, job.Sequence, 0));
-        if (wanted != long.MaxValue) _calendar.Add((wanted, kind, job.Sequence, 0));
+        if (booked != long.MaxValue) _timers.Remove((booked, kind, job.Sequence, 0));
+        if (wanted != long.MaxValue) _timers.Add((wanted, kind, job.Sequence, 0));
         booked = wanted;
     }
 
@@ -285,10 +285,10 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         CameDue?.Invoke(job);
         job.Retrying = false;
         job.Version++;
-        ToTheEnd(job);
+        AppendToReady(job);
     }
 
-    private void LeaseRunsOut(ModelJob job)
+    private void ExpireLease(ModelJob job)
     {
         bool tookTooLong = job.LeaseEnd == job.LatestEnd;
         AttemptOutcome outcome = tookTooLong ? AttemptOutcome.Failed : AttemptOutcome.Expired;
@@ -304,38 +304,38 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     /// Makes a released job ready. Released jobs are ordered among themselves and precede the jobs that became ready by being
     /// due.
     /// </summary>
-    private void ComesBack(ModelJob job)
+    private void Requeue(ModelJob job)
     {
         job.State = JobState.Ready;
-        job.CameBack = true;
+        job.WasRequeued = true;
         if (job.Limits.Count > 0)
         {
             EnterLimited(job);
             return;
         }
 
-        LinkedList<ModelJob> line = job.Queue.Ready[job.Priority];
-        LinkedListNode<ModelJob>? behind = line.First;
-        while (behind is { Value.CameBack: true } && behind.Value.Turn.CompareTo(job.Turn) < 0) behind = behind.Next;
-        if (behind is null) line.AddLast(job.Place);
-        else line.AddBefore(behind, job.Place);
+        LinkedList<ModelJob> list = job.Queue.Ready[job.Priority];
+        LinkedListNode<ModelJob>? successor = list.First;
+        while (successor is { Value.WasRequeued: true } && successor.Value.RequeueOrder.CompareTo(job.RequeueOrder) < 0) successor = successor.Next;
+        if (successor is null) list.AddLast(job.ListNode);
+        else list.AddBefore(successor, job.ListNode);
     }
 
-    private void ToTheEnd(ModelJob job)
+    private void AppendToReady(ModelJob job)
     {
         if (!TryEnterGroup(job)) return;
         job.State = JobState.Ready;
         if (job.Limits.Count > 0) EnterLimited(job);
-        else job.Queue.Ready[job.Priority].AddLast(job.Place);
+        else job.Queue.Ready[job.Priority].AddLast(job.ListNode);
     }
 
     /// <summary>Removes the job from whichever list of ready, finished or waiting jobs contains it.</summary>
-    private void LeaveLine(ModelJob job)
+    private void RemoveFromLists(ModelJob job)
     {
-        LeaveLineOfGroup(job);
-        job.Place.List?.Remove(job.Place);
+        LeaveGroupWaitList(job);
+        job.ListNode.List?.Remove(job.ListNode);
         LeaveLimited(job);
-        job.CameBack = false;
+        job.WasRequeued = false;
         LeaveSchedule(job);
     }
 
@@ -368,7 +368,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
     private void Finish(ModelJob job, JobState state, JobReason reason)
     {
-        LeaveLine(job);
+        RemoveFromLists(job);
         LeaveGroup(job);
         job.AwaitsDependencies = false;
         DependencyFinished(job, state);
@@ -380,13 +380,13 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         job.Version++;
         job.FinishedAt = Now;
         job.FinishedIn = Index;
-        job.ForgetAt = Now + (state == JobState.Dead ? job.Spec.KeepDeadMs ?? Settings.DefaultKeepDeadMs : job.KeepMs ?? Settings.DefaultKeepMs);
+        job.RemoveAt = Now + (state == JobState.Dead ? job.Spec.KeepDeadMs ?? Settings.DefaultKeepDeadMs : job.KeepMs ?? Settings.DefaultKeepMs);
         if (job.WindowEnd is null) ReleaseKey(job);
-        (state == JobState.Dead ? job.Queue.Dead : job.Queue.Finished).AddLast(job.Place);
+        (state == JobState.Dead ? job.Queue.Dead : job.Queue.Finished).AddLast(job.ListNode);
         if (_finishedIn is { } other && other != job.Queue) TrimLater(other);
         _finishedIn = job.Queue;
-        Touched(job);
-        job.ShotAtEnd = job.Dependencies.Count > 0 ? job.Shot(withPayload: true) : null;
+        OnJobChanged(job);
+        job.SnapshotAtEnd = job.Dependencies.Count > 0 ? job.Snapshot(withPayload: true) : null;
         if (state == JobState.Dead) MoveDead(job);
     }
 
@@ -398,7 +398,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     {
         if (_finishedIn is not { } queue) return;
         _finishedIn = null;
-        if (KeepsTooMany(queue)) ForgetOldest(queue);
+        if (KeepsTooMany(queue)) RemoveOldest(queue);
         TrimLater(queue);
     }
 
@@ -406,32 +406,32 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     {
         if (queue.IsTrimming || !KeepsTooMany(queue)) return;
         queue.IsTrimming = true;
-        _calendar.Add((Now, Trims, 0, queue.Number));
+        _timers.Add((Now, Trims, 0, queue.Number));
     }
 
-    private void GoOnTrimming(ModelQueue queue, (long Time, int Kind, ulong Sequence, Int128 Key) due)
+    private void ContinueTrimming(ModelQueue queue, (long Time, int Kind, ulong Sequence, Int128 Key) due)
     {
-        if (KeepsTooMany(queue)) ForgetOldest(queue);
+        if (KeepsTooMany(queue)) RemoveOldest(queue);
         if (KeepsTooMany(queue)) return;
-        _calendar.Remove(due);
+        _timers.Remove(due);
         queue.IsTrimming = false;
     }
 
     private bool KeepsTooMany(ModelQueue queue) => queue.Finished.Count > (queue.Settings.KeepFinished ?? Settings.DefaultKeepFinished);
 
-    private void ForgetOldest(ModelQueue queue)
+    private void RemoveOldest(ModelQueue queue)
     {
         ModelJob oldest = queue.Finished.First!.Value;
-        Forget(oldest);
-        Touched(oldest);
+        RemoveJob(oldest);
+        OnJobChanged(oldest);
     }
 
-    private void Forget(ModelJob job)
+    private void RemoveJob(ModelJob job)
     {
-        if (JustFinished(job) is { } shot) _bygone[job.Sequence] = shot;
+        if (JustFinished(job) is { } snapshot) _finishedSnapshots[job.Sequence] = snapshot;
         Unlink(job);
-        job.Forgotten = true;
-        LeaveLine(job);
+        job.IsRemoved = true;
+        RemoveFromLists(job);
         LeaveGroup(job);
 
         // The job remains visible only to an enqueue that finds its unique key held for a window, and then without its large
@@ -453,13 +453,13 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         if (job.AwaitsDependencies)
         {
             job.State = JobState.Blocked;
-            job.Queue.Dependent.AddLast(job.Place);
+            job.Queue.Dependent.AddLast(job.ListNode);
             return;
         }
 
         if (runAt <= Now && !retry && !job.Queue.HasDue(Now))
         {
-            ToTheEnd(job);
+            AppendToReady(job);
             return;
         }
 
@@ -495,9 +495,9 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     }
 
     /// <summary>The stored outcome of the first request with an idempotency key.</summary>
-    private sealed record Remembered(Int128 Body, long Until, long Index, string Rows, List<(ulong Sequence, ulong Fence)>? Leases, ModelEffect Effect)
+    private sealed record KeyRecord(Int128 Body, long Until, long Index, string Rows, List<(ulong Sequence, ulong Fence)>? Leases, ModelEffect Effect)
     {
         /// <summary>The number of leases that have not ended.</summary>
-        public int Living { get; set; }
+        public int ActiveLeaseCount { get; set; }
     }
 }

@@ -19,7 +19,7 @@ public static class ModelBackOff
     public static RetryPolicy BuiltIn { get; } = new(BackoffKind.Exponential, BaseMs: 5_000, MaxMs: 3_600_000, JitterPpm: 200_000);
 
     /// <summary>Returns the shortest possible backoff, without jitter.</summary>
-    public static long LeastMs(RetryPolicy policy, long attempt)
+    public static long MinMs(RetryPolicy policy, long attempt)
     {
         long delay = Math.Min(policy.BaseMs, policy.MaxMs);
         switch (policy.Backoff)
@@ -36,23 +36,23 @@ public static class ModelBackOff
     }
 
     /// <summary>Returns the longest possible backoff, with maximum jitter.</summary>
-    public static long MostMs(RetryPolicy policy, long attempt)
+    public static long MaxMs(RetryPolicy policy, long attempt)
     {
-        Int128 least = LeastMs(policy, attempt);
-        return (long)Int128.Min(least + (least * policy.JitterPpm / Million), LongestMs);
+        Int128 min = MinMs(policy, attempt);
+        return (long)Int128.Min(min + (min * policy.JitterPpm / Million), LongestMs);
     }
 
     /// <summary>Returns the exact backoff of a job after this attempt.</summary>
     public static long DelayMs(RetryPolicy policy, ulong sequence, long attempt)
     {
-        Int128 least = LeastMs(policy, attempt);
-        UInt128 choices = (UInt128)(least * policy.JitterPpm / Million) + 1;
-        ulong drawn = Scatter(Scatter(sequence) ^ (ulong)attempt);
-        Int128 longer = (Int128)((choices * drawn) >> 64);
-        return (long)Int128.Min(least + longer, LongestMs);
+        Int128 min = MinMs(policy, attempt);
+        UInt128 choices = (UInt128)(min * policy.JitterPpm / Million) + 1;
+        ulong random = Mix(Mix(sequence) ^ (ulong)attempt);
+        Int128 jitter = (Int128)((choices * random) >> 64);
+        return (long)Int128.Min(min + jitter, LongestMs);
     }
 
-    private static ulong Scatter(ulong bits)
+    private static ulong Mix(ulong bits)
     {
         unchecked
         {

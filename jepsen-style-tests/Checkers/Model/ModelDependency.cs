@@ -53,6 +53,6 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
             : job is { Queue.IsDeleted: false } ? job.State
             : null;
         bool isMet = HasSucceeded || (dependent.RunsAfterFailure && Status != DependencyStatus.Pending);
-        return Shots.Dependency(id.Sequence, id.Shard, state, dependent.AwaitsDependencies && !isMet, Result);
+        return ViewText.Dependency(id.Sequence, id.Shard, state, dependent.AwaitsDependencies && !isMet, Result);
     }
 }

@@ -33,21 +33,21 @@ public sealed record ModelFilter
 
     /// <summary>Whether the filter tests the type, key, tags, worker or group.</summary>
     [JsonIgnore]
-    public bool LooksInside => Type is not null || Key is not null || Tags.Length > 0 || Worker is not null || Group is not null;
+    public bool TestsDetails => Type is not null || Key is not null || Tags.Length > 0 || Worker is not null || Group is not null;
 
-    public bool FitsOutside(ModelJob job) => FitsOutside(job, job.State);
+    public bool MatchesSummary(ModelJob job) => MatchesSummary(job, job.State);
 
     /// <summary>
     /// Returns whether the queue, state, creation time and retry conditions would match if the job were in this state.
     /// </summary>
-    public bool FitsOutside(ModelJob job, JobState state) =>
+    public bool MatchesSummary(ModelJob job, JobState state) =>
         (Queue is null || Queue == job.Queue.Name)
         && (States.Length == 0 || States.Contains(state))
         && (CreatedAfter is null || job.CreatedAt > CreatedAfter)
         && (CreatedBefore is null || job.CreatedAt < CreatedBefore)
         && (Retrying is null || Retrying == (state == JobState.Scheduled && job.Retrying));
 
-    public bool FitsInside(ModelJob job) =>
+    public bool MatchesDetails(ModelJob job) =>
         (Type is null || Type == job.Spec.Type)
         && (Key is null || Key == job.Key)
         && (Group is null || Group == job.Group)
@@ -59,16 +59,16 @@ public sealed record ModelFilter
         int states = filter.States;
         return new ModelFilter
         {
-            Queue = Shots.Text(filter.Queue),
+            Queue = ViewText.Text(filter.Queue),
             States = [.. Enum.GetValues<JobState>().Where(state => (states & (1 << (int)state)) != 0)],
-            Type = Shots.Text(filter.Type),
-            Key = Shots.Text(filter.UniqueKey),
-            Worker = Shots.Text(filter.Worker),
+            Type = ViewText.Text(filter.Type),
+            Key = ViewText.Text(filter.UniqueKey),
+            Worker = ViewText.Text(filter.Worker),
             Tags = filter.Tags.IsEmpty ? [] : (string[])ModelMap.ReadValue(filter.Tags)!,
             CreatedAfter = filter.CreatedAfterMs,
             CreatedBefore = filter.CreatedBeforeMs,
             Retrying = filter.Retrying,
-            Group = Shots.Text(filter.Group),
+            Group = ViewText.Text(filter.Group),
         };
     }
 

@@ -7,8 +7,8 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>A job that is enqueued atomically with the end of another job.</summary>
 public sealed record ModelFollowUp(string Queue, PlainJob Job)
 {
-    /// <inheritdoc cref="AskedJob.Payload"/>
-    public string PayloadText => Job.Payload is null ? "" : Shots.PayloadText(Job.PayloadKind, Encoding.UTF8.GetBytes(Job.Payload));
+    /// <inheritdoc cref="RequestedJob.Payload"/>
+    public string PayloadText => Job.Payload is null ? "" : ViewText.PayloadText(Job.PayloadKind, Encoding.UTF8.GetBytes(Job.Payload));
 
     /// <summary>Encodes follow-ups in the command format. Returns an empty array if there are none.</summary>
     public static byte[] Encode(IReadOnlyList<ModelFollowUp> followUps)

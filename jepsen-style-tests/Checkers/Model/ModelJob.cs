@@ -34,10 +34,10 @@ public sealed class ModelJob
     public string? Group { get; init; }
 
     /// <summary>Whether the job holds a slot in its group, because it may start or has started and is not finished.</summary>
-    public bool HasPlace { get; set; }
+    public bool HasGroupSlot { get; set; }
 
     /// <summary>Whether the last lease pulled the job ahead while it had no slot in its group.</summary>
-    public bool BorrowsPlace { get; set; }
+    public bool BorrowsGroupSlot { get; set; }
 
     /// <summary>Whether the job was released after it got its slot and has not been given a new due time since.</summary>
     public bool IsReleasedHead { get; set; }
@@ -46,7 +46,7 @@ public sealed class ModelJob
     public List<long> ReplacedAt { get; } = [];
 
     /// <summary>The job's position in its group's wait list, or 0 if it is not waiting.</summary>
-    public long PlaceInLine { get; set; }
+    public long GroupWaitPosition { get; set; }
 
     /// <summary>The named limits that must each have a free permit before the job starts.</summary>
     public IReadOnlyList<string> Limits { get; init; } = [];
@@ -56,13 +56,13 @@ public sealed class ModelJob
         Queue.Settings.DefaultLimits.Count == 0 ? Limits : [.. Limits.Union(Queue.Settings.DefaultLimits)];
 
     /// <summary>The job's entry in <see cref="ModelQueue.Limited"/> while it is ready and has limits.</summary>
-    internal (long Line, int Priority, bool IsNew, long Turn, ulong Sequence)? LimitedPlace { get; set; }
+    internal (long Line, int Priority, bool IsNew, long Turn, ulong Sequence)? LimitedEntry { get; set; }
 
     /// <summary>The shard's current usage of all limits.</summary>
-    internal ModelLimits LimitsTaken { get; init; } = new();
+    internal ModelLimits LimitUsage { get; init; } = new();
 
     /// <summary>The first limit that prevents the job from starting.</summary>
-    private string? HeldBackBy => State == JobState.Ready ? LimitsTaken.FirstFull(this) : null;
+    private string? HeldBackBy => State == JobState.Ready ? LimitUsage.FirstFull(this) : null;
 
     /// <summary>The job's dependencies, in the order given.</summary>
     public List<ModelDependency> Dependencies { get; } = [];
@@ -96,7 +96,7 @@ public sealed class ModelJob
 
     /// <summary>The first jobs in the same shard that are still subscribed to this job.</summary>
     public string Dependents => string.Join(
-        ' ', (AsDependency?.Links ?? []).Where(link => !link.IsRemote).Take(MostShownDependents).Select(link => link.Dependent));
+        ' ', (AsDependency?.Links ?? []).Where(link => !link.IsRemote).Take(MaxShownDependents).Select(link => link.Dependent));
 
     /// <summary>The value of <see cref="Dependents"/> when the job last finished.</summary>
     public string DependentsAtEnd { get; set; } = "";
@@ -105,9 +105,9 @@ public sealed class ModelJob
     /// For a job with dependencies, a snapshot taken when it last finished, because their states can change later in the same
     /// entry.
     /// </summary>
-    public JobShot? ShotAtEnd { get; set; }
+    public JobShot? SnapshotAtEnd { get; set; }
 
-    private const int MostShownDependents = 100;
+    private const int MaxShownDependents = 100;
 
     private readonly List<ModelDependency> _everAsDependency = [];
 
@@ -136,10 +136,10 @@ public sealed class ModelJob
     public long RunAtBeforeExpiry { get; set; }
 
     /// <summary>Whether the job is ready because it was released.</summary>
-    public bool CameBack { get; set; }
+    public bool WasRequeued { get; set; }
 
     /// <summary>The sort key among released jobs.</summary>
-    public (long RunAt, ulong Sequence) Turn => (RunAt, Sequence);
+    public (long RunAt, ulong Sequence) RequeueOrder => (RunAt, Sequence);
 
     /// <summary>The recurring schedule that created the job. <c>ScheduledFor</c> is the occurrence.</summary>
     public string? Schedule { get; set; }
@@ -149,7 +149,7 @@ public sealed class ModelJob
     /// <summary>The dead or moved job from which this job was created.</summary>
     public string? Origin { get; set; }
 
-    /// <summary>For a dead letter, see <see cref="ModelLetter.DiedIn"/>.</summary>
+    /// <summary>For a dead letter, see <see cref="ModelDeadLetter.DiedIn"/>.</summary>
     public IReadOnlyList<ulong> DiedIn { get; set; } = [];
 
     /// <summary>
@@ -161,16 +161,16 @@ public sealed class ModelJob
     public bool HasMoved { get; set; }
 
     /// <summary>The dead letter queue that applied when the job last died, or the queue to which it was moved.</summary>
-    public string? GoesTo { get; set; }
+    public string? TargetQueue { get; set; }
 
     /// <summary>The removal time of a dead job that is being moved to another shard: effectively never.</summary>
-    public const long NotBeforeItMoved = (1L << 48) - 1;
+    public const long RetainUntilMoved = (1L << 48) - 1;
 
     /// <summary>
     /// Whether the job is dead and in transit to another shard. Its state cannot change until the leader reports the outcome of
     /// the move.
     /// </summary>
-    public bool IsUnderWay => State == JobState.Dead && ForgetAt == NotBeforeItMoved;
+    public bool IsInTransit => State == JobState.Dead && RemoveAt == RetainUntilMoved;
 
     public long? StartedAt { get; set; }
 
@@ -181,13 +181,13 @@ public sealed class ModelJob
 
     public bool Retrying { get; set; }
 
-    public bool Forgotten { get; set; }
+    public bool IsRemoved { get; set; }
 
     public long? DiesAt { get; set; }
 
     public bool StartedThisRun { get; set; }
 
-    public long ForgetAt { get; set; }
+    public long RemoveAt { get; set; }
 
     /// <summary>How long the job is retained after it finishes. If null, the cluster default at that time applies.</summary>
     public long? KeepMs { get; init; }
@@ -212,7 +212,7 @@ public sealed class ModelJob
     public List<ModelAttempt> Attempts { get; } = [];
 
     /// <summary>The job's timers in the model, by kind; <see cref="long.MaxValue"/> if a timer is not set.</summary>
-    internal long[] Booked { get; } = [.. Enumerable.Repeat(long.MaxValue, JobModel.TimerKinds)];
+    internal long[] Timers { get; } = [.. Enumerable.Repeat(long.MaxValue, JobModel.TimerKinds)];
 
     /// <summary>The index of the job's last change.</summary>
     internal long TouchedAt { get; set; }
@@ -221,14 +221,14 @@ public sealed class ModelJob
     internal JobState? Counted { get; set; }
 
     /// <summary>The key under which the job is stored in its queue's sets of scheduled jobs.</summary>
-    internal (long At, bool Retrying)? LinedUp { get; set; }
+    internal (long At, bool Retrying)? ScheduledEntry { get; set; }
 
     /// <summary>The job's node in its queue's list of ready or finished jobs.</summary>
-    internal LinkedListNode<ModelJob> Place { get; }
+    internal LinkedListNode<ModelJob> ListNode { get; }
 
-    public ModelJob() => Place = new LinkedListNode<ModelJob>(this);
+    public ModelJob() => ListNode = new LinkedListNode<ModelJob>(this);
 
-    public JobShot Shot(bool withPayload) => new()
+    public JobShot Snapshot(bool withPayload) => new()
     {
         Sequence = Sequence,
         Queue = Queue.Name,
@@ -253,7 +253,7 @@ public sealed class ModelJob
         Error = EndedByDependency ? DependencyError() : Error(),
         CancelRequested = CancelRequested,
         Attempts = string.Join(";", Attempts.TakeLast(10).Select(a =>
-            Shots.Attempt(a.Number, a.Worker, a.StartedAt, a.EndedAt, a.Outcome, a.Error))),
+            ViewText.Attempt(a.Number, a.Worker, a.StartedAt, a.EndedAt, a.Outcome, a.Error))),
         Lease = State == JobState.Leased ? $"{Worker}/{Fence}/{LeaseEnd}" : null,
         Schedule = Schedule,
         ScheduledFor = ScheduledFor,
@@ -269,13 +269,13 @@ public sealed class ModelJob
     /// <summary>
     /// Returns the job as it appears in the response to a command that changed it, without a large payload or result.
     /// </summary>
-    public JobShot ShotInAnswer(bool withPayload)
+    public JobShot SnapshotForResponse(bool withPayload)
     {
-        JobShot shot = Shot(withPayload);
-        return shot with
+        JobShot snapshot = Snapshot(withPayload);
+        return snapshot with
         {
-            Payload = shot.Payload is { } payload && !Shots.IsLong(payload) ? payload : null,
-            Result = shot.Result is { } result && !Shots.IsLong(result) ? result : null,
+            Payload = snapshot.Payload is { } payload && !ViewText.IsLong(payload) ? payload : null,
+            Result = snapshot.Result is { } result && !ViewText.IsLong(result) ? result : null,
         };
     }
 

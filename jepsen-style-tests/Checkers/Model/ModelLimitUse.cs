@@ -45,7 +45,7 @@ public sealed class ModelLimitUse
         Running++;
     }
 
-    public void GiveBack() => Running--;
+    public void Release() => Running--;
 
     private Int128 Owed(RateLimit rate, long now) =>
         Int128.Max(0, Int128.Min(_owed, (Int128)rate.Burst * rate.PerMs) - ((Int128)(now - _owedAt) * (rate.Permits + (rate.Permits / 4))));

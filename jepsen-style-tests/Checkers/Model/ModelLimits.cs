@@ -35,7 +35,7 @@ public sealed class ModelLimits
     /// <summary>Returns whether the limit has a permit for a job.</summary>
     /// <param name="job">The job, which may use a permit that is reserved for it; null for any job.</param>
     /// <param name="starts">False if the job only continues, so that the rate does not apply.</param>
-    public bool HasRoom(string name, ModelJob? job = null, bool starts = true)
+    public bool HasPermit(string name, ModelJob? job = null, bool starts = true)
     {
         if (For(name) is not { } limit) return true;
         ModelClaim? claim = ClaimOn(name) is { } any && any.Job != job ? any : null;
@@ -53,10 +53,10 @@ public sealed class ModelLimits
     public string? FirstFull(ModelJob job, bool starts = true)
     {
         ArgumentNullException.ThrowIfNull(job);
-        return job.AllLimits.FirstOrDefault(name => !HasRoom(name, job, starts));
+        return job.AllLimits.FirstOrDefault(name => !HasPermit(name, job, starts));
     }
 
-    public bool HaveRoom(ModelJob job, bool starts = true) => FirstFull(job, starts) is null;
+    public bool HavePermits(ModelJob job, bool starts = true) => FirstFull(job, starts) is null;
 
     /// <summary>The claims by limit name, including expired claims.</summary>
     internal Dictionary<string, ModelClaim> Claims { get; } = new(StringComparer.Ordinal);
@@ -70,10 +70,10 @@ public sealed class ModelLimits
         foreach (string name in names) UseOf(name).Take(For(name), Now, starts);
     }
 
-    public void GiveBack(IReadOnlyList<string> names)
+    public void Release(IReadOnlyList<string> names)
     {
         ArgumentNullException.ThrowIfNull(names);
-        foreach (string name in names) UseOf(name).GiveBack();
+        foreach (string name in names) UseOf(name).Release();
     }
 
     /// <summary>Returns the number of leased jobs that use the limit.</summary>

@@ -95,9 +95,9 @@ public sealed class ModelMap
                 inner.Write(writer);
                 break;
             default:
-                string[] texts = (string[])value;
-                writer.WriteArrayHeader(texts.Length);
-                foreach (string text in texts) writer.WriteString(text);
+                string[] strings = (string[])value;
+                writer.WriteArrayHeader(strings.Length);
+                foreach (string text in strings) writer.WriteString(text);
                 break;
         }
     }
@@ -107,7 +107,7 @@ public sealed class ModelMap
     {
         var text = new StringBuilder("{");
         foreach ((string name, object? value) in _fields)
-            text.Append(name).Append(':').Append(value is string[] texts ? $"[{string.Join(',', texts)}]" : value).Append(' ');
+            text.Append(name).Append(':').Append(value is string[] strings ? $"[{string.Join(',', strings)}]" : value).Append(' ');
         return text.Append('}').ToString();
     }
 
@@ -147,14 +147,14 @@ public sealed class ModelMap
                 return Read(ref reader);
             default:
                 Require.Readable(reader.TryReadArrayHeader(out int count));
-                string[] texts = new string[count];
+                string[] strings = new string[count];
                 for (int i = 0; i < count; i++)
                 {
                     Require.Readable(reader.TryReadText(out string? each));
-                    texts[i] = each!;
+                    strings[i] = each!;
                 }
 
-                return texts;
+                return strings;
         }
     }
 }

@@ -24,7 +24,7 @@ public sealed class ModelQueue
     public List<(long Value, long UntilMs)> FormerGroupConcurrency { get; } = [];
 
     /// <summary>The number of occupied slots in each group.</summary>
-    public Dictionary<string, int> Places { get; } = [];
+    public Dictionary<string, int> GroupSlots { get; } = [];
 
     /// <summary>
     /// The jobs that wait for a slot in their group, in the order in which a purge finds them. The jobs of one group are in the
@@ -36,13 +36,13 @@ public sealed class ModelQueue
     public LinkedList<ModelJob> Dependent { get; } = new();
 
     /// <summary>The last position assigned in a group's wait list.</summary>
-    public long LastInLine { get; set; }
+    public long LastGroupWaitPosition { get; set; }
 
     /// <summary>
     /// The last group whose waiting jobs were admitted after <c>groupConcurrency</c> was raised; null if no admission is in
     /// progress.
     /// </summary>
-    public long? LetInThrough { get; set; }
+    public long? AdmittedThroughGroup { get; set; }
 
     /// <summary>The succeeded and cancelled jobs, in the order in which they finished.</summary>
     public LinkedList<ModelJob> Finished { get; } = new();
@@ -106,10 +106,10 @@ public sealed class ModelQueue
         return Retries.Min.Sequence;
     }
 
-    private static bool IsDue(SortedSet<(long RunAt, ulong Sequence)> line, long now) => line.Count > 0 && line.Min.RunAt <= now;
+    private static bool IsDue(SortedSet<(long RunAt, ulong Sequence)> jobs, long now) => jobs.Count > 0 && jobs.Min.RunAt <= now;
 
     /// <summary>The next job to deliver among those without named limits.</summary>
-    public ModelJob? FirstReady => Ready.LastOrDefault(line => line.Count > 0)?.First!.Value;
+    public ModelJob? FirstReady => Ready.LastOrDefault(jobs => jobs.Count > 0)?.First!.Value;
 
     /// <summary>The ready job that may claim permits because it needs several.</summary>
     internal ModelJob? Nominee { get; set; }
@@ -118,6 +118,6 @@ public sealed class ModelQueue
     internal bool IsNomineeOvertaken { get; set; }
 
     internal string Text(long? oldestReadyAt, IEnumerable<(string Limit, long Jobs)> heldBy) =>
-        Shots.Queue(Name, Counts, oldestReadyAt, Enqueued, Succeeded, Failed, Retries.Count, IsPaused) + Shots.HeldBy(heldBy)
+        ViewText.Queue(Name, Counts, oldestReadyAt, Enqueued, Succeeded, Failed, Retries.Count, IsPaused) + ViewText.HeldBy(heldBy)
         + Settings;
 }

@@ -32,7 +32,7 @@ public sealed class ModelSchedule
     public ResultCode Error { get; set; }
 
     /// <summary>The time of the schedule's timer in the model.</summary>
-    internal long? Booked { get; set; }
+    internal long? TimerAt { get; set; }
 
     public override string ToString() => Text(Name, Number, Spec.Cron, Spec.EveryMs, Paused, KnownThrough, Times, Last?.Sequence ?? 0, ErrorAt, Error);
 

@@ -13,7 +13,7 @@ public sealed class ModelSettings
     private ModelMap? _defaults;
 
     /// <summary>Whether nothing is set, as in a queue that was never configured.</summary>
-    public bool AreNone => _map.IsEmpty;
+    public bool IsEmpty => _map.IsEmpty;
 
     public long? KeepFinished { get; private set; }
 

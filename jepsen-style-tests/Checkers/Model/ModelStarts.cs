@@ -10,46 +10,46 @@ namespace RaftQueue.Checkers.Model;
 /// </remarks>
 public sealed class ModelStarts
 {
-    private const int Most = 64;
+    private const int MaxBuckets = 64;
     private const long UsualSpanMs = 16_000;
 
-    private readonly List<(long Last, long Count)> _groups = [];
+    private readonly List<(long Last, long Count)> _buckets = [];
 
     public void Add(long now, long? perMs)
     {
         long span = perMs ?? UsualSpanMs;
         long length = (span + 15) / 16;
-        if (_groups is [.., var newest] && newest.Last / length == now / length)
+        if (_buckets is [.., var newest] && newest.Last / length == now / length)
         {
-            _groups[^1] = (now, newest.Count + 1);
+            _buckets[^1] = (now, newest.Count + 1);
             return;
         }
 
-        if (_groups.Count == Most)
+        if (_buckets.Count == MaxBuckets)
         {
-            int next = Enumerable.Range(1, Most - 1)
-                .Where(place => Apart(place) <= length || _groups[place].Last < now - span)
-                .MinBy(place => Apart(place) * 1_024 / (now - _groups[place - 1].Last));
-            _groups[next] = (_groups[next].Last, _groups[next].Count + _groups[next - 1].Count);
-            _groups.RemoveAt(next - 1);
+            int next = Enumerable.Range(1, MaxBuckets - 1)
+                .Where(index => GapBefore(index) <= length || _buckets[index].Last < now - span)
+                .MinBy(index => GapBefore(index) * 1_024 / (now - _buckets[index - 1].Last));
+            _buckets[next] = (_buckets[next].Last, _buckets[next].Count + _buckets[next - 1].Count);
+            _buckets.RemoveAt(next - 1);
         }
 
-        _groups.Add((now, 1));
+        _buckets.Add((now, 1));
     }
 
-    public long Since(long from) => _groups.Where(group => group.Last >= from).Sum(group => group.Count);
+    public long Since(long from) => _buckets.Where(bucket => bucket.Last >= from).Sum(bucket => bucket.Count);
 
     /// <summary>Returns the time of the nth most recent start, or null if there were fewer starts.</summary>
     public long? Newest(long count)
     {
-        for (int place = _groups.Count - 1; place >= 0; place--)
+        for (int index = _buckets.Count - 1; index >= 0; index--)
         {
-            count -= _groups[place].Count;
-            if (count <= 0) return _groups[place].Last;
+            count -= _buckets[index].Count;
+            if (count <= 0) return _buckets[index].Last;
         }
 
         return null;
     }
 
-    private long Apart(int place) => _groups[place].Last - _groups[place - 1].Last;
+    private long GapBefore(int index) => _buckets[index].Last - _buckets[index - 1].Last;
 }

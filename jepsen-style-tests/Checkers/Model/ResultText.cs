@@ -34,13 +34,13 @@ public static class ResultText
             Require.Readable(two == 2);
             Require.Readable(body.TryReadBool(out bool created));
             Require.Readable(QueueView.TryRead(ref body, out QueueView queue));
-            rows.Add($"{created} {Shots.Of(queue)}");
+            rows.Add($"{created} {ViewText.Of(queue)}");
         }
         else if (type is CommandType.DeadLetter or CommandType.MovedJob)
         {
             Require.Readable(JobReference.TryRead(ref body, out JobReference letter));
             ids?.Add(letter.Id);
-            rows.Add(Shots.Place(letter.Id.Sequence, Shots.Text(letter.Queue))!);
+            rows.Add(ViewText.Reference(letter.Id.Sequence, ViewText.Text(letter.Queue))!);
         }
         else if (type == CommandType.PutLimit)
         {
@@ -48,7 +48,7 @@ public static class ResultText
             Require.Readable(two == 2);
             Require.Readable(body.TryReadBool(out bool isNew));
             Require.Readable(LimitView.TryRead(ref body, out LimitView limit));
-            rows.Add(Limit(isNew, Shots.Text(limit.Name)!, limit.Limit, limit.Running));
+            rows.Add(Limit(isNew, ViewText.Text(limit.Name)!, limit.Limit, limit.Running));
         }
         else if (type is CommandType.PutSchedule or CommandType.PauseSchedule or CommandType.ResumeSchedule)
         {
@@ -100,7 +100,7 @@ public static class ResultText
         }
 
         Require.Readable(ScheduleView.TryRead(ref body, out ScheduleView schedule));
-        return created + Shots.Of(schedule);
+        return created + ViewText.Of(schedule);
     }
 
     private static string One(CommandType type, ref MessagePackReader body, List<JobId>? ids)
@@ -114,13 +114,13 @@ public static class ResultText
         if (type is CommandType.Cancel or CommandType.Retry or CommandType.Change)
         {
             Require.Readable(JobView.TryRead(ref body, out JobView job));
-            return Shots.Of(job).ToString();
+            return ViewText.Of(job).ToString();
         }
 
         Require.Readable(SingleEnqueueView.TryRead(ref body, out SingleEnqueueView view));
         Require.Readable(view.Created != view.Duplicate);
         ids?.Add(new JobId(view.Job.Sequence, new Primitives.ShardId(0), view.Job.Slot));
-        return $"{Enqueued(view.Job.Sequence, view.Job.State, view.Created, view.Replaced)} {Shots.Of(view.Job)}";
+        return $"{Enqueued(view.Job.Sequence, view.Job.State, view.Created, view.Replaced)} {ViewText.Of(view.Job)}";
     }
 
     private static string Row(CommandType type, ResultCode code, ref MessagePackReader body, List<JobId>? ids, List<LeaseToken>? tokens)
@@ -133,12 +133,12 @@ public static class ResultText
                 ids?.Add(new JobId(row.Sequence, new Primitives.ShardId(0), row.Slot));
                 return Enqueued(row.Sequence, row.State, row.Created, row.Replaced);
             case CommandType.Enqueue:
-                Require.Readable(RefusalRow.TryRead(ref body, out RefusalRow refusal));
+                Require.Readable(RejectionRow.TryRead(ref body, out RejectionRow refusal));
                 return $"{refusal.JobIndex} {refusal.Code} {refusal.HolderSequence}";
             case CommandType.Lease:
                 Require.Readable(GrantView.TryRead(ref body, out GrantView grant));
                 tokens?.Add(new LeaseToken(new JobId(grant.Job.Sequence, new Primitives.ShardId(0), grant.Job.Slot), grant.Fence));
-                return $"{grant.Fence} {grant.ExpiresAtMs} {grant.RemainingMs} {Shots.Of(grant.Job)}";
+                return $"{grant.Fence} {grant.ExpiresAtMs} {grant.RemainingMs} {ViewText.Of(grant.Job)}";
             case CommandType.HoldDependencies:
                 Require.Readable(body.TryReadInt32(out int missing));
                 return $"{missing}";

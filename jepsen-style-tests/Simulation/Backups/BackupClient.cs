@@ -18,7 +18,7 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
     private const long MaxBusyMs = 500;
 
     /// <summary>A backup that is due waits up to this long for messages between shards to be in flight.</summary>
-    private const long PatienceMs = 3_000;
+    private const long MaxWaitMs = 3_000;
 
     private readonly List<Request> _running = [];
     private readonly List<Request> _kept = [];
@@ -31,7 +31,7 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
     public void Act()
     {
         Poll();
-        if (NowMs < _dueMs || (NowMs < _dueMs + PatienceMs && !cluster.Nodes.Exists(HasMessages))) return;
+        if (NowMs < _dueMs || (NowMs < _dueMs + MaxWaitMs && !cluster.Nodes.Exists(HasMessages))) return;
         _dueMs = NowMs + random.NextBelow(random.NextBelow(5) == 0 ? 20 : MaxGapMs);
         SimulatedNode node = cluster.Nodes[(int)random.NextBelow(cluster.Nodes.Count)];
         if (node is not { Node: { } process, IsPaused: false }) return;
@@ -41,7 +41,7 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
             LeavesAtMs = random.NextBelow(6) == 0 ? NowMs + random.NextBelow(30) : long.MaxValue,
             Applied = [.. process.Shards.Select(shard => cluster.Nodes.Max(each => AppliedIndex(each, shard)))],
         };
-        cluster.Tell($"a backup is requested from node {node.Id}");
+        cluster.AddToTimeline($"a backup is requested from node {node.Id}");
         request.Written = process.WriteBackupAsync(request.Output, null, request.Left.Token);
         _running.Add(request);
     }
@@ -54,7 +54,7 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
     }
 
     /// <summary>Restores a sample of the completed backups, each into a new cluster, and checks P17.</summary>
-    public void CheckRestores(Workload workload, Truth truth)
+    public void CheckRestores(Workload workload, GroundTruth truth)
     {
         foreach (Request request in _kept)
         {
@@ -67,7 +67,7 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
             }
 
             RestoreRecord record = restored.Drain(request.Name);
-            Exchange[] before = [.. truth.Shards.SelectMany(shard => shard.ExchangesThrough(restored.Cut[shard.Shard.Value]))];
+            ShardExchange[] before = [.. truth.Shards.SelectMany(shard => shard.ExchangesThrough(restored.Cut[shard.Shard.Value]))];
             RestoreChecker.Check(record with { BeforeBackup = before });
             RunTally.Count(tally.Healed, "backups restored");
             RunTally.Count(tally.Healed, "messages pending in restored backups", record.Pending.Count);
@@ -86,9 +86,9 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
     /// </summary>
     private void KeepShardBusy(SimulatedNode node, ShardId shard)
     {
-        if (node.Loops!.StandsSince(Loop.Checkpoint) is not null) return;
+        if (node.Loops!.StalledSince(Loop.Checkpoint) is not null) return;
         node.Loops.Hold(Loop.Checkpoint, node.Clock.MonotonicMicroseconds + (random.NextBelow(MaxBusyMs) * 1000));
-        _ = node.Node!.NameCheckpointAsync(shard).AsTask();
+        _ = node.Node!.RequestCheckpointAsync(shard).AsTask();
     }
 
     private void Poll()
@@ -118,9 +118,9 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
     private void Keep(Request request)
     {
         RunTally.Count(tally.Accepted, "backups");
-        long place = random.NextBelow(++_completed);
+        long index = random.NextBelow(++_completed);
         if (_kept.Count < MaxRestores) _kept.Add(request);
-        else if (place < MaxRestores) _kept[(int)place] = request;
+        else if (index < MaxRestores) _kept[(int)index] = request;
     }
 
     private sealed record Request(SimulatedNode Node, Node Process, string Name)

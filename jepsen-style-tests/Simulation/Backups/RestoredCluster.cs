@@ -31,7 +31,7 @@ internal sealed class RestoredCluster : IDisposable
             Settings = workload.Settings,
             ResidentPagesPerShard = 4_096,
         });
-        _cluster.IsToldElsewhere = true;
+        _cluster.OmitsTimelineFromErrors = true;
         _cluster.Clock.JumpWallMs(originalEndMs + (2 * workload.Settings.IdempotencyWindowMs) - _cluster.Clock.WallUnixMs);
         _cluster.Restore(_cluster[1], backup);
         _cluster.StartAll();
@@ -55,8 +55,8 @@ internal sealed class RestoredCluster : IDisposable
         _cluster.RunUntil(() => Node.IsReady, "the restored cluster is ready");
         LiftLimits();
         AwaitQuiet();
-        (Exchange, bool)[] delivered = Array.ConvertAll(pending, message =>
-            (Exchange.Read(message.To, message.Type, message.Body)!.Value, EffectIndex(message, name) > start[message.To.Value]));
+        (ShardExchange, bool)[] delivered = Array.ConvertAll(pending, message =>
+            (ShardExchange.Read(message.To, message.Type, message.Body)!.Value, EffectIndex(message, name) > start[message.To.Value]));
 
         long endMs = _cluster.Clock.WallUnixMs + DrainMs;
         for (long waitMs = 100; WorkOnce(out bool hasFinishedJobs); AwaitQuiet())

@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Simulation;
 
 /// <summary>A mutant and the runs that should catch it.</summary>
-/// <param name="Bug">The mutant.</param>
+/// <param name="Mutation">The mutant.</param>
 /// <param name="Expected">
 /// The finding that counts as catching it: P1 to P17, or part of the text of a server invariant. Null accepts any property or
 /// invariant.
@@ -12,9 +12,9 @@ namespace RaftQueue.Simulation;
 /// <param name="Shape">
 /// Builds the run for a seed, with biased fault rates or a directed schedule. The checkers are the same as for any run.
 /// </param>
-internal sealed record MutantCase(Mutant Bug, string? Expected, int Seeds, Func<ulong, RunCase> Shape)
+internal sealed record MutantCase(Mutant Mutation, string? Expected, int Seeds, Func<ulong, RunCase> Shape)
 {
     /// <summary>Returns the finding that counts as catching the mutant, or null if there is none.</summary>
-    public Finding? In(IEnumerable<Finding> findings) => findings.FirstOrDefault(finding => finding.IsNamed
+    public Finding? FindExpected(IEnumerable<Finding> findings) => findings.FirstOrDefault(finding => finding.IsNamed
         && (Expected is null || finding.Property == Expected || (finding.IsInvariant && finding.Message.Contains(Expected, StringComparison.Ordinal))));
 }

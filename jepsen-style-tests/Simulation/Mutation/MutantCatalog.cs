@@ -1,5 +1,5 @@
 using RaftQueue.Primitives;
-using static RaftQueue.Simulation.Directed;
+using static RaftQueue.Simulation.DirectedScenarios;
 using static RaftQueue.Simulation.FaultPattern;
 using static RaftQueue.Simulation.Shapes;
 
@@ -65,27 +65,27 @@ internal static class MutantCatalog
         new(Mutant.CutOffLeaderCommits, "P10", 20, Often(Isolate)),
         new(Mutant.LongerLogIsNewer, "P10", 25, Clients(100, 800, Rounds(3, 4, 3_000, LongerTailReturns))),
         new(Mutant.MissingTermReadAsZero, "what is committed stands in every later leader's log", 40, VeryBig(Rounds(3, 2, 6_000, FollowerIsAwayForLong))),
-        new(Mutant.HigherTermNotTold, "P11", 25, Clients(2, 300, Rounds(3, 1, 2_000, MuteNodeIsToLead))),
+        new(Mutant.HigherTermNotTold, "P11", 25, Clients(2, 300, Rounds(3, 1, 2_000, TransferToMuteNode))),
         new(Mutant.MembershipBeforeTermCommit, "P10", 25, Rounds(5, 3, 4_000, LeaderDiesInAChange)),
-        new(Mutant.OldTermCommittedByCounting, "P10", 25, Rounds(5, 15, 400, LeadersFall)),
+        new(Mutant.OldTermCommittedByCounting, "P10", 25, Rounds(5, 15, 400, LeadersFail)),
         new(Mutant.LeaseRestartsAtFailover, "P1", 20, Often(Isolate, Die)),
         new(Mutant.TimersOnlyInLeaderMemory, "P11", 25, Clients(2, 1_000, Often(3, 1_500, Die, Stop))),
         new(Mutant.VoteClearedOnStepDown, "P10", 25, Replayed(Rounds(3, 6, 1_200, VotesSplit))),
-        new(Mutant.LateReplyConfirmsRead, "P6", 25, Clients(12, 30, Rounds(3, 4, 2_500, AnswersComeLate))),
+        new(Mutant.LateReplyConfirmsRead, "P6", 25, Clients(12, 30, Rounds(3, 4, 2_500, ResponsesArriveLate))),
         new(Mutant.ReadAnswerCountsTwice, "P6", 25, Clients(12, 30, Rounds(5, 4, 2_500, OneFollowerStays))),
         new(Mutant.MismatchTakenForMatch, "P10", 25, Clients(100, 800, Rounds(3, 6, 2_500, TwoLeadersLater))),
         new(Mutant.WipedNodeVotes, "P10", 25, Rounds(3, 3, 4_000, VoterIsWiped)),
-        new(Mutant.CommitByRepliesReceived, "P10", 25, Rounds(3, 10, 400, LeadersFall)),
+        new(Mutant.CommitByRepliesReceived, "P10", 25, Rounds(3, 10, 400, LeadersFail)),
         new(Mutant.MembershipKeptOnTruncation, "P10", 25, Rounds(5, 3, 4_000, MembershipIsOverwritten)),
         new(Mutant.JointOfOneHalf, "P10", 25, Rounds(3, 3, 3_500, NewVoterAndHalfAreAlone)),
         new(Mutant.TermBeforeDurable, "P10", 25, Rounds(5, 3, 2_000, TermIsForgotten)),
         new(Mutant.HungLeaderStays, "P11", 25, Often(3, 300, HangLog)),
-        new(Mutant.DamageTakenForTornTail, "P10", 25, Clients(1, 500, Rounds(3, 10, 1_000, LogIsDamaged))),
-        new(Mutant.NoPreVote, "P11", 25, DeafOnesStay(Often(3, 2_000, Isolate, Die))),
-        new(Mutant.OlderPromisesCount, "P10", 25, Rounds(3, 10, 1_000, PromisesAreDamaged)),
+        new(Mutant.DamageTakenForTornTail, "P10", 25, Clients(1, 500, Rounds(3, 10, 1_000, LogIsCorrupted))),
+        new(Mutant.NoPreVote, "P11", 25, MinorityStaysDeaf(Often(3, 2_000, Isolate, Die))),
+        new(Mutant.OlderPromisesCount, "P10", 25, Rounds(3, 10, 1_000, HardStateIsCorrupted)),
         new(Mutant.MembershipsOverlap, "P10", 25, Often(Wipe, ChangeMembers, Die)),
         new(Mutant.StepOnOneClock, "P5", 25, Often(JumpWall, Isolate)),
-        new(Mutant.UnboundedRequests, "P11", 25, Refusing(4, Clients(40, 20, Often(Isolate, Die)))),
+        new(Mutant.UnboundedRequests, "P11", 25, Rejecting(4, Clients(40, 20, Often(Isolate, Die)))),
         .. MutantPages.Caught,
     ];
 

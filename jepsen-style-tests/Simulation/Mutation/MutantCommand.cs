@@ -15,17 +15,17 @@ internal static class MutantCommand
     {
         bool all = names.Count == 0;
         List<MutantCase> cases = CasesOf(names);
-        IReadOnlyList<MutantResult> results = new MutantSuite(cases, workers, FirstSeed).Run(Tell);
+        IReadOnlyList<MutantResult> results = new MutantSuite(cases, workers, FirstSeed).Run(Report);
         (int shrunk, int notShrunk) = all ? ShrinkProof.Run(Console.WriteLine) : (0, 0);
         Console.WriteLine("\n  mutant                            caught by   after runs  all findings");
         foreach (MutantResult result in results)
         {
             string by = result.Finding is not { } finding ? "NOT CAUGHT" : result.Control is null ? finding.Property : "FALSE ALARM";
             Console.WriteLine(string.Create(
-                CultureInfo.InvariantCulture, $"  {result.Case.Bug,-32}  {by,-11}  {result.Seeds,9}  {(result.Finding is null ? "" : result.Properties)}"));
+                CultureInfo.InvariantCulture, $"  {result.Case.Mutation,-32}  {by,-11}  {result.Seeds,9}  {(result.Finding is null ? "" : result.Properties)}"));
         }
 
-        if (all) TellOthers();
+        if (all) ReportUndetectable();
         int passed = results.Count(result => result.Caught) + shrunk;
         int failed = results.Count(result => !result.Caught) + notShrunk;
         Console.WriteLine($"{passed} passed, {failed} failed");
@@ -38,28 +38,28 @@ internal static class MutantCommand
     /// </summary>
     public static List<MutantCase> CasesOf(IReadOnlyList<string> names)
     {
-        foreach ((Mutant bug, string reason) in MutantCatalog.Others)
+        foreach ((Mutant mutant, string reason) in MutantCatalog.Others)
         {
-            if (names.Contains(bug.ToString(), StringComparer.Ordinal)) throw new InputException($"{bug} cannot be caught by the simulator: {reason}");
+            if (names.Contains(mutant.ToString(), StringComparer.Ordinal)) throw new InputException($"{mutant} cannot be caught by the simulator: {reason}");
         }
 
-        return [.. MutantCatalog.Caught.Where(planted => names.Count == 0 || names.Contains(planted.Bug.ToString(), StringComparer.Ordinal))];
+        return [.. MutantCatalog.Caught.Where(mutantCase => names.Count == 0 || names.Contains(mutantCase.Mutation.ToString(), StringComparer.Ordinal))];
     }
 
-    private static void Tell(MutantResult result)
+    private static void Report(MutantResult result)
     {
         string verdict = result.Finding is null ? "NOT CAUGHT" : result.Control is null ? "caught" : "ALSO FAILS WITHOUT THE MUTANT";
         string seen = result.Finding is { } finding ? $"{finding.Headline} (all: {result.Properties})" : $"expected {result.Case.Expected}, found: {result.Properties}";
         Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture, $"{verdict}  {result.Case.Bug} after {result.Seeds} runs, {result.Seconds:F0} s: {seen} {result.Control}"));
+            CultureInfo.InvariantCulture, $"{verdict}  {result.Case.Mutation} after {result.Seeds} runs, {result.Seconds:F0} s: {seen} {result.Control}"));
     }
 
-    private static void TellOthers()
+    private static void ReportUndetectable()
     {
         Console.WriteLine("not detectable by the simulator:");
-        foreach ((Mutant bug, string reason) in MutantCatalog.Others)
+        foreach ((Mutant mutant, string reason) in MutantCatalog.Others)
         {
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {bug,-32}  {reason}"));
+            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {mutant,-32}  {reason}"));
         }
     }
 }

@@ -12,7 +12,7 @@ internal static class MutantPages
     public static IReadOnlyList<MutantCase> Caught { get; } =
     [
         new(Mutant.StalePageAfterEviction, "P10", 20, Busy(Often(Die, Disconnect))),
-        new(Mutant.SuperblockBeforePages, "P10", 60, VeryBig(Rounds(3, 6, 2_000, PowerGoesWhileTheLogHangs))),
+        new(Mutant.SuperblockBeforePages, "P10", 60, VeryBig(Rounds(3, 6, 2_000, PowerFailsWhileTheLogHangs))),
         new(Mutant.SlotReusedUnderReader, "P10", 60, SlowTransfers(VeryBig(Rounds(3, 2, 16_000, NodeLosesEverything)), 100)),
         new(Mutant.PagesOfAnotherIndex, "P10", 60, SlowTransfers(VeryBig(Rounds(3, 2, 8_000, TransfersBreak)))),
         new(Mutant.VoteFloorForgotten, "P10", 25, Often(Damage, Die)),
@@ -21,7 +21,7 @@ internal static class MutantPages
     ];
 
     /// <summary>The power fails while a written checkpoint is waiting for the log to become durable up to its index.</summary>
-    private static FaultEvent[] PowerGoesWhileTheLogHangs(SplitMix64 random)
+    private static FaultEvent[] PowerFailsWhileTheLogHangs(SplitMix64 random)
     {
         FaultTarget node = FaultTarget.Node(1 + (int)random.NextBelow(3));
         long hangMs = 200 + random.NextBelow(400);

@@ -9,69 +9,69 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal sealed class MutantSuite(IReadOnlyList<MutantCase> cases, int workers, ulong firstSeed)
 {
-    private const int MostOthers = 5;
+    private const int MaxOthers = 5;
 
     private readonly Lock _gate = new();
     private readonly List<MutantResult> _results = [];
     private int _next;
 
-    public IReadOnlyList<MutantResult> Run(Action<MutantResult> tell)
+    public IReadOnlyList<MutantResult> Run(Action<MutantResult> report)
     {
         List<Thread> threads = [];
         for (int i = 0; i < workers; i++)
         {
-            var worker = new Thread(() => Work(tell), CommandLine.StackBytes);
+            var worker = new Thread(() => Work(report), CommandLine.StackBytes);
             threads.Add(worker);
             worker.Start();
         }
 
         foreach (Thread worker in threads) worker.Join();
-        return [.. _results.OrderBy(result => result.Case.Bug)];
+        return [.. _results.OrderBy(result => result.Case.Mutation)];
     }
 
-    private void Work(Action<MutantResult> tell)
+    private void Work(Action<MutantResult> report)
     {
         while (true)
         {
-            int place = Interlocked.Increment(ref _next) - 1;
-            if (place >= cases.Count) return;
-            MutantResult result = Hunt(cases[place]);
+            int index = Interlocked.Increment(ref _next) - 1;
+            if (index >= cases.Count) return;
+            MutantResult result = Hunt(cases[index]);
             lock (_gate)
             {
                 _results.Add(result);
-                tell(result);
+                report(result);
             }
         }
     }
 
-    private MutantResult Hunt(MutantCase planted)
+    private MutantResult Hunt(MutantCase mutantCase)
     {
         var watch = Stopwatch.StartNew();
         List<string> others = [];
-        for (int i = 0; i < planted.Seeds; i++)
+        for (int i = 0; i < mutantCase.Seeds; i++)
         {
-            RunCase run = planted.Shape(firstSeed + (ulong)i);
-            RunVerdict verdict = RunWith(planted.Bug, run);
-            if (planted.In(verdict.Findings) is not { } finding)
+            RunCase run = mutantCase.Shape(firstSeed + (ulong)i);
+            RunVerdict verdict = RunWith(mutantCase.Mutation, run);
+            if (mutantCase.FindExpected(verdict.Findings) is not { } finding)
             {
                 if (verdict.Failed) others.Add(verdict.Headline);
                 continue;
             }
 
             RunVerdict control = RunWith(Mutant.None, run);
-            File.WriteAllText(CaseCommands.PathOf($"planted-{planted.Bug}.json"), run.ToText());
-            if (control.Failed) CaseCommands.Report(run, control, CaseCommands.PathOf($"alarm-{planted.Bug}.json"));
+            File.WriteAllText(CaseCommands.PathOf($"planted-{mutantCase.Mutation}.json"), run.ToText());
+            if (control.Failed) CaseCommands.Report(run, control, CaseCommands.PathOf($"alarm-{mutantCase.Mutation}.json"));
             string? alarm = control.Failed ? control.Headline : null;
-            return new MutantResult(planted, finding, verdict.Properties, i + 1, alarm, watch.Elapsed.TotalSeconds);
+            return new MutantResult(mutantCase, finding, verdict.Properties, i + 1, alarm, watch.Elapsed.TotalSeconds);
         }
 
         // The other findings help to explain why the mutant was not caught.
-        return new MutantResult(planted, null, string.Join("; ", others.Distinct().Take(MostOthers)), planted.Seeds, null, watch.Elapsed.TotalSeconds);
+        return new MutantResult(mutantCase, null, string.Join("; ", others.Distinct().Take(MaxOthers)), mutantCase.Seeds, null, watch.Elapsed.TotalSeconds);
     }
 
-    public static RunVerdict RunWith(Mutant bug, RunCase run)
+    public static RunVerdict RunWith(Mutant mutant, RunCase run)
     {
-        Mutants.Active = bug;
+        Mutants.Active = mutant;
         try
         {
             return RunVerdict.Of(run);

@@ -22,7 +22,7 @@ internal static class Shapes
             FaultGapMs = gapMs,
             Weights = [.. patterns.GroupBy(pattern => pattern).Select(group => (group.Key, group.Count()))],
             WrongClocks = [1],
-            Weather = seed % 2 == 0 ? new NetworkWeather() : new NetworkWeather { LossPercent = 3, LatePerMille = 10, LateMs = 300 },
+            Weather = seed % 2 == 0 ? new NetworkConditions() : new NetworkConditions { LossPercent = 3, LatePerMille = 10, LateMs = 300 },
         };
         return RunCase.Draw(seed, plan) with { Workload = new Workload(1, 4, 2, 20, 0) };
     };
@@ -48,13 +48,13 @@ internal static class Shapes
 
         return run with
         {
-            Plan = run.Plan with { DurationMs = 1_500 + (rounds * roundMs), Weather = new NetworkWeather(), HealsMajorityFirst = false },
+            Plan = run.Plan with { DurationMs = 1_500 + (rounds * roundMs), Weather = new NetworkConditions(), HealsMajorityFirst = false },
             Schedule = new FaultSchedule([.. events.OrderBy(fault => fault.AtMs)]),
         };
     };
 
     /// <summary>Leaders fail one after the other and come back.</summary>
-    public static FaultEvent[] LeadersFall(SplitMix64 random) =>
+    public static FaultEvent[] LeadersFail(SplitMix64 random) =>
         [new FaultEvent(random.NextBelow(120), random.NextBelow(2) == 0 ? FaultKind.Die : FaultKind.Isolate, Leader, DurationMs: 150 + random.NextBelow(700), Amount: 1)];
 
     /// <summary>Isolates a follower for so long that the log entries it needs are released.</summary>
@@ -67,7 +67,7 @@ internal static class Shapes
         RunCase run = shape(seed);
         return run with
         {
-            Plan = run.Plan with { Weather = new NetworkWeather { LatePerMille = 300, LateMs = 20 }, SpoilsState = false },
+            Plan = run.Plan with { Weather = new NetworkConditions { LatePerMille = 300, LateMs = 20 }, SpoilsState = false },
             Workload = run.Workload with { TakesBackups = true, Queues = 5 },
         };
     };
@@ -96,7 +96,7 @@ internal static class Shapes
     };
 
     /// <summary>Adds a majority-only phase in which the other nodes can send but never receive.</summary>
-    public static Func<ulong, RunCase> DeafOnesStay(Func<ulong, RunCase> shape) => seed =>
+    public static Func<ulong, RunCase> MinorityStaysDeaf(Func<ulong, RunCase> shape) => seed =>
     {
         RunCase run = MajorityFirst(shape)(seed);
         return run with { Plan = run.Plan with { Affliction = FaultKind.Deafen } };
@@ -141,7 +141,7 @@ internal static class Shapes
     public static Func<ulong, RunCase> Replayed(Func<ulong, RunCase> shape) => seed =>
     {
         RunCase run = shape(seed);
-        return run with { Plan = run.Plan with { Weather = new NetworkWeather { ReplayPercent = 50, OvertakenPercent = 30 } } };
+        return run with { Plan = run.Plan with { Weather = new NetworkConditions { ReplayPercent = 50, OvertakenPercent = 30 } } };
     };
 
     /// <summary>Sets the number of clients and their pause between calls.</summary>
@@ -152,7 +152,7 @@ internal static class Shapes
     };
 
     /// <summary>Limits a node's in-flight requests so much that many are rejected.</summary>
-    public static Func<ulong, RunCase> Refusing(int maxPendingRequests, Func<ulong, RunCase> shape) => seed =>
+    public static Func<ulong, RunCase> Rejecting(int maxPendingRequests, Func<ulong, RunCase> shape) => seed =>
     {
         RunCase run = shape(seed);
         return run with { Plan = run.Plan with { MaxPendingRequests = maxPendingRequests } };
@@ -162,6 +162,6 @@ internal static class Shapes
     public static Func<ulong, RunCase> Late(Func<ulong, RunCase> shape) => seed =>
     {
         RunCase run = shape(seed);
-        return run with { Plan = run.Plan with { Weather = new NetworkWeather { LatePerMille = 60, LateMs = 900 } } };
+        return run with { Plan = run.Plan with { Weather = new NetworkConditions { LatePerMille = 60, LateMs = 900 } } };
     };
 }

@@ -33,7 +33,7 @@ internal static class Jobs
     /// <summary>
     /// Leases all jobs of a queue, for long enough that none is redelivered. Returns their ids in delivery order.
     /// </summary>
-    public static List<string> TakeAll(ClusterNode node, string queue)
+    public static List<string> LeaseAll(ClusterNode node, string queue)
     {
         byte[] body = Encoding.ASCII.GetBytes(string.Create(
             CultureInfo.InvariantCulture, $$"""{"queues":["{{queue}}"],"maxJobs":{{Batch}},"leaseMs":3600000}"""));

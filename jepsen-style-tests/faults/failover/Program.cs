@@ -17,7 +17,7 @@ var verdict = new Verdict();
 try
 {
     if (trials > 0) RunTrials();
-    if (faults > 0) RunJudged();
+    if (faults > 0) RunChecked();
     if (waiting > 0) MeasureMemory();
 }
 catch (Exception exception) when (exception is IOException or SocketException)
@@ -36,42 +36,42 @@ void RunTrials()
     run.Run("kill -9 of the leader", Signals.Kill, trials);
     run.Run("SIGTERM of the leader", Signals.Terminate, trials);
     run.Run("SIGSTOP of the leader, as when its machine hangs or its cable is cut", Signals.Stop, trials);
-    List<string> taken = Jobs.TakeAll(cluster.WaitUntilEven(), "failover");
-    var distinct = new HashSet<string>(taken, StringComparer.Ordinal);
+    List<string> leased = Jobs.LeaseAll(cluster.WaitUntilCaughtUp(), "failover");
+    var distinct = new HashSet<string>(leased, StringComparer.Ordinal);
     int missing = run.Confirmed.Count(job => !distinct.Contains(job));
-    Console.WriteLine($"confirmed {run.Confirmed.Count:N0} jobs, delivered {taken.Count:N0}, missing {missing:N0}");
+    Console.WriteLine($"confirmed {run.Confirmed.Count:N0} jobs, delivered {leased.Count:N0}, missing {missing:N0}");
     verdict.Check("no confirmed job is missing", missing == 0);
-    verdict.Check("no job was delivered twice", distinct.Count == taken.Count);
+    verdict.Check("no job was delivered twice", distinct.Count == leased.Count);
 }
 
-void RunJudged()
+void RunChecked()
 {
-    using var cluster = new Cluster(program, Path.Combine(directory, "judged"), port, $"\"MaxPendingRequests\": {JudgedRun.Room},");
+    using var cluster = new Cluster(program, Path.Combine(directory, "judged"), port, $"\"MaxPendingRequests\": {CheckedRun.Capacity},");
     cluster.Start();
-    new JudgedRun(cluster, verdict, Path.Combine(directory, "judged"), seed).Run(faults);
+    new CheckedRun(cluster, verdict, Path.Combine(directory, "judged"), seed).Run(faults);
 }
 
 void MeasureMemory()
 {
     using var cluster = new Cluster(program, Path.Combine(directory, "waiting"), port);
     cluster.Start();
-    Jobs.Fill(cluster.WaitUntilEven(), "waiting", waiting);
-    cluster.WaitUntilEven();
-    Resident(cluster, $"{waiting:N0} waiting jobs of 100 bytes");
+    Jobs.Fill(cluster.WaitUntilCaughtUp(), "waiting", waiting);
+    cluster.WaitUntilCaughtUp();
+    PrintResidentMemory(cluster, $"{waiting:N0} waiting jobs of 100 bytes");
     cluster.KillAll();
     TimeSpan ready = cluster.Start();
     Console.WriteLine($"all three killed and restarted with these jobs, until all are ready: {ready.TotalMilliseconds:0} ms");
-    ClusterNode leader = cluster.WaitUntilEven();
+    ClusterNode leader = cluster.WaitUntilCaughtUp();
     long found = Jobs.CountReady(leader, "waiting");
     verdict.Check($"all {waiting:N0} waiting jobs survive the restart (found {found:N0})", found == waiting);
-    Resident(cluster, "after the restart");
+    PrintResidentMemory(cluster, "after the restart");
 }
 
-void Resident(Cluster cluster, string meaning)
+void PrintResidentMemory(Cluster cluster, string label)
 {
     IEnumerable<string> sizes = cluster.All.Select(node =>
         $"node {node.Id} {Process.GetProcessById(node.ProcessId).WorkingSet64 / 1048576.0:0} MiB");
-    Console.WriteLine($"resident memory, {meaning}: {string.Join(", ", sizes)}");
+    Console.WriteLine($"resident memory, {label}: {string.Join(", ", sizes)}");
 }
 
-int Option(string name, int otherwise) => Array.IndexOf(args, name) is var at and >= 0 ? int.Parse(args[at + 1]) : otherwise;
+int Option(string name, int fallback) => Array.IndexOf(args, name) is var at and >= 0 ? int.Parse(args[at + 1]) : fallback;

@@ -8,7 +8,7 @@ internal sealed class Trials(Cluster cluster, Verdict verdict, string queue)
 {
     private static readonly TimeSpan LeadIn = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan LeadOut = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Every job whose enqueue was confirmed.</summary>
     public HashSet<string> Confirmed { get; } = new(StringComparer.Ordinal);
@@ -20,32 +20,32 @@ internal sealed class Trials(Cluster cluster, Verdict verdict, string queue)
         var gap = new List<double>();
         var end = new List<double>();
         var ready = new List<double>();
-        int refused = 0;
+        int rejected = 0;
         int unknown = 0;
         for (int trial = 1; trial <= trials; trial++)
         {
-            ClusterNode leader = cluster.WaitUntilEven();
+            ClusterNode leader = cluster.WaitUntilCaughtUp();
             Writer[] writers = [.. cluster.All.Where(node => node != leader).Select(node => new Writer(node, queue))];
             Thread.Sleep(LeadIn);
             long gone = GetTimestamp();
             leader.Send(signal);
-            int code = signal == Signals.Stop ? 0 : leader.WaitForEnd();
+            int code = signal == Signals.Stop ? 0 : leader.WaitForExit();
             end.Add(GetElapsedTime(gone).TotalMilliseconds);
             if (signal == Signals.Terminate) verdict.Check($"{name} {trial}: the node exits with 0 (got {code})", code == 0);
             bool confirmed = WaitForBoth(writers, gone);
-            verdict.Check($"{name} {trial}: both survivors confirm an enqueue within {Patience.TotalSeconds} s", confirmed);
+            verdict.Check($"{name} {trial}: both survivors confirm an enqueue within {RecoveryTimeout.TotalSeconds} s", confirmed);
             Thread.Sleep(LeadOut);
-            Confirmation[] all = [.. writers.SelectMany(writer => writer.Stop()).OrderBy(confirmation => confirmation.Answered)];
+            Confirmation[] all = [.. writers.SelectMany(writer => writer.Stop()).OrderBy(confirmation => confirmation.Received)];
             foreach (Confirmation confirmation in all) Confirmed.Add(confirmation.Job);
             if (confirmed)
             {
-                long[] firsts = [.. writers.Select(writer => writer.FirstSentAfter(gone)!.Value.Answered)];
+                long[] firsts = [.. writers.Select(writer => writer.FirstSentAfter(gone)!.Value.Received)];
                 next.Add(GetElapsedTime(gone, firsts.Min()).TotalMilliseconds);
                 both.Add(GetElapsedTime(gone, firsts.Max()).TotalMilliseconds);
                 gap.Add(LongestGap(all, gone));
             }
 
-            refused += writers.Sum(writer => writer.Refused);
+            rejected += writers.Sum(writer => writer.Rejected);
             unknown += writers.Sum(writer => writer.Unknown);
             foreach (Writer writer in writers) writer.Dispose();
             if (signal == Signals.Stop) leader.Send(Signals.Continue);
@@ -55,19 +55,19 @@ internal sealed class Trials(Cluster cluster, Verdict verdict, string queue)
         }
 
         Console.WriteLine($"{name}, {trials} trials");
-        Figures("  until the next confirmed enqueue", next);
-        Figures("  until both survivors confirmed one", both);
-        Figures("  longest time without a confirmation", gap);
-        if (signal == Signals.Terminate) Figures("  until the process exited", end);
-        Figures("  restarted, start to ready", ready);
-        Console.WriteLine($"  enqueues rejected {refused:N0}, outcome unknown {unknown:N0}, confirmed so far {Confirmed.Count:N0}");
+        PrintStatistics("  until the next confirmed enqueue", next);
+        PrintStatistics("  until both survivors confirmed one", both);
+        PrintStatistics("  longest time without a confirmation", gap);
+        if (signal == Signals.Terminate) PrintStatistics("  until the process exited", end);
+        PrintStatistics("  restarted, start to ready", ready);
+        Console.WriteLine($"  enqueues rejected {rejected:N0}, outcome unknown {unknown:N0}, confirmed so far {Confirmed.Count:N0}");
     }
 
-    private static bool WaitForBoth(Writer[] writers, long moment)
+    private static bool WaitForBoth(Writer[] writers, long timestamp)
     {
-        while (GetElapsedTime(moment) < Patience)
+        while (GetElapsedTime(timestamp) < RecoveryTimeout)
         {
-            if (Array.TrueForAll(writers, writer => writer.FirstSentAfter(moment) is not null)) return true;
+            if (Array.TrueForAll(writers, writer => writer.FirstSentAfter(timestamp) is not null)) return true;
             Thread.Sleep(1);
         }
 
@@ -80,14 +80,14 @@ internal sealed class Trials(Cluster cluster, Verdict verdict, string queue)
         double longest = 0;
         for (int i = 1; i < ordered.Length; i++)
         {
-            if (ordered[i].Answered < signalled) continue;
-            longest = Math.Max(longest, GetElapsedTime(Math.Max(ordered[i - 1].Answered, signalled), ordered[i].Answered).TotalMilliseconds);
+            if (ordered[i].Received < signalled) continue;
+            longest = Math.Max(longest, GetElapsedTime(Math.Max(ordered[i - 1].Received, signalled), ordered[i].Received).TotalMilliseconds);
         }
 
         return longest;
     }
 
-    private static void Figures(string name, List<double> milliseconds)
+    private static void PrintStatistics(string name, List<double> milliseconds)
     {
         if (milliseconds.Count == 0) return;
         milliseconds.Sort();

@@ -25,16 +25,16 @@ internal sealed class Writer : IDisposable
         _thread.Start();
     }
 
-    public int Refused { get; private set; }
+    public int Rejected { get; private set; }
 
     public int Unknown { get; private set; }
 
     /// <summary>Returns the first confirmed enqueue that was sent after the given time, or null if there is none yet.</summary>
-    public Confirmation? FirstSentAfter(long moment)
+    public Confirmation? FirstSentAfter(long timestamp)
     {
         lock (_confirmed)
         {
-            int at = _confirmed.FindIndex(confirmation => confirmation.Sent >= moment);
+            int at = _confirmed.FindIndex(confirmation => confirmation.Sent >= timestamp);
             return at < 0 ? null : _confirmed[at];
         }
     }
@@ -58,14 +58,14 @@ internal sealed class Writer : IDisposable
                 _socket ??= new HttpSocket(_node.Address, Timeout);
                 long sent = GetTimestamp();
                 int status = _socket.Exchange(_request);
-                long answered = GetTimestamp();
+                long received = GetTimestamp();
                 if (status == 201)
                 {
-                    lock (_confirmed) _confirmed.Add(new Confirmation(sent, answered, JobId(_socket.Body)));
+                    lock (_confirmed) _confirmed.Add(new Confirmation(sent, received, JobId(_socket.Body)));
                     continue;
                 }
 
-                if (status is 429 or 503) Refused++;
+                if (status is 429 or 503) Rejected++;
                 else Unknown++;
             }
             catch (Exception exception) when (exception is SocketException or IOException)

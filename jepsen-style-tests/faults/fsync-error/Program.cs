@@ -16,7 +16,7 @@ try
     using WriteAheadLog log = WriteAheadLog.Open(SystemDisk.Create(), clock, directory, new WalOptions { SegmentBytes = 1024 * 1024 });
     log.Attach(new ReportPrinter(), static () => { }, static () => { });
     RecoveredShard recovered = log.Recovered(shard);
-    Console.WriteLine($"recovered {recovered.LastIndex} damage {recovered.DamageReport ?? "none"}");
+    Console.WriteLine($"recovered {recovered.LastIndex} damage {recovered.CorruptionReport ?? "none"}");
     var term = new Term(recovered.LastTerm.Value + 1);
     LogIndex next = recovered.LastIndex.Next;
     for (int done = 0; done < count; done++, next = next.Next)

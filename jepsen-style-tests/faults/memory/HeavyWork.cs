@@ -18,14 +18,14 @@ internal sealed class HeavyWork(IReadOnlyList<ClusterNode> nodes)
 
     private int _batches;
     private int _small;
-    private int _refused;
+    private int _rejected;
 
     /// <summary>Runs the workload and returns a summary.</summary>
     public async Task<string> RunAsync(TimeSpan duration)
     {
         RaftQueueClient[] clients = [.. nodes.Select(node => new RaftQueueClient(node.Address))];
         using var end = new CancellationTokenSource(duration);
-        for (int number = 0; number < SmallJobs; number++) await clients[0].EnqueueAsync(SmallQueue(number), new NewJob(), cancel: CancellationToken.None);
+        for (int number = 0; number < SmallJobs; number++) await clients[0].EnqueueAsync(SmallQueue(number), new NewJob(), cancellationToken: CancellationToken.None);
         await Task.WhenAll(
         [
             .. Enumerable.Range(0, Movers).Select(number => RepeatAsync(() => MoveAsync(clients[number % clients.Length], number), end.Token)),
@@ -33,7 +33,7 @@ internal sealed class HeavyWork(IReadOnlyList<ClusterNode> nodes)
         ]);
         foreach (RaftQueueClient client in clients) client.Dispose();
         if (_batches == 0 || _small == 0) throw new IOException("The workload made no progress.");
-        return $"{_batches:N0} batches and {_small:N0} small jobs processed, {_refused:N0} calls rejected";
+        return $"{_batches:N0} batches and {_small:N0} small jobs processed, {_rejected:N0} calls rejected";
     }
 
     /// <summary>A slow machine rejects some of the calls, which is irrelevant to memory use.</summary>
@@ -47,7 +47,7 @@ internal sealed class HeavyWork(IReadOnlyList<ClusterNode> nodes)
             }
             catch (RaftQueueException)
             {
-                Interlocked.Increment(ref _refused);
+                Interlocked.Increment(ref _rejected);
             }
         }
     }

@@ -4,7 +4,7 @@ using RaftQueue.Memory;
 using RaftQueue.Harness;
 
 // Usage: RaftQueue.Memory RAFTQUEUE DIRECTORY [--port N] [--seconds N] [--budget N]
-const int BesideMiB = 512; // the overhead that docs/operations/configuration.md allows a node in addition to its budget
+const int OverheadMiB = 512; // the overhead that docs/operations/configuration.md allows a node in addition to its budget
 string program = Path.GetFullPath(args[0]);
 string directory = Path.GetFullPath(args[1]);
 int port = Option("--port", 8810);
@@ -21,7 +21,7 @@ try
         foreach (ClusterNode node in cluster.All)
         {
             long peak = PeakMiB(node);
-            verdict.Check($"node {node.Id} uses at most {budgetMiB + BesideMiB} MiB (peak {peak})", peak <= budgetMiB + BesideMiB);
+            verdict.Check($"node {node.Id} uses at most {budgetMiB + OverheadMiB} MiB (peak {peak})", peak <= budgetMiB + OverheadMiB);
         }
 
         cluster.KillAll();
@@ -42,7 +42,7 @@ return verdict.Failed == 0 && verdict.Passed > 0 ? 0 : 1;
 // clients, shut down gracefully and keep every job.
 async Task SurviveAsync(Cluster cluster)
 {
-    var crowd = new HostileCrowd(cluster.All);
+    var crowd = new HostileClients(cluster.All);
     SteadyClient[] clients = [.. cluster.All.Select(node => new SteadyClient(node.Address))];
     using (var end = new CancellationTokenSource())
     {
@@ -61,7 +61,7 @@ async Task SurviveAsync(Cluster cluster)
     Console.WriteLine($"hostile load; {crowd}");
     foreach (ClusterNode node in cluster.All) PeakMiB(node);
     foreach (ClusterNode node in cluster.All) node.Send(Signals.Terminate);
-    foreach (ClusterNode node in cluster.All) verdict.Check($"node {node.Id} survives and shuts down gracefully", node.WaitForEnd() == 0);
+    foreach (ClusterNode node in cluster.All) verdict.Check($"node {node.Id} survives and shuts down gracefully", node.WaitForExit() == 0);
     cluster.Start(); // restart, so that only data on disk counts
     foreach (SteadyClient client in clients)
     {
@@ -92,4 +92,4 @@ long PeakMiB(ClusterNode node)
     return peak;
 }
 
-int Option(string name, int otherwise) => Array.IndexOf(args, name) is var at and >= 0 ? int.Parse(args[at + 1], CultureInfo.InvariantCulture) : otherwise;
+int Option(string name, int fallback) => Array.IndexOf(args, name) is var at and >= 0 ? int.Parse(args[at + 1], CultureInfo.InvariantCulture) : fallback;

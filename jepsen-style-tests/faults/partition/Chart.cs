@@ -13,27 +13,27 @@ internal sealed class Chart
     private const double Height = 200;
 
     private readonly double _seconds;
-    private readonly double _most;
+    private readonly double _max;
     private readonly bool _isLogarithmic;
     private readonly StringBuilder _svg = new();
 
     /// <param name="title">The label for screen readers.</param>
-    /// <param name="story">The timeline of the run.</param>
+    /// <param name="timeline">The timeline of the run.</param>
     /// <param name="seconds">The end of the time axis.</param>
-    /// <param name="most">The highest value.</param>
+    /// <param name="max">The highest value.</param>
     /// <param name="isLogarithmic">Whether the value axis is logarithmic, starting at 1.</param>
     /// <param name="ticks">The ticks of the value axis and their labels.</param>
-    public Chart(string title, Story story, double seconds, double most, bool isLogarithmic, IEnumerable<(double Value, string Text)> ticks)
+    public Chart(string title, RunSummary timeline, double seconds, double max, bool isLogarithmic, IEnumerable<(double Value, string Text)> ticks)
     {
-        (_seconds, _most, _isLogarithmic) = (seconds, most, isLogarithmic);
+        (_seconds, _max, _isLogarithmic) = (seconds, max, isLogarithmic);
         Add($"""<svg viewBox="0 0 {Left + Width + 20} {Top + Height + 26}" role="img" aria-label="{title}">""");
-        foreach (Story.Happened fault in story.Faults)
+        foreach (RunSummary.FaultImpact fault in timeline.Faults)
         {
-            Add($"""<rect class="fault {Options.NameOf(fault.Made.Fault.Kind)}" x="{X(fault.Start):0.0}" y="{Top}" width="{X(fault.End) - X(fault.Start):0.0}" height="{Height}">""");
-            Add($"<title>{WebUtility.HtmlEncode(fault.Made.ToString())}</title></rect>");
+            Add($"""<rect class="fault {Options.NameOf(fault.Injected.Fault.Kind)}" x="{X(fault.Start):0.0}" y="{Top}" width="{X(fault.End) - X(fault.Start):0.0}" height="{Height}">""");
+            Add($"<title>{WebUtility.HtmlEncode(fault.Injected.ToString())}</title></rect>");
         }
 
-        foreach ((double value, string text) in ticks.Where(tick => tick.Value <= most))
+        foreach ((double value, string text) in ticks.Where(tick => tick.Value <= max))
         {
             Add($"""<line class="grid" x1="{Left}" x2="{Left + Width}" y1="{Y(value):0.0}" y2="{Y(value):0.0}"/>""");
             Add($"""<text x="{Left - 6}" y="{Y(value) + 4:0.0}" text-anchor="end">{text}</text>""");
@@ -41,7 +41,7 @@ internal sealed class Chart
 
         double step = Math.Max(1, Math.Ceiling(seconds / 12 / 5) * 5);
         for (double second = 0; second <= seconds; second += step) Add($"""<text x="{X(second):0.0}" y="{Top + Height + 18}" text-anchor="middle">{second:0} s</text>""");
-        foreach (double leader in story.NewLeaders)
+        foreach (double leader in timeline.NewLeaders)
             Add($"""<line class="leader" x1="{X(leader):0.0}" x2="{X(leader):0.0}" y1="{Top}" y2="{Top + Height}"><title>another node leads from here on</title></line>""");
     }
 
@@ -65,7 +65,7 @@ internal sealed class Chart
     private double X(double second) => Left + (Width * Math.Min(second, _seconds) / _seconds);
 
     private double Y(double value) =>
-        Top + (Height * (1 - (_isLogarithmic ? Math.Log(Math.Max(1, value)) / Math.Log(_most) : value / _most)));
+        Top + (Height * (1 - (_isLogarithmic ? Math.Log(Math.Max(1, value)) / Math.Log(_max) : value / _max)));
 
     private void Add(FormattableString markup) => _svg.Append(markup.ToString(CultureInfo.InvariantCulture)).Append('\n');
 }

@@ -8,24 +8,24 @@ namespace RaftQueue.Partition;
 internal sealed class ContainerNode : ClusterNode
 {
     private readonly string _container;
-    private NodePlace? _place;
+    private NodeEndpoints? _place;
 
-    private ContainerNode(int id, string container, JsonElement about)
-        : base(id, new Uri($"http://127.0.0.1:{about.GetProperty("HostConfig").GetProperty("PortBindings").GetProperty("8080/tcp")[0].GetProperty("HostPort")}"))
+    private ContainerNode(int id, string container, JsonElement details)
+        : base(id, new Uri($"http://127.0.0.1:{details.GetProperty("HostConfig").GetProperty("PortBindings").GetProperty("8080/tcp")[0].GetProperty("HostPort")}"))
     {
         _container = container;
-        JsonElement volume = about.GetProperty("Mounts").EnumerateArray().Single(mount => mount.GetProperty("Type").ValueEquals("volume"));
+        JsonElement volume = details.GetProperty("Mounts").EnumerateArray().Single(mount => mount.GetProperty("Type").ValueEquals("volume"));
         DataDirectory = $"{volume.GetProperty("Source")}/data";
     }
 
     /// <summary>A container gets a new network namespace on every start, and may get a new address.</summary>
-    public override NodePlace? Place => _place;
+    public override NodeEndpoints? Place => _place;
 
     public override string DataDirectory { get; }
 
-    public override string LogFile => About(_container).GetProperty("LogPath").GetString()!;
+    public override string LogFile => Inspect(_container).GetProperty("LogPath").GetString()!;
 
-    public override int ProcessId => About(_container).GetProperty("State").GetProperty("Pid").GetInt32();
+    public override int ProcessId => Inspect(_container).GetProperty("State").GetProperty("Pid").GetInt32();
 
     public override bool IsRunning => _place is not null;
 
@@ -35,21 +35,21 @@ internal sealed class ContainerNode : ClusterNode
         string project = Environment.GetEnvironmentVariable("COMPOSE_PROJECT_NAME")!;
         string container = Tool.Run(
             "docker", ["ps", "-aq", "--filter", $"label=com.docker.compose.project={project}", "--filter", $"label=com.docker.compose.service=node{id}"]);
-        return new ContainerNode(id, container, About(container));
+        return new ContainerNode(id, container, Inspect(container));
     }
 
     public override void Start()
     {
         Tool.Run("docker", ["start", _container]);
-        JsonElement network = About(_container).GetProperty("NetworkSettings");
+        JsonElement network = Inspect(_container).GetProperty("NetworkSettings");
         JsonElement raft = network.GetProperty("Networks").EnumerateObject().Single(one => one.Name.EndsWith("_raft", StringComparison.Ordinal)).Value;
-        _place = new NodePlace(raft.GetProperty("IPAddress").GetString()!, HttpPort: 8080, PeerPort: 9090, network.GetProperty("SandboxKey").GetString());
+        _place = new NodeEndpoints(raft.GetProperty("IPAddress").GetString()!, HttpPort: 8080, PeerPort: 9090, network.GetProperty("SandboxKey").GetString());
     }
 
     /// <summary>Signals through Docker, which would immediately restart a node that was killed in any other way.</summary>
     public override void Send(int signal) => Tool.Run("docker", ["kill", "--signal", signal.ToString(CultureInfo.InvariantCulture), _container]);
 
-    public override int WaitForEnd()
+    public override int WaitForExit()
     {
         int code = int.Parse(Tool.Run("docker", ["wait", _container]), CultureInfo.InvariantCulture);
         _place = null;
@@ -60,5 +60,5 @@ internal sealed class ContainerNode : ClusterNode
     {
     }
 
-    private static JsonElement About(string container) => JsonElement.Parse(Tool.Run("docker", ["inspect", container]))[0];
+    private static JsonElement Inspect(string container) => JsonElement.Parse(Tool.Run("docker", ["inspect", container]))[0];
 }

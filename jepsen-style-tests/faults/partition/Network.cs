@@ -15,13 +15,13 @@ internal sealed class Network(Cluster cluster)
 
     /// <summary>Cuts exactly these directed links from now on. A node that is down has no rules when it returns.</summary>
     /// <exception cref="IOException">A firewall rejected its rules.</exception>
-    public void Cut(IReadOnlyCollection<(int From, int To)> ways)
+    public void Cut(IReadOnlyCollection<(int From, int To)> links)
     {
         foreach (ClusterNode node in cluster.All)
         {
             if (node.Place is not { } place) continue;
             var rules = new StringBuilder("*filter\n");
-            foreach ((int from, int to) in ways)
+            foreach ((int from, int to) in links)
             {
                 if (to == node.Id && cluster.All[from - 1].Place is { } sender) rules.Append(CultureInfo.InvariantCulture, $"-A INPUT -s {sender.Host} -j DROP\n");
             }

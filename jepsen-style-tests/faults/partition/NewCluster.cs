@@ -16,8 +16,8 @@ internal static class NewCluster
     /// <summary>Creates processes, each in the network namespace that run.sh set up for it.</summary>
     private static Cluster OfProcesses(Options options)
     {
-        IEnumerable<NodePlace> places = Enumerable.Range(1, options.Nodes)
-            .Select(node => new NodePlace($"10.0.0.{node}", HttpPort: 8080, PeerPort: 9090, $"/run/netns/{options.Network}-{node}"));
+        IEnumerable<NodeEndpoints> places = Enumerable.Range(1, options.Nodes)
+            .Select(node => new NodeEndpoints($"10.0.0.{node}", HttpPort: 8080, PeerPort: 9090, $"/run/netns/{options.Network}-{node}"));
         return new Cluster(options.Program, options.Directory, [.. places], "\"AllowAnonymous\": true,");
     }
 

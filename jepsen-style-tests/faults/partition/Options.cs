@@ -79,14 +79,14 @@ internal sealed record Options
         }
 
         if (options.Faults.Count == 0) options = options with { Faults = [.. Kinds.Values.Where(kind => kind != FaultKind.Ring || options.Nodes == 5)] };
-        IEnumerable<FaultKind> asked = options.Faults.Concat(options.Schedule?.Faults.Select(fault => fault.Kind) ?? []);
-        if (options.Nodes < 5 && asked.Contains(FaultKind.Ring)) throw new FormatException("A ring requires --nodes 5.");
-        if (options.Schedule?.Faults.FirstOrDefault(fault => fault.Node > options.Nodes) is { } wrong) throw new FormatException($"The fault targets a node that does not exist: {wrong}");
+        IEnumerable<FaultKind> requested = options.Faults.Concat(options.Schedule?.Faults.Select(fault => fault.Kind) ?? []);
+        if (options.Nodes < 5 && requested.Contains(FaultKind.Ring)) throw new FormatException("A ring requires --nodes 5.");
+        if (options.Schedule?.Faults.FirstOrDefault(fault => fault.Node > options.Nodes) is { } invalid) throw new FormatException($"The fault targets a node that does not exist: {invalid}");
         return options.Report.Length > 0 ? options : options with { Report = Path.Combine(Path.GetTempPath(), $"raftqueue-partition-{options.Seed}.html") };
     }
 
-    private static int Number(string name, string value, int least, int most) =>
-        int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number >= least && number <= most
+    private static int Number(string name, string value, int min, int max) =>
+        int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number >= min && number <= max
             ? number
-            : throw new FormatException($"{name} must be a number from {least} to {most}, not '{value}'.");
+            : throw new FormatException($"{name} must be a number from {min} to {max}, not '{value}'.");
 }

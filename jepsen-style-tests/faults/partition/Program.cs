@@ -11,16 +11,16 @@ try
 {
     options = Options.Parse(args);
 }
-catch (FormatException wrong)
+catch (FormatException error)
 {
-    Console.Error.WriteLine(wrong.Message);
+    Console.Error.WriteLine(error.Message);
     return 2;
 }
 
 var verdict = new Verdict();
 Schedule schedule = options.Schedule ?? Schedule.Draw((ulong)options.Seed, options.Nodes, options.Seconds, options.Faults);
 History? history = Try(schedule, verdict);
-IReadOnlyList<string> broken = Broken(verdict);
+IReadOnlyList<string> broken = FailedProperties(verdict);
 if (history is not null && options.Schedule is null)
 {
     // A checker passes trivially if the history contains nothing for it to check, so require evidence. P11 is exempt because this
@@ -35,7 +35,7 @@ if (broken.Count > 0 && options.ShrinkTime > TimeSpan.Zero)
 {
     long start = Stopwatch.GetTimestamp();
     Console.WriteLine($"shrinking the schedule of {schedule.Faults.Count} faults; no new run starts after {options.ShrinkTime.TotalMinutes} minutes");
-    schedule = schedule.Shortest(shorter => Stopwatch.GetElapsedTime(start) < options.ShrinkTime && FailsAlike(shorter));
+    schedule = schedule.Shortest(shorter => Stopwatch.GetElapsedTime(start) < options.ShrinkTime && FailsTheSameWay(shorter));
 }
 
 if (verdict.Failed > 0) Console.WriteLine($"to replay these faults: {options.CommandFor(schedule)}");
@@ -43,15 +43,15 @@ Console.WriteLine($"{verdict.Passed} passed, {verdict.Failed} failed");
 return verdict.Failed == 0 && verdict.Passed > 0 ? 0 : 1;
 
 // Returns the first word of each failure, which is the property's name if it concerns a property.
-static IReadOnlyList<string> Broken(Verdict verdict) => [.. verdict.Failures.Select(failure => failure.Split(' ')[0])];
+static IReadOnlyList<string> FailedProperties(Verdict verdict) => [.. verdict.Failures.Select(failure => failure.Split(' ')[0])];
 
-bool FailsAlike(Schedule shorter)
+bool FailsTheSameWay(Schedule shorter)
 {
-    var its = new Verdict();
-    Try(shorter, its);
-    bool isAlike = Broken(its).Intersect(broken, StringComparer.Ordinal).Any();
-    Console.WriteLine($"{(isAlike ? "still fails" : "does not fail")} with {shorter.Faults.Count}: {shorter}");
-    return isAlike;
+    var shorterVerdict = new Verdict();
+    Try(shorter, shorterVerdict);
+    bool isSameFailure = FailedProperties(shorterVerdict).Intersect(broken, StringComparer.Ordinal).Any();
+    Console.WriteLine($"{(isSameFailure ? "still fails" : "does not fail")} with {shorter.Faults.Count}: {shorter}");
+    return isSameFailure;
 }
 
 // Returns null if the run was aborted.
@@ -74,21 +74,21 @@ History Run(Schedule faults, Verdict into)
     var network = new Network(cluster);
     network.Cut([]); // remove rules left by an earlier run
     cluster.Start();
-    cluster.WaitUntilEven();
+    cluster.WaitUntilCaughtUp();
     Console.WriteLine($"{options.Nodes} nodes are ready; {faults.Faults.Count} faults in about {faults.Faults.Sum(fault => fault.AfterMs) / 1000:0} seconds");
     // For each node, start one client that uses only that node and one that alternates between all nodes.
     IEnumerable<IReadOnlyList<ClusterNode>> clients = cluster.All.SelectMany(node => new[] { cluster.All, [node] });
     using var run = new HistoryRun(cluster, into, options.Directory, "partition", options.Seed, clients);
-    IReadOnlyList<MadeFault> made = new FaultMaker(cluster, network, run.Calls).Make(faults);
+    IReadOnlyList<InjectedFault> injected = new FaultRunner(cluster, network, run.Calls).Run(faults);
     (History history, IReadOnlyList<(string Property, string? Finding)> findings) = run.End();
     foreach ((string property, string? finding) in findings) into.Check(finding ?? property, finding is null);
-    if (made.Any(fault => fault.Fault.Kind is not (FaultKind.Kill or FaultKind.Pause))) into.Check("the cuts dropped no packets", network.Lost > 0);
+    if (injected.Any(fault => fault.Fault.Kind is not (FaultKind.Kill or FaultKind.Pause))) into.Check("the cuts dropped no packets", network.Lost > 0);
 
     // The report covers the last failing run, or the first run if none failed.
     if (into != verdict && into.Failed == 0) return history;
-    var story = new Story(history.Operations, made, Promise.Of(findings), options.CommandFor(faults));
-    foreach (string line in story.Summary()) Console.WriteLine(line);
-    Report.Write(options.Report, story, options.Nodes);
+    var summary = new RunSummary(history.Operations, injected, Guarantee.Of(findings), options.CommandFor(faults));
+    foreach (string line in summary.Summary()) Console.WriteLine(line);
+    Report.Write(options.Report, summary, options.Nodes);
     Console.WriteLine($"report: {options.Report}");
     return history;
 }

@@ -6,8 +6,8 @@ namespace RaftQueue.Partition;
 /// <summary>The faults of a run, in the order in which they start.</summary>
 internal sealed record Schedule(IReadOnlyList<Fault> Faults)
 {
-    private const int MostDurationMs = 4_000;
-    private const int MostCalmMs = 2_500;
+    private const int MaxDurationMs = 4_000;
+    private const int MaxCalmMs = 2_500;
 
     /// <summary>
     /// Generates a schedule from a seed with FsCheck. Each round contains every kind once, in random order. One fault in four
@@ -19,11 +19,11 @@ internal sealed record Schedule(IReadOnlyList<Fault> Faults)
         Gen<FaultKind[]> order = Gen.CollectToArray(Enumerable.Range(0, rounds), _ => Gen.Shuffle<FaultKind>([.. kinds])).Select(all => all.SelectMany(round => round).ToArray());
         Gen<(Fault Fault, int NextMs)[]> faults = order.SelectMany(all => Gen.CollectToArray(all, kind => Of(kind, nodes)));
         // FsCheck requires the second number to be odd.
-        (Fault Fault, int NextMs)[] drawn = faults.Sample(1, new Rnd(seed, (2 * seed) + 1), 1).Single();
+        (Fault Fault, int NextMs)[] generated = faults.Sample(1, new Rnd(seed, (2 * seed) + 1), 1).Single();
         var schedule = new List<Fault>();
         int atMs = 0;
         int afterMs = 1_000;
-        foreach ((Fault fault, int nextMs) in drawn)
+        foreach ((Fault fault, int nextMs) in generated)
         {
             atMs += afterMs;
             if (atMs + fault.DurationMs > seconds * 1000) break;
@@ -59,7 +59,7 @@ internal sealed record Schedule(IReadOnlyList<Fault> Faults)
         {
             // Start from the end, because faults after the failure have no effect.
             for (int end = Faults.Count; end > 0; end -= size)
-                yield return new Schedule([.. Faults.Where((_, place) => place < end - size || place >= end)]);
+                yield return new Schedule([.. Faults.Where((_, index) => index < end - size || index >= end)]);
         }
     }
 
@@ -67,10 +67,10 @@ internal sealed record Schedule(IReadOnlyList<Fault> Faults)
         from hitsLeader in Gen.Elements(true, true, false)
         from node in Gen.Choose(1, nodes)
         from isDeaf in Gen.Elements(true, false)
-        from durationMs in Tenths(500, MostDurationMs)
-        from nextMs in Gen.Frequency((3, Tenths(500, MostCalmMs).Select(calm => durationMs + calm)), (1, Tenths(200, durationMs)))
+        from durationMs in Tenths(500, MaxDurationMs)
+        from nextMs in Gen.Frequency((3, Tenths(500, MaxCalmMs).Select(calm => durationMs + calm)), (1, Tenths(200, durationMs)))
         select (new Fault(kind, hitsLeader || kind == FaultKind.Ring ? null : node, isDeaf && kind == FaultKind.OneWay, 0, durationMs), nextMs);
 
     /// <summary>Generates milliseconds in multiples of 100, which keeps schedules short to write.</summary>
-    private static Gen<int> Tenths(int leastMs, int mostMs) => Gen.Choose(leastMs / 100, mostMs / 100).Select(tenths => 100 * tenths);
+    private static Gen<int> Tenths(int minMs, int maxMs) => Gen.Choose(minMs / 100, maxMs / 100).Select(tenths => 100 * tenths);
 }

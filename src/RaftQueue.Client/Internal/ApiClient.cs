@@ -15,81 +15,81 @@ internal sealed class ApiClient : IDisposable
     /// <summary>
     /// How long to wait before notifying the caller after all servers have failed once, and (below) while a server is silent.
     /// </summary>
-    private static readonly TimeSpan TellFailureAfter = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan TellSilenceAfter = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan FailureNotificationDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SilenceNotificationDelay = TimeSpan.FromSeconds(3);
 
     /// <summary>The maximum time without data while a long response is downloaded.</summary>
-    private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(60);
 
     private readonly RaftQueueClientOptions _options;
     private readonly Uri[] _servers;
     private readonly HttpClient _http;
     private int _preferred;
-    private long _answeredAt = Environment.TickCount64;
+    private long _lastResponseAt = Environment.TickCount64;
 
     public ApiClient(RaftQueueClientOptions options)
     {
         if (options.Servers.Count == 0) throw new ArgumentException("At least one server is required.", nameof(options));
         _options = options;
-        _servers = [.. options.Servers.Select(AsBase)];
+        _servers = [.. options.Servers.Select(ToBaseUri)];
         _preferred = Random.Shared.Next(_servers.Length);
-        _http = new HttpClient(options.Handler ?? OwnHandler(options.CertificateAuthorities), disposeHandler: options.Handler is null) { Timeout = Timeout.InfiniteTimeSpan };
+        _http = new HttpClient(options.Handler ?? CreateDefaultHandler(options.CertificateAuthorities), disposeHandler: options.Handler is null) { Timeout = Timeout.InfiniteTimeSpan };
         if (options.Token is not null) _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", options.Token);
     }
 
     /// <summary>
     /// The <see cref="Environment.TickCount64"/> at which a node last sent any response, or at which this client was created.
     /// </summary>
-    public long AnsweredAt => Volatile.Read(ref _answeredAt);
+    public long LastResponseAt => Volatile.Read(ref _lastResponseAt);
 
     public void Dispose() => _http.Dispose();
 
     /// <summary>Sends the request, retrying until it succeeds.</summary>
     /// <exception cref="RaftQueueException">The server rejected the request, or the retry period elapsed.</exception>
-    public async Task<ApiResponse> SendAsync(ApiRequest request, CancellationToken cancel)
+    public async Task<ApiResponse> SendAsync(ApiRequest request, CancellationToken cancellationToken)
     {
-        TimeSpan retryFor = request.IsWorkers ? _options.WorkerRetryFor : _options.RetryFor;
+        TimeSpan retryFor = request.IsWorkerRequest ? _options.WorkerRetryFor : _options.RetryFor;
         long deadline = Environment.TickCount64 + (long)(retryFor + request.Wait).TotalMilliseconds;
-        ApiResponse? open = null;
+        ApiResponse? ambiguous = null;
         RaftQueueException? error = null;
-        bool isTold = false;
-        using Timer? notice = _options.OnNoAnswer is { } tell
-            ? new Timer(_ => { isTold = true; tell(error); }, null, request.Wait + request.Work + TellSilenceAfter, Timeout.InfiniteTimeSpan)
+        bool notified = false;
+        using Timer? notificationTimer = _options.OnNoResponse is { } notify
+            ? new Timer(_ => { notified = true; notify(error); }, null, request.Wait + request.ProcessingTime + SilenceNotificationDelay, Timeout.InfiniteTimeSpan)
             : null;
         int first = Volatile.Read(ref _preferred);
         for (int attempt = 0; ; attempt++)
         {
             int server = (first + attempt) % _servers.Length;
-            ApiResponse response = await SendOnceAsync(request, server, cancel).ConfigureAwait(false);
-            if (response.IsSuccess || response.Problem?.Code is not null) Volatile.Write(ref _answeredAt, Environment.TickCount64);
+            ApiResponse response = await SendOnceAsync(request, server, cancellationToken).ConfigureAwait(false);
+            if (response.IsSuccess || response.Problem?.Code is not null) Volatile.Write(ref _lastResponseAt, Environment.TickCount64);
             if (response.IsSuccess)
             {
                 Volatile.Write(ref _preferred, server);
-                if (isTold) _options.OnAnswerAtLast?.Invoke();
+                if (notified) _options.OnRecovered?.Invoke();
                 return response;
             }
 
-            if (response.IsUnknown && !request.IsRead) open = response;
-            error = response.Error(open, _servers, request.IsRead);
-            if (response.IsFinal || (request.EndsWhenRefused && open is null)) throw error;
-            TimeSpan pause = Pause(response, attempt);
+            if (response.IsUnknown && !request.IsRead) ambiguous = response;
+            error = response.ToException(ambiguous, _servers, request.IsRead);
+            if (response.IsFinal || (request.FailFast && ambiguous is null)) throw error;
+            TimeSpan pause = RetryDelay(response, attempt);
             // Never give up after trying only one unresponsive server.
-            bool mayEnd = response.Status != 0 || attempt > 0 || _servers.Length == 1;
-            if (mayEnd && Environment.TickCount64 + pause.TotalMilliseconds >= deadline) throw error;
-            if (attempt == _servers.Length - 1) notice?.Change(TellFailureAfter, Timeout.InfiniteTimeSpan);
-            if (pause > TimeSpan.Zero) await Task.Delay(pause, cancel).ConfigureAwait(false);
+            bool mayGiveUp = response.Status != 0 || attempt > 0 || _servers.Length == 1;
+            if (mayGiveUp && Environment.TickCount64 + pause.TotalMilliseconds >= deadline) throw error;
+            if (attempt == _servers.Length - 1) notificationTimer?.Change(FailureNotificationDelay, Timeout.InfiniteTimeSpan);
+            if (pause > TimeSpan.Zero) await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
         }
     }
 
     /// <summary>Sends the request with retries and deserializes the response.</summary>
-    public async Task<T> SendAsync<T>(ApiRequest request, JsonTypeInfo<T> type, CancellationToken cancel)
-        where T : class => (await SendAsync(request, cancel).ConfigureAwait(false)).Consume(type);
+    public async Task<T> SendAsync<T>(ApiRequest request, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+        where T : class => (await SendAsync(request, cancellationToken).ConfigureAwait(false)).Consume(type);
 
-    private async Task<ApiResponse> SendOnceAsync(ApiRequest request, int index, CancellationToken cancel)
+    private async Task<ApiResponse> SendOnceAsync(ApiRequest request, int index, CancellationToken cancellationToken)
     {
         Uri server = _servers[index];
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        timeout.CancelAfter(_options.RequestTimeout + request.Wait + request.Work);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(_options.RequestTimeout + request.Wait + request.ProcessingTime);
         using HttpRequestMessage message = request.ToMessage(server);
         try
         {
@@ -97,7 +97,7 @@ internal sealed class ApiClient : IDisposable
             var response = new ApiResponse(server) { Status = (int)reply.StatusCode };
             if (request.IsStream && response.IsSuccess) return response with { Stream = await reply.Content.ReadAsStreamAsync(timeout.Token).ConfigureAwait(false) };
             using HttpResponseMessage whole = reply;
-            if (request.Into is { } stream && response.IsSuccess)
+            if (request.Destination is { } stream && response.IsSuccess)
             {
                 await CopyAsync(whole, stream, timeout).ConfigureAwait(false);
                 return response;
@@ -106,7 +106,7 @@ internal sealed class ApiClient : IDisposable
             ArraySegment<byte> body = await ReadBodyAsync(whole.Content, timeout.Token).ConfigureAwait(false);
             return response with { Body = body, Problem = response.IsSuccess ? null : ReadProblem(body) };
         }
-        catch (OperationCanceledException) when (cancel.IsCancellationRequested)
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             // The caller may have cancelled because this server is unresponsive, so the next call starts with another one.
             if (request.Wait == TimeSpan.Zero) Volatile.Write(ref _preferred, (index + 1) % _servers.Length);
@@ -125,13 +125,13 @@ internal sealed class ApiClient : IDisposable
         }
     }
 
-    private static async Task<ArraySegment<byte>> ReadBodyAsync(HttpContent content, CancellationToken cancel)
+    private static async Task<ArraySegment<byte>> ReadBodyAsync(HttpContent content, CancellationToken cancellationToken)
     {
-        byte[]? whole = content.Headers.ContentLength is null or > int.MaxValue ? await content.ReadAsByteArrayAsync(cancel).ConfigureAwait(false) : null;
+        byte[]? whole = content.Headers.ContentLength is null or > int.MaxValue ? await content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false) : null;
         int length = whole?.Length ?? (int)content.Headers.ContentLength!;
         var body = new ArraySegment<byte>(ArrayPool<byte>.Shared.Rent(length), 0, length);
-        using Stream stream = whole is null ? await content.ReadAsStreamAsync(cancel).ConfigureAwait(false) : new MemoryStream(whole);
-        await stream.ReadExactlyAsync(body, cancel).ConfigureAwait(false);
+        using Stream stream = whole is null ? await content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false) : new MemoryStream(whole);
+        await stream.ReadExactlyAsync(body, cancellationToken).ConfigureAwait(false);
         return body;
     }
 
@@ -143,7 +143,7 @@ internal sealed class ApiClient : IDisposable
         byte[] buffer = new byte[64 * 1024];
         while (true)
         {
-            timeout.CancelAfter(LongestSilence);
+            timeout.CancelAfter(IdleTimeout);
             int count = await body.ReadAsync(buffer, timeout.Token).ConfigureAwait(false);
             if (count == 0) return;
             await into.WriteAsync(buffer.AsMemory(0, count), CancellationToken.None).ConfigureAwait(false);
@@ -166,20 +166,20 @@ internal sealed class ApiClient : IDisposable
         }
     }
 
-    private TimeSpan Pause(ApiResponse response, int attempt)
+    private TimeSpan RetryDelay(ApiResponse response, int attempt)
     {
         int round = attempt / _servers.Length;
         bool lastOfRound = attempt % _servers.Length == _servers.Length - 1;
         if (response.Status == 0 && !response.IsUnknown && !lastOfRound) return TimeSpan.Zero;
-        double most = Math.Min(_options.RetryMax.TotalMilliseconds, _options.RetryBase.TotalMilliseconds * Math.Pow(2, Math.Min(round, 16)));
-        TimeSpan pause = TimeSpan.FromMilliseconds(most * (0.5 + Random.Shared.NextDouble() / 2));
-        return response.Problem?.Code == "overloaded" && response.RetryAfter is { } asked && asked > pause ? asked : pause;
+        double maxDelayMs = Math.Min(_options.RetryMax.TotalMilliseconds, _options.RetryBase.TotalMilliseconds * Math.Pow(2, Math.Min(round, 16)));
+        TimeSpan pause = TimeSpan.FromMilliseconds(maxDelayMs * (0.5 + Random.Shared.NextDouble() / 2));
+        return response.Problem?.Code == "overloaded" && response.RetryAfter is { } requested && requested > pause ? requested : pause;
     }
 
     /// <summary>
     /// Creates the default handler. It does not follow redirects, so that requests are only sent to the configured servers.
     /// </summary>
-    public static SocketsHttpHandler OwnHandler(X509Certificate2Collection? authorities) => new()
+    public static SocketsHttpHandler CreateDefaultHandler(X509Certificate2Collection? authorities) => new()
     {
         ConnectTimeout = TimeSpan.FromSeconds(2),
         PooledConnectionLifetime = TimeSpan.FromMinutes(2),
@@ -189,7 +189,7 @@ internal sealed class ApiClient : IDisposable
         SslOptions = { CertificateChainPolicy = Trust.Only(authorities) },
     };
 
-    private static Uri AsBase(Uri server)
+    private static Uri ToBaseUri(Uri server)
     {
         if (!server.IsAbsoluteUri || server.Scheme is not ("http" or "https")) throw new ArgumentException($"{server} is not an HTTP or HTTPS address.");
         return server.AbsoluteUri.EndsWith('/') ? server : new Uri(server.AbsoluteUri + "/");

@@ -26,18 +26,18 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
     /// <summary>
     /// Whether to stop retrying once the request is certain to have had no effect, because the caller has a fallback.
     /// </summary>
-    public bool EndsWhenRefused { get; init; }
+    public bool FailFast { get; init; }
 
     /// <summary>Whether this is a worker's request, which is retried for longer than an interactive one.</summary>
-    public bool IsWorkers { get; init; }
+    public bool IsWorkerRequest { get; init; }
 
     /// <summary>How long the server may spend processing each attempt before it responds.</summary>
-    public TimeSpan Work { get; init; }
+    public TimeSpan ProcessingTime { get; init; }
 
     /// <summary>
     /// If set, the body of a successful response is copied to this stream. It must be seekable, because each retry starts over.
     /// </summary>
-    public Stream? Into { get; init; }
+    public Stream? Destination { get; init; }
 
     /// <summary>
     /// Whether at least part of the body was sent to a server. Until then, a request with a body cannot have any effect.

@@ -68,19 +68,19 @@ internal sealed record ApiResponse(Uri Server)
         where T : class => Consume(body => JsonSerializer.Deserialize(body, type) ?? throw new JsonException("The response is null."));
 
     /// <summary>Creates the exception for a failed request.</summary>
-    /// <param name="open">
+    /// <param name="ambiguous">
     /// The last response to this request that left its outcome unknown, or null if nothing was applied.
     /// </param>
-    /// <param name="asked">The servers that the request was sent to.</param>
+    /// <param name="servers">The servers that the request was sent to.</param>
     /// <param name="isRead">Whether the request has no side effects.</param>
-    public RaftQueueException Error(ApiResponse? open, IReadOnlyList<Uri> asked, bool isRead)
+    public RaftQueueException ToException(ApiResponse? ambiguous, IReadOnlyList<Uri> servers, bool isRead)
     {
-        string code = Problem?.Code ?? (open is not null ? "outcome_unknown" : Status == 0 ? "unreachable" : "not_understood");
-        string text = open is not null ? OpenText(open, asked) : Status == 0 && !isRead ? $"{Text(asked)}; nothing was applied" : Text(asked);
+        string code = Problem?.Code ?? (ambiguous is not null ? "outcome_unknown" : Status == 0 ? "unreachable" : "not_understood");
+        string text = ambiguous is not null ? DescribeUnknownOutcome(ambiguous, servers) : Status == 0 && !isRead ? $"{Describe(servers)}; nothing was applied" : Describe(servers);
         return new RaftQueueException(code, text, Exception)
         {
             Status = Status,
-            IsOutcomeUnknown = open is not null,
+            IsOutcomeUnknown = ambiguous is not null,
             RetryAfter = RetryAfter,
             JobId = Problem?.JobId,
             Errors = Problem?.Errors ?? [],
@@ -89,9 +89,9 @@ internal sealed record ApiResponse(Uri Server)
 
     private string Failure => Exception is OperationCanceledException ? "the request timed out" : Exception!.GetBaseException().Message;
 
-    private string Text(IReadOnlyList<Uri> asked)
+    private string Describe(IReadOnlyList<Uri> servers)
     {
-        if (Status == 0) return $"no response from {string.Join(", ", asked)}: {Failure}";
+        if (Status == 0) return $"no response from {string.Join(", ", servers)}: {Failure}";
         string text = Problem?.Detail ?? Problem?.Title ?? $"The server responded with status {Status} and no error code.";
 
         // The server's detail already starts with the first error.
@@ -102,11 +102,11 @@ internal sealed record ApiResponse(Uri Server)
     /// <summary>
     /// Describes an unknown outcome. The error of a later retry must not be mistaken for the result of the request.
     /// </summary>
-    private string OpenText(ApiResponse open, IReadOnlyList<Uri> asked)
+    private string DescribeUnknownOutcome(ApiResponse ambiguous, IReadOnlyList<Uri> servers)
     {
-        string text = open.Status == 0 ? $"the request was sent to {open.Server} but failed: {open.Failure}" : open.Text(asked);
-        string later = Status == 0 ? $"no server has responded ({string.Join(", ", asked)})" : $"{Server} has returned {Problem?.Code}";
-        if (!ReferenceEquals(this, open)) text += $"; since then {later}";
+        string text = ambiguous.Status == 0 ? $"the request was sent to {ambiguous.Server} but failed: {ambiguous.Failure}" : ambiguous.Describe(servers);
+        string later = Status == 0 ? $"no server has responded ({string.Join(", ", servers)})" : $"{Server} has returned {Problem?.Code}";
+        if (!ReferenceEquals(this, ambiguous)) text += $"; since then {later}";
         return $"{text}; it may have been applied";
     }
 }

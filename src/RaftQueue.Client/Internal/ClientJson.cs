@@ -12,18 +12,18 @@ namespace RaftQueue.Client;
     Converters =
     [
         typeof(MillisecondsConverter),
-        typeof(WordConverter<JobState>),
-        typeof(WordConverter<LeaseStatus>),
-        typeof(WordConverter<UniqueUntil>),
-        typeof(WordConverter<UniqueConflict>),
-        typeof(WordConverter<DependencyFailure>),
-        typeof(WordConverter<Backoff>),
-        typeof(WordConverter<FullQueue>),
-        typeof(WordConverter<OperationState>),
-        typeof(WordConverter<BulkAction>),
-        typeof(WordConverter<MissedRuns>),
-        typeof(WordConverter<ScheduleOverlap>),
-        typeof(WordConverter<LimitScope>),
+        typeof(SnakeCaseEnumConverter<JobState>),
+        typeof(SnakeCaseEnumConverter<LeaseStatus>),
+        typeof(SnakeCaseEnumConverter<UniqueUntil>),
+        typeof(SnakeCaseEnumConverter<UniqueConflict>),
+        typeof(SnakeCaseEnumConverter<DependencyFailureBehavior>),
+        typeof(SnakeCaseEnumConverter<Backoff>),
+        typeof(SnakeCaseEnumConverter<QueueFullBehavior>),
+        typeof(SnakeCaseEnumConverter<OperationState>),
+        typeof(SnakeCaseEnumConverter<BulkAction>),
+        typeof(SnakeCaseEnumConverter<MissedRuns>),
+        typeof(SnakeCaseEnumConverter<ScheduleOverlap>),
+        typeof(SnakeCaseEnumConverter<LimitScope>),
     ])]
 [JsonSerializable(typeof(EnqueueBatchRequest))]
 [JsonSerializable(typeof(EnqueueBatchReply))]

@@ -6,41 +6,41 @@ namespace RaftQueue.Client;
 /// been leased again. The handler is cancelled if a node reports the lease as lost, if no node has responded for a full lease
 /// duration after the expiry, or if cancellation of the job is requested.
 /// </summary>
-internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan length, CancellationTokenSource cancelHandler, WorkerOptions options) : IDisposable
+internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan duration, CancellationTokenSource cancelHandler, WorkerOptions options) : IDisposable
 {
     /// <summary>The delay between attempts after the lease has expired.</summary>
-    private const double LatePauseMs = 500;
+    private const double ExpiredRetryDelayMs = 500;
 
     /// <summary>
     /// The minimum timeout of a call. A node without a leader takes a few seconds to respond, and that response shows it is
     /// alive.
     /// </summary>
-    private const double LeastPatienceMs = 5000;
+    private const double MinCallTimeoutMs = 5000;
 
     private readonly Lock _lock = new();
-    private long _end = Environment.TickCount64 + (long)(run.Job.Lease!.Remaining ?? length).TotalMilliseconds;
+    private long _expiresAt = Environment.TickCount64 + (long)(run.Job.Lease!.Remaining ?? duration).TotalMilliseconds;
     private long _extendAt;
-    private ITimer? _firstLook; // Null once the handler has finished.
+    private ITimer? _startTimer; // Null once the handler has finished.
     private CancellationTokenSource? _handled;
-    private Task _keeping = Task.CompletedTask;
-    private JsonText? _toldProgress;
+    private Task _keepAlive = Task.CompletedTask;
+    private JsonText? _reportedProgress;
 
     /// <summary>
     /// Whether the lease has expired and no node has responded for a full lease duration since, so the job may be running
     /// elsewhere.
     /// </summary>
-    public bool IsGivenUp => Environment.TickCount64 >= Math.Max(_end, client.AnsweredAt) + length.TotalMilliseconds;
+    public bool IsAbandoned => Environment.TickCount64 >= Math.Max(_expiresAt, client.LastResponseAt) + duration.TotalMilliseconds;
 
-    private double PaceMs => (options.ExtendEvery ?? length / 3).TotalMilliseconds;
+    private double IntervalMs => (options.ExtendInterval ?? duration / 3).TotalMilliseconds;
 
-    private TimeSpan UntilNextLook =>
-        TimeSpan.FromMilliseconds(Math.Clamp(_extendAt - Environment.TickCount64, 0, options.ProgressEvery.TotalMilliseconds));
+    private TimeSpan TimeUntilNextCheck =>
+        TimeSpan.FromMilliseconds(Math.Clamp(_extendAt - Environment.TickCount64, 0, options.ProgressInterval.TotalMilliseconds));
 
     /// <summary>Starts only a timer, because most jobs finish before their lease needs an extension.</summary>
     public void Start()
     {
-        PlanExtension();
-        lock (_lock) _firstLook = TimeProvider.System.CreateTimer(static self => ((LeaseKeeper)self!).BeginKeeping(), this, UntilNextLook, Timeout.InfiniteTimeSpan);
+        ScheduleExtension();
+        lock (_lock) _startTimer = TimeProvider.System.CreateTimer(static self => ((LeaseKeeper)self!).StartKeepAlive(), this, TimeUntilNextCheck, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Called when the handler has finished. Completes when no extension is in flight.</summary>
@@ -48,39 +48,39 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan l
     {
         lock (_lock)
         {
-            _firstLook!.Dispose();
-            _firstLook = null;
+            _startTimer!.Dispose();
+            _startTimer = null;
         }
 
         if (_handled is null) return;
         await _handled.CancelAsync().ConfigureAwait(false);
-        await _keeping.ConfigureAwait(false);
+        await _keepAlive.ConfigureAwait(false);
     }
 
     public void Dispose() => _handled?.Dispose();
 
-    private void BeginKeeping()
+    private void StartKeepAlive()
     {
         lock (_lock)
         {
-            if (_firstLook is null) return;
+            if (_startTimer is null) return;
             _handled = new CancellationTokenSource();
-            _keeping = Task.Run(() => KeepAsync(_handled.Token));
+            _keepAlive = Task.Run(() => KeepAliveAsync(_handled.Token));
         }
     }
 
-    private async Task KeepAsync(CancellationToken handled)
+    private async Task KeepAliveAsync(CancellationToken handled)
     {
         while (!handled.IsCancellationRequested)
         {
-            if (Environment.TickCount64 >= _extendAt || run.Progress != _toldProgress)
+            if (Environment.TickCount64 >= _extendAt || run.Progress != _reportedProgress)
             {
                 bool isKept = await ExtendAsync(handled).ConfigureAwait(false);
                 if (!isKept && !await MayFinishWithoutLeaseAsync(handled).ConfigureAwait(false)) break;
-                PlanExtension();
+                ScheduleExtension();
             }
 
-            await Task.Delay(UntilNextLook, handled).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(TimeUntilNextCheck, handled).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         if (handled.IsCancellationRequested) return;
@@ -95,14 +95,14 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan l
     private async Task<bool> MayFinishWithoutLeaseAsync(CancellationToken handled)
     {
         if (run.Job.Attempt < run.Job.MaxAttempts) return false;
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(handled);
-        patience.CancelAfter(TimeSpan.FromMilliseconds(LeastPatienceMs));
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(handled);
+        timeout.CancelAfter(TimeSpan.FromMilliseconds(MinCallTimeoutMs));
         try
         {
-            Job? job = await client.GetJobAsync(run.Job.Id, cancel: patience.Token).ConfigureAwait(false);
+            Job? job = await client.GetJobAsync(run.Job.Id, cancellationToken: timeout.Token).ConfigureAwait(false);
             return job is { State: JobState.Dead, Error: "lease expired" };
         }
-        catch (OperationCanceledException) when (patience.IsCancellationRequested)
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
             return true;
         }
@@ -117,13 +117,13 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan l
     /// Sends the final progress before the job finishes, so that the job does not show a stale value such as 45% forever. A short
     /// job that never reported progress needs no call.
     /// </summary>
-    public Task TellLastProgressAsync(CancellationToken cancel) =>
-        _toldProgress is null || run.Progress == _toldProgress ? Task.CompletedTask : ExtendAsync(cancel);
+    public Task ReportFinalProgressAsync(CancellationToken cancellationToken) =>
+        _reportedProgress is null || run.Progress == _reportedProgress ? Task.CompletedTask : ExtendAsync(cancellationToken);
 
-    private void PlanExtension()
+    private void ScheduleExtension()
     {
         long now = Environment.TickCount64;
-        _extendAt = now + (long)Math.Clamp(_end > now ? (_end - now) / 2 : LatePauseMs, 10, Math.Max(10, PaceMs));
+        _extendAt = now + (long)Math.Clamp(_expiresAt > now ? (_expiresAt - now) / 2 : ExpiredRetryDelayMs, 10, Math.Max(10, IntervalMs));
     }
 
     /// <summary>
@@ -132,14 +132,14 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan l
     /// </summary>
     private async Task<bool> ExtendAsync(CancellationToken handled)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(handled);
-        patience.CancelAfter(TimeSpan.FromMilliseconds(Math.Max(LeastPatienceMs, PaceMs)));
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(handled);
+        timeout.CancelAfter(TimeSpan.FromMilliseconds(Math.Max(MinCallTimeoutMs, IntervalMs)));
         long sent = Environment.TickCount64;
-        _toldProgress = run.Progress; // If the call fails, the progress is sent with the next extension.
+        _reportedProgress = run.Progress; // If the call fails, the progress is sent with the next extension.
         try
         {
-            LeaseResult result = await client.ExtendAsync(new Extend(run.Token, length, _toldProgress), patience.Token).ConfigureAwait(false);
-            if (result.Status == LeaseStatus.Ok) _end = sent + (long)(result.Remaining ?? length).TotalMilliseconds;
+            LeaseResult result = await client.ExtendAsync(new Extend(run.Token, duration, _reportedProgress), timeout.Token).ConfigureAwait(false);
+            if (result.Status == LeaseStatus.Ok) _expiresAt = sent + (long)(result.Remaining ?? duration).TotalMilliseconds;
             if (result.Status == LeaseStatus.LeaseLost) return false;
             if (result.Status == LeaseStatus.Invalid)
             {
@@ -153,15 +153,15 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan l
             await cancelHandler.CancelAsync().ConfigureAwait(false);
             return true;
         }
-        catch (OperationCanceledException) when (patience.IsCancellationRequested)
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
             // The handler finished, or the server is unresponsive. The next call may use another connection or server.
-            return !IsGivenUp;
+            return !IsAbandoned;
         }
         catch (RaftQueueException exception)
         {
             options.OnError?.Invoke(exception);
-            return !IsGivenUp;
+            return !IsAbandoned;
         }
     }
 }

@@ -11,37 +11,37 @@ namespace RaftQueue.Client;
 internal sealed class LeaseVerb<TItem>(
     ApiClient api, RaftQueueClientOptions options, string name, Func<IEnumerable<TItem>, LeaseItems> body, Func<TItem, int> length)
 {
-    private const int MostItems = 1000;
-    private const int MostBytes = 4 << 20;
+    private const int MaxItems = 1000;
+    private const int MaxBytes = 4 << 20;
 
     /// <summary>Concurrent first callers may each create a batcher, which is harmless.</summary>
-    private Gatherer<TItem, LeaseResult> Gatherer =>
+    private RequestBatcher<TItem, LeaseResult> Batcher =>
         field ??= new(
-            MostItems, MostBytes, options.MaxBatchWait, item => 100 + length(item),
+            MaxItems, MaxBytes, options.MaxBatchWait, item => 100 + length(item),
             (items, _) => SendAsync(items, CancellationToken.None));
 
     /// <summary>Sends an item, batched with those of concurrent callers.</summary>
-    public Task<LeaseResult> SendAsync(TItem item, CancellationToken cancel) => Gatherer.SendAsync(item, cancel);
+    public Task<LeaseResult> SendAsync(TItem item, CancellationToken cancellationToken) => Batcher.SendAsync(item, cancellationToken);
 
     /// <summary>
     /// Sends items and retries those whose result is <c>not_applied</c> or <c>unknown</c>. Retrying is safe because each
     /// operation is idempotent until the job is leased again.
     /// </summary>
-    public async Task<IReadOnlyList<LeaseResult>> SendAsync(IReadOnlyList<TItem> items, CancellationToken cancel)
+    public async Task<IReadOnlyList<LeaseResult>> SendAsync(IReadOnlyList<TItem> items, CancellationToken cancellationToken)
     {
         var results = new LeaseResult[items.Count];
-        List<int> open = [.. Enumerable.Range(0, items.Count)];
+        List<int> pending = [.. Enumerable.Range(0, items.Count)];
         long deadline = Environment.TickCount64 + (long)options.WorkerRetryFor.TotalMilliseconds;
-        for (TimeSpan pause = options.RetryBase; open.Count > 0; pause = pause * 2 < options.RetryMax ? pause * 2 : options.RetryMax)
+        for (TimeSpan delay = options.RetryBase; pending.Count > 0; delay = delay * 2 < options.RetryMax ? delay * 2 : options.RetryMax)
         {
-            byte[] json = JsonSerializer.SerializeToUtf8Bytes(body(open.Select(i => items[i])), ClientJson.Relaxed.LeaseItems);
-            var request = new ApiRequest(HttpMethod.Post, "v1/leases/" + name) { Body = json, IsWorkers = true };
-            IReadOnlyList<LeaseResult> answers = (await api.SendAsync(request, cancel).ConfigureAwait(false)).Consume(ReplyReader.Results);
-            if (answers.Count != open.Count) throw new RaftQueueException("bad_reply", $"Expected {open.Count} results, but received {answers.Count}.") { IsOutcomeUnknown = true };
-            for (int i = 0; i < open.Count; i++) results[open[i]] = answers[i];
-            open.RemoveAll(i => results[i].Status is not (LeaseStatus.NotApplied or LeaseStatus.Unknown));
-            if (open.Count == 0 || Environment.TickCount64 + pause.TotalMilliseconds >= deadline) break;
-            await Task.Delay(pause * (0.5 + Random.Shared.NextDouble() / 2), cancel).ConfigureAwait(false);
+            byte[] json = JsonSerializer.SerializeToUtf8Bytes(body(pending.Select(i => items[i])), ClientJson.Relaxed.LeaseItems);
+            var request = new ApiRequest(HttpMethod.Post, "v1/leases/" + name) { Body = json, IsWorkerRequest = true };
+            IReadOnlyList<LeaseResult> received = (await api.SendAsync(request, cancellationToken).ConfigureAwait(false)).Consume(ReplyReader.Results);
+            if (received.Count != pending.Count) throw new RaftQueueException("bad_reply", $"Expected {pending.Count} results, but received {received.Count}.") { IsOutcomeUnknown = true };
+            for (int i = 0; i < pending.Count; i++) results[pending[i]] = received[i];
+            pending.RemoveAll(i => results[i].Status is not (LeaseStatus.NotApplied or LeaseStatus.Unknown));
+            if (pending.Count == 0 || Environment.TickCount64 + delay.TotalMilliseconds >= deadline) break;
+            await Task.Delay(delay * (0.5 + Random.Shared.NextDouble() / 2), cancellationToken).ConfigureAwait(false);
         }
 
         return results;

@@ -16,7 +16,7 @@ namespace RaftQueue.Client;
 /// </remarks>
 internal ref struct ReplyReader
 {
-    private const int LongestName = 16;
+    private const int MaxNameLength = 16;
 
     private readonly ReadOnlySpan<byte> _body;
     private readonly Span<char> _name;
@@ -28,7 +28,7 @@ internal ref struct ReplyReader
     private ReplyReader(ReadOnlySpan<byte> body)
     {
         _body = body;
-        _name = new char[LongestName];
+        _name = new char[MaxNameLength];
         _json = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = ClientJson.MaxDepth });
         _json.Read();
     }
@@ -40,28 +40,28 @@ internal ref struct ReplyReader
 
     /// <summary>Reads the response to a batch enqueue.</summary>
     public static IReadOnlyList<EnqueuedJob> Enqueued(ReadOnlySpan<byte> body) =>
-        new ReplyReader(body).Reply(static (ref reader) => reader.EnqueuedJob(), static () => ClientJson.Default.EnqueuedJob).Jobs ?? throw Lacks("jobs");
+        new ReplyReader(body).Reply(static (ref reader) => reader.EnqueuedJob(), static () => ClientJson.Default.EnqueuedJob).Jobs ?? throw MissingMember("jobs");
 
     /// <summary>Reads the response to a lease request.</summary>
     public static LeaseReply Leased(ReadOnlySpan<byte> body)
     {
         (List<Job>? jobs, List<LeaseResult>? results) = new ReplyReader(body).Reply(static (ref reader) => reader.Job(), static () => ClientJson.Default.Job);
-        return new LeaseReply(jobs ?? throw Lacks("jobs"), results);
+        return new LeaseReply(jobs ?? throw MissingMember("jobs"), results);
     }
 
     /// <summary>Reads the response to acks, nacks, extends, releases or reschedules.</summary>
     public static IReadOnlyList<LeaseResult> Results(ReadOnlySpan<byte> body) =>
-        new ReplyReader(body).Reply(static (ref reader) => reader.Job(), static () => ClientJson.Default.Job).Results ?? throw Lacks("results");
+        new ReplyReader(body).Reply(static (ref reader) => reader.Job(), static () => ClientJson.Default.Job).Results ?? throw MissingMember("results");
 
-    private static JsonException Lacks(string member) => new($"The '{member}' property is missing.");
+    private static JsonException MissingMember(string member) => new($"The '{member}' property is missing.");
 
-    private (List<T>? Jobs, List<LeaseResult>? Results) Reply<T>(ItemReader<T> job, Func<JsonTypeInfo<T>> general)
+    private (List<T>? Jobs, List<LeaseResult>? Results) Reply<T>(ItemReader<T> job, Func<JsonTypeInfo<T>> fallback)
     {
         (List<T>? jobs, List<LeaseResult>? results) = (null, null);
         Expect(JsonTokenType.StartObject);
         while (NextMember(out ReadOnlySpan<char> name))
         {
-            if (name is "jobs") jobs = Items(job, general);
+            if (name is "jobs") jobs = Items(job, fallback);
             else if (name is "results") results = Items(static (ref reader) => reader.LeaseResult(), static () => ClientJson.Default.LeaseResult);
             else _json.Skip();
         }
@@ -69,11 +69,11 @@ internal ref struct ReplyReader
         return (jobs, results);
     }
 
-    /// <param name="usual">The fast path, which is tried first.</param>
-    /// <param name="general">
+    /// <param name="fastPath">The fast path, which is tried first.</param>
+    /// <param name="fallback">
     /// The fallback. It is created lazily, because that takes longer than reading thousands of jobs.
     /// </param>
-    private List<T> Items<T>(ItemReader<T> usual, Func<JsonTypeInfo<T>> general)
+    private List<T> Items<T>(ItemReader<T> fastPath, Func<JsonTypeInfo<T>> fallback)
     {
         var items = new List<T>();
         Expect(JsonTokenType.StartArray);
@@ -81,10 +81,10 @@ internal ref struct ReplyReader
         {
             Expect(JsonTokenType.StartObject);
             Utf8JsonReader start = _json;
-            if (usual(ref this) is not { } item)
+            if (fastPath(ref this) is not { } item)
             {
                 _json = start;
-                item = JsonSerializer.Deserialize(ref _json, general())!;
+                item = JsonSerializer.Deserialize(ref _json, fallback())!;
             }
 
             items.Add(item);
@@ -154,9 +154,9 @@ internal ref struct ReplyReader
                 case "createdAt": createdAt = _json.GetDateTimeOffset(); break;
                 case "runAt": runAt = _json.GetDateTimeOffset(); break;
                 case "startedAt": startedAt = _json.GetDateTimeOffset(); break;
-                case "tags": tags = Texts(); break;
-                case "limits": limits = Texts(); break;
-                case "headers": headers = TextsByName(); break;
+                case "tags": tags = Strings(); break;
+                case "limits": limits = Strings(); break;
+                case "headers": headers = StringMap(); break;
                 case "payload": payload = Json(); break;
                 case "attempts": attempts = Items(static (ref reader) => reader.Attempt(), static () => ClientJson.Default.Attempt); break;
                 case "lease" when Lease() is { } read: lease = read; break;
@@ -227,30 +227,30 @@ internal ref struct ReplyReader
     private readonly JobState State() =>
         _json.ValueTextEquals("leased"u8) ? JobState.Leased
         : _json.ValueTextEquals("ready"u8) ? JobState.Ready
-        : WordConverter<JobState>.Parse(_json.GetString());
+        : SnakeCaseEnumConverter<JobState>.Parse(_json.GetString());
 
     private readonly string? Shared(ref string? last) => last is not null && _json.ValueTextEquals(last) ? last : last = _json.GetString();
 
-    private IReadOnlyList<string> Texts()
+    private IReadOnlyList<string> Strings()
     {
-        List<string>? texts = null;
+        List<string>? strings = null;
         Expect(JsonTokenType.StartArray);
-        while (NextItem()) (texts ??= []).Add(_json.GetString()!);
-        return texts is null ? Array.Empty<string>() : texts;
+        while (NextItem()) (strings ??= []).Add(_json.GetString()!);
+        return strings is null ? Array.Empty<string>() : strings;
     }
 
-    private IReadOnlyDictionary<string, string> TextsByName()
+    private IReadOnlyDictionary<string, string> StringMap()
     {
-        Dictionary<string, string>? texts = null;
+        Dictionary<string, string>? strings = null;
         Expect(JsonTokenType.StartObject);
         while (_json.Read() && _json.TokenType == JsonTokenType.PropertyName)
         {
             string name = _json.GetString()!;
             _json.Read();
-            (texts ??= new(StringComparer.Ordinal))[name] = _json.GetString()!;
+            (strings ??= new(StringComparer.Ordinal))[name] = _json.GetString()!;
         }
 
-        return texts is null ? ImmutableDictionary<string, string>.Empty : texts;
+        return strings is null ? ImmutableDictionary<string, string>.Empty : strings;
     }
 
     private JsonText? Json()
@@ -270,7 +270,7 @@ internal ref struct ReplyReader
         name = default;
         if (!_json.Read() || _json.TokenType != JsonTokenType.PropertyName) return false;
         ReadOnlySpan<byte> utf8 = _json.ValueSpan;
-        if (utf8.Length <= LongestName)
+        if (utf8.Length <= MaxNameLength)
         {
             for (int i = 0; i < utf8.Length; i++) _name[i] = (char)utf8[i];
             name = _name[..utf8.Length];

@@ -48,7 +48,7 @@ internal static class Telemetry
         Consumed.Add(1, tags);
         long start = Stopwatch.GetTimestamp();
         JobOutcome outcome = await handle().ConfigureAwait(false);
-        if (outcome.FailureText is { } failure)
+        if (outcome.ErrorMessage is { } failure)
         {
             tags.Add("error.type", "_OTHER");
             span?.SetStatus(ActivityStatusCode.Error, failure);

@@ -12,7 +12,7 @@ public sealed record JobDependency(string Id, JsonText? Result = null)
 
     /// <summary>Whether the dependent job is blocked waiting for this dependency.</summary>
     [JsonPropertyName("open")]
-    public bool IsOpen { get; init; }
+    public bool IsPending { get; init; }
 
     /// <summary>
     /// Whether the result was omitted because a response holds at most 8 MiB of results. Use

@@ -57,7 +57,7 @@ public sealed record NewJob : JobSettings
     /// <summary>
     /// What happens to this job if a job in <see cref="DependsOn"/> dies or is cancelled. By default, this job also dies.
     /// </summary>
-    public DependencyFailure? OnDependencyFailure { get; init; }
+    public DependencyFailureBehavior? OnDependencyFailure { get; init; }
 
     /// <summary>
     /// Set to <see cref="JobState.Dead"/> to import a job that died in another system. Otherwise leave it null.

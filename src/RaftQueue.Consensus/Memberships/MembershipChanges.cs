@@ -22,15 +22,15 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
         {
             if (state.Role != Role.Leader) return null;
             MembershipRecord current = state.Members!;
-            if (!state.HasBegun) return current;
-            if (!replication.Ready || IsUnderWay) return null;
+            if (!state.IsBootstrapped) return current;
+            if (!replication.Ready || IsUncommitted) return null;
             if (current.IsJoint) return new MembershipRecord(current.Voters, current.Learners);
             return _requested ?? NextSwap(current) ?? NextPromotion(current);
         }
     }
 
     /// <summary>Whether the latest membership is still uncommitted.</summary>
-    private bool IsUnderWay => state.Membership.CurrentIndex > state.CommitIndex;
+    private bool IsUncommitted => state.Membership.CurrentIndex > state.CommitIndex;
 
     public void Begin()
     {
@@ -57,7 +57,7 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
         if (state.Role != Role.Leader) return MembershipChangeResult.NotLeader;
         if (!replication.Ready) return MembershipChangeResult.NotReady;
         MembershipRecord current = state.Members!;
-        bool changing = current.IsJoint || _requested is not null || IsUnderWay;
+        bool changing = current.IsJoint || _requested is not null || IsUncommitted;
         if (changing) return MembershipChangeResult.InProgress;
         return change.Kind switch
         {
@@ -74,7 +74,7 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
             return held.Incarnation == member.Incarnation ? MembershipChangeResult.AlreadyDone : MembershipChangeResult.Impossible;
         }
 
-        return Want(current.Voters, [.. current.Learners, member], []);
+        return RequestMembership(current.Voters, [.. current.Learners, member], []);
     }
 
     private MembershipChangeResult Promote(MembershipRecord current, NodeId id)
@@ -83,21 +83,21 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
         MemberInfo? learner = current.Learners.FirstOrDefault(member => member.Id == id);
         if (learner is null) return MembershipChangeResult.Unknown;
         if (!HasCaughtUp(id)) return MembershipChangeResult.NotCaughtUp;
-        return Want([.. current.Voters, AsVoter(learner)], Without(current.Learners, id), current.Voters);
+        return RequestMembership([.. current.Voters, AsVoter(learner)], Without(current.Learners, id), current.Voters);
     }
 
     private MembershipChangeResult Remove(MembershipRecord current, NodeId id)
     {
         if (current.Find(id) is null) return MembershipChangeResult.Unknown;
-        if (current.Learners.Any(member => member.Id == id)) return Want(current.Voters, Without(current.Learners, id), []);
+        if (current.Learners.Any(member => member.Id == id)) return RequestMembership(current.Voters, Without(current.Learners, id), []);
         if (current.Voters.Count == 1) return MembershipChangeResult.LastVoter;
-        return Want(Without(current.Voters, id), current.Learners, current.Voters);
+        return RequestMembership(Without(current.Voters, id), current.Learners, current.Voters);
     }
 
-    private MembershipChangeResult Want(
+    private MembershipChangeResult RequestMembership(
         IEnumerable<MemberInfo> voters, IEnumerable<MemberInfo> learners, IEnumerable<MemberInfo> outgoing)
     {
-        _requested = Possible(voters, learners, outgoing);
+        _requested = TryCreate(voters, learners, outgoing);
         return _requested is null ? MembershipChangeResult.Impossible : MembershipChangeResult.Accepted;
     }
 
@@ -109,9 +109,9 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
             if (old is null || old.Incarnation == seen.Incarnation) continue;
             bool wasVoter = current.IsVoter(seen.Id);
             MemberInfo fresh = seen with { PromoteWhenCaughtUp = wasVoter || old.PromoteWhenCaughtUp };
-            if (!wasVoter) return Possible(current.Voters, [.. Without(current.Learners, seen.Id), fresh], []);
+            if (!wasVoter) return TryCreate(current.Voters, [.. Without(current.Learners, seen.Id), fresh], []);
             if (current.Voters.Count == 1) continue;
-            return Possible(Without(current.Voters, seen.Id), [.. current.Learners, fresh], current.Voters);
+            return TryCreate(Without(current.Voters, seen.Id), [.. current.Learners, fresh], current.Voters);
         }
 
         return null;
@@ -121,10 +121,10 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
     {
         MemberInfo? ready = current.Learners.FirstOrDefault(learner => learner.PromoteWhenCaughtUp && HasCaughtUp(learner.Id));
         if (ready is null) return null;
-        return Possible([.. current.Voters, AsVoter(ready)], Without(current.Learners, ready.Id), current.Voters);
+        return TryCreate([.. current.Voters, AsVoter(ready)], Without(current.Learners, ready.Id), current.Voters);
     }
 
-    private static MembershipRecord? Possible(
+    private static MembershipRecord? TryCreate(
         IEnumerable<MemberInfo> voters, IEnumerable<MemberInfo> learners, IEnumerable<MemberInfo> outgoing) =>
         MembershipRecord.FromOrdered(
             [.. voters.OrderBy(member => member.Id.Value)], [.. learners.OrderBy(member => member.Id.Value)], [.. outgoing]);

@@ -20,14 +20,14 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
     private readonly MemberInfo[] _learners;
 
     /// <summary>
-    /// Throws <see cref="ArgumentException"/> if the lists are not a valid membership. See <see cref="WhyImpossible"/>.
+    /// Throws <see cref="ArgumentException"/> if the lists are not a valid membership. See <see cref="GetValidationError"/>.
     /// </summary>
     public MembershipRecord(
         IEnumerable<MemberInfo> voters, IEnumerable<MemberInfo>? learners = null, IEnumerable<MemberInfo>? outgoing = null)
         : this(Ordered(voters), Ordered(learners ?? []), Ordered(outgoing ?? []))
     {
-        string? why = WhyImpossible(_voters, _learners, _outgoing);
-        if (why is not null) throw new ArgumentException(why, nameof(voters));
+        string? error = GetValidationError(_voters, _learners, _outgoing);
+        if (error is not null) throw new ArgumentException(error, nameof(voters));
     }
 
     private MembershipRecord(MemberInfo[] voters, MemberInfo[] learners, MemberInfo[] outgoing)
@@ -55,7 +55,7 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
     public MemberInfo? Find(NodeId id) => FindIn(_voters, id) ?? FindIn(_learners, id) ?? FindIn(_outgoing, id);
 
     /// <summary>Returns whether this exact incarnation of the node is a current member.</summary>
-    public bool Names(NodeId id, Incarnation incarnation) => Find(id)?.Incarnation == incarnation;
+    public bool Contains(NodeId id, Incarnation incarnation) => Find(id)?.Incarnation == incarnation;
 
     /// <summary>Returns whether the current member with this id counts toward the quorum of either half.</summary>
     public bool IsVoter(NodeId id)
@@ -99,7 +99,7 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
     /// Creates a record from lists that are already ordered, or returns null if they are not a valid membership.
     /// </summary>
     internal static MembershipRecord? FromOrdered(MemberInfo[] voters, MemberInfo[] learners, MemberInfo[] outgoing) =>
-        IsOrdered(voters) && IsOrdered(learners) && IsOrdered(outgoing) && WhyImpossible(voters, learners, outgoing) is null
+        IsOrdered(voters) && IsOrdered(learners) && IsOrdered(outgoing) && GetValidationError(voters, learners, outgoing) is null
             ? new MembershipRecord(voters, learners, outgoing)
             : null;
 
@@ -108,7 +108,7 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
     /// duplicate id in a list, no node that is both voter and learner, the same incarnation for an id in both halves, and lengths
     /// within the limits.
     /// </summary>
-    internal static string? WhyImpossible(MemberInfo[] voters, MemberInfo[] learners, MemberInfo[] outgoing)
+    internal static string? GetValidationError(MemberInfo[] voters, MemberInfo[] learners, MemberInfo[] outgoing)
     {
         if (voters.Length == 0) return "a membership must have at least one voter";
         foreach (MemberInfo[] list in new[] { voters, learners, outgoing })

@@ -17,10 +17,10 @@ internal static class QueueCommands
         string[] words = context.Words();
         if (words.Length < 2) throw new FaktoryException("QUEUE requires a subcommand and at least one queue name");
         var names = words[1..].ToHashSet(StringComparer.Ordinal);
-        if (words[0] == "LATENCY") return await TellLatencyAsync(context, names).ConfigureAwait(false);
-        if (names.Contains("*")) await QueueNames.ReadAllAsync(context.Door.Requests.Node, (scoped in QueueView queue) => names.Add(Encoding.ASCII.GetString(queue.Name))).ConfigureAwait(false);
+        if (words[0] == "LATENCY") return await GetLatencyAsync(context, names).ConfigureAwait(false);
+        if (names.Contains("*")) await QueueNames.ReadAllAsync(context.FrontEnd.Requests.Node, (scoped in QueueView queue) => names.Add(Encoding.ASCII.GetString(queue.Name))).ConfigureAwait(false);
         names.Remove("*");
-        foreach (byte[] queue in names.Select(QueueNames.Checked).ToArray()) await ChangeAsync(context, words[0], queue).ConfigureAwait(false);
+        foreach (byte[] queue in names.Select(QueueNames.Validate).ToArray()) await ChangeAsync(context, words[0], queue).ConfigureAwait(false);
         return Reply.Ok;
     }
 
@@ -29,7 +29,7 @@ internal static class QueueCommands
         if (verb == "REMOVE")
         {
             // As in Faktory, leased and scheduled jobs are not removed. The cancelled jobs can still be retried.
-            await Mutation.ChangeAsync(context, BulkAction.Cancel, new() { Queue = queue, States = (1 << (int)JobState.Ready) | (1 << (int)JobState.Blocked) }).ConfigureAwait(false);
+            await MutateHandler.ChangeAsync(context, BulkAction.Cancel, new() { Queue = queue, States = (1 << (int)JobState.Ready) | (1 << (int)JobState.Blocked) }).ConfigureAwait(false);
             return;
         }
 
@@ -39,8 +39,8 @@ internal static class QueueCommands
             "RESUME" => CommandType.Resume,
             _ => throw new FaktoryException("QUEUE supports the subcommands PAUSE, RESUME, REMOVE and LATENCY"),
         };
-        CommandOutcome outcome = await context.Door.Requests.SubmitAsync(queue, type, CommandOf(queue), CancellationToken.None).ConfigureAwait(false);
-        if (outcome.Code != ResultCode.QueueNotFound) FaktoryException.ThrowUnlessDone(outcome);
+        CommandOutcome outcome = await context.FrontEnd.Requests.SubmitAsync(queue, type, CommandOf(queue), CancellationToken.None).ConfigureAwait(false);
+        if (outcome.Code != ResultCode.QueueNotFound) FaktoryException.ThrowIfFailed(outcome);
     }
 
     private static byte[] CommandOf(byte[] queue)
@@ -51,12 +51,12 @@ internal static class QueueCommands
     }
 
     /// <summary>Returns how many seconds the oldest ready job of each queue has waited.</summary>
-    private static async Task<ReadOnlyMemory<byte>> TellLatencyAsync(CommandContext context, HashSet<string> names)
+    private static async Task<ReadOnlyMemory<byte>> GetLatencyAsync(CommandContext context, HashSet<string> names)
     {
-        long nowMs = context.Door.Requests.UnixMs;
+        long nowMs = context.FrontEnd.Requests.UnixMs;
         var latencies = new SortedDictionary<string, double>(StringComparer.Ordinal);
         foreach (string name in names.Where(static name => name != "*")) latencies[name] = 0;
-        await QueueNames.ReadAllAsync(context.Door.Requests.Node, (scoped in QueueView queue) =>
+        await QueueNames.ReadAllAsync(context.FrontEnd.Requests.Node, (scoped in QueueView queue) =>
         {
             string name = Encoding.ASCII.GetString(queue.Name);
             if (names.Contains("*") || names.Contains(name)) latencies[name] = queue.OldestReadyAtMs is { } since ? Math.Max(0, nowMs - since) / 1000.0 : 0;

@@ -11,21 +11,21 @@ internal sealed class LineReader(PipeReader input)
     /// </summary>
     public byte[] Line { get; private set; } = [];
 
-    /// <summary>Reads the next line, up to <paramref name="most"/> bytes.</summary>
-    public async ValueTask<LineState> ReadAsync(int most, CancellationToken cancel)
+    /// <summary>Reads the next line, up to <paramref name="maxBytes"/> bytes.</summary>
+    public async ValueTask<LineState> ReadAsync(int maxBytes, CancellationToken cancellationToken)
     {
         long searched = 0;
         while (true)
         {
-            ReadResult read = await input.ReadAsync(cancel).ConfigureAwait(false);
+            ReadResult read = await input.ReadAsync(cancellationToken).ConfigureAwait(false);
             ReadOnlySequence<byte> buffer = read.Buffer;
             SequencePosition? end = buffer.Slice(searched).PositionOf((byte)'\n');
             ReadOnlySequence<byte> line = end is { } at ? buffer.Slice(0, at) : buffer;
-            if (line.Length > most)
+            if (line.Length > maxBytes)
             {
-                Line = line.Slice(0, most).ToArray();
+                Line = line.Slice(0, maxBytes).ToArray();
                 input.AdvanceTo(buffer.Start);
-                return LineState.Long;
+                return LineState.TooLong;
             }
 
             if (end is { } found)
@@ -33,7 +33,7 @@ internal sealed class LineReader(PipeReader input)
                 Line = line.ToArray();
                 if (Line is [.., (byte)'\r']) Line = Line[..^1];
                 input.AdvanceTo(buffer.GetPosition(1, found));
-                return LineState.Whole;
+                return LineState.Complete;
             }
 
             searched = buffer.Length;
@@ -43,14 +43,14 @@ internal sealed class LineReader(PipeReader input)
     }
 
     /// <summary>Releases the line, so that an idle connection does not retain a large buffer.</summary>
-    public void Forget() => Line = [];
+    public void Clear() => Line = [];
 
     /// <summary>Skips the rest of a long line. Returns false if the client disconnected before the end of the line.</summary>
-    public async ValueTask<bool> SkipAsync(CancellationToken cancel)
+    public async ValueTask<bool> SkipAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
-            ReadResult read = await input.ReadAsync(cancel).ConfigureAwait(false);
+            ReadResult read = await input.ReadAsync(cancellationToken).ConfigureAwait(false);
             SequencePosition? end = read.Buffer.PositionOf((byte)'\n');
             input.AdvanceTo(end is { } at ? read.Buffer.GetPosition(1, at) : read.Buffer.End);
             if (end is not null) return true;

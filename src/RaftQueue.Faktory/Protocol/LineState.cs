@@ -6,8 +6,8 @@ internal enum LineState
     /// <summary>The client has closed the stream.</summary>
     Ended,
 
-    Whole,
+    Complete,
 
     /// <summary>The line exceeds the requested length and must still be read or skipped.</summary>
-    Long,
+    TooLong,
 }

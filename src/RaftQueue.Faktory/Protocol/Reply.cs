@@ -7,12 +7,12 @@ namespace RaftQueue.Faktory.Protocol;
 internal static class Reply
 {
     /// <summary>The maximum length of an error message, which clients display on one line.</summary>
-    private const int MostCharacters = 500;
+    private const int MaxCharacters = 500;
 
     public static readonly ReadOnlyMemory<byte> Ok = "+OK\r\n"u8.ToArray();
 
     /// <summary>The null reply, which means that no job is available.</summary>
-    public static readonly ReadOnlyMemory<byte> Nothing = "$-1\r\n"u8.ToArray();
+    public static readonly ReadOnlyMemory<byte> Null = "$-1\r\n"u8.ToArray();
 
     public static ReadOnlyMemory<byte> Line(string text) => Encoding.UTF8.GetBytes($"+{text}\r\n");
 
@@ -21,7 +21,7 @@ internal static class Reply
 
     public static ReadOnlyMemory<byte> Error(string message)
     {
-        char[] line = [.. message.Take(MostCharacters).Select(static letter => char.IsControl(letter) ? ' ' : letter)];
+        char[] line = [.. message.Take(MaxCharacters).Select(static letter => char.IsControl(letter) ? ' ' : letter)];
         return Encoding.UTF8.GetBytes($"-ERR {new string(line)}\r\n");
     }
 }

@@ -7,41 +7,41 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Faktory.Protocol;
 
 /// <summary>One client session, from the greeting to the disconnect. Commands are processed sequentially.</summary>
-internal sealed class Session(FaktoryDoor door, IFaktoryConnection client)
+internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection client)
 {
     /// <summary>A longer line requires a buffer reservation.</summary>
     private const int ShortLineBytes = 16 * 1024;
 
-    private const int MostVerbCharacters = 16;
+    private const int MaxVerbCharacters = 16;
 
-    private static readonly TimeSpan HelloPatience = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan LinePatience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan HelloTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LineTimeout = TimeSpan.FromSeconds(30);
 
     private readonly LineReader _lines = new(client.Transport.Input);
     private byte[] _worker = [];
 
     public async Task RunAsync()
     {
-        await SendAsync(Reply.Line($"HI {{\"v\":2{(door.Password is { } password ? "," + password.Fields : "")}}}")).ConfigureAwait(false);
-        string? error = await GreetAsync().ConfigureAwait(false);
+        await SendAsync(Reply.Line($"HI {{\"v\":2{(frontEnd.Password is { } password ? "," + password.Fields : "")}}}")).ConfigureAwait(false);
+        string? error = await HandshakeAsync().ConfigureAwait(false);
         await SendAsync(error is null ? Reply.Ok : Reply.Error(error)).ConfigureAwait(false);
-        bool goesOn = error is null;
-        while (goesOn) goesOn = await AnswerNextAsync().ConfigureAwait(false);
+        bool isOpen = error is null;
+        while (isOpen) isOpen = await ProcessNextAsync().ConfigureAwait(false);
     }
 
     /// <summary>
     /// Performs the handshake. Returns null on success, or an error, after which the client is disconnected because it may be
     /// speaking another protocol.
     /// </summary>
-    private async Task<string?> GreetAsync()
+    private async Task<string?> HandshakeAsync()
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(door.Stopping);
-        patience.CancelAfter(HelloPatience);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(frontEnd.Stopping);
+        timeout.CancelAfter(HelloTimeout);
         try
         {
-            if (await _lines.ReadAsync(ShortLineBytes, patience.Token).ConfigureAwait(false) != LineState.Whole || !_lines.Line.AsSpan().StartsWith("HELLO "u8)) return "the first line must be HELLO";
+            if (await _lines.ReadAsync(ShortLineBytes, timeout.Token).ConfigureAwait(false) != LineState.Complete || !_lines.Line.AsSpan().StartsWith("HELLO "u8)) return "the first line must be HELLO";
         }
-        catch (OperationCanceledException) when (!door.Stopping.IsCancellationRequested)
+        catch (OperationCanceledException) when (!frontEnd.Stopping.IsCancellationRequested)
         {
             return "timed out waiting for HELLO";
         }
@@ -49,7 +49,7 @@ internal sealed class Session(FaktoryDoor door, IFaktoryConnection client)
         try
         {
             using JsonDocument hello = JsonText.ParseObject(_lines.Line.AsMemory("HELLO ".Length));
-            if (door.Password?.IsProvedBy(hello.RootElement.Text("pwdhash") ?? "") == false) return "Invalid password";
+            if (frontEnd.Password?.Verify(hello.RootElement.Text("pwdhash") ?? "") == false) return "Invalid password";
             _worker = Encoding.UTF8.GetBytes(hello.RootElement.Text("wid") ?? "");
             return _worker.Length <= JobLimits.MaxWorkerBytes ? null : $"a wid must be at most {JobLimits.MaxWorkerBytes} bytes";
         }
@@ -60,41 +60,41 @@ internal sealed class Session(FaktoryDoor door, IFaktoryConnection client)
     }
 
     /// <summary>Processes one command. Returns false if the session has ended.</summary>
-    private async Task<bool> AnswerNextAsync()
+    private async Task<bool> ProcessNextAsync()
     {
-        LineState state = await _lines.ReadAsync(ShortLineBytes, door.Stopping).ConfigureAwait(false);
+        LineState state = await _lines.ReadAsync(ShortLineBytes, frontEnd.Stopping).ConfigureAwait(false);
         if (state == LineState.Ended) return false;
         client.Begin();
         try
         {
-            door.CountCommand();
+            frontEnd.CountCommand();
             int space = Array.IndexOf(_lines.Line, (byte)' ');
-            string verb = Encoding.ASCII.GetString(_lines.Line, 0, Math.Min(space < 0 ? _lines.Line.Length : space, MostVerbCharacters));
-            ReadOnlyMemory<byte> answer = await AnswerAsync(verb, isLong: state == LineState.Long).ConfigureAwait(false);
-            await SendAsync(answer).ConfigureAwait(false);
+            string verb = Encoding.ASCII.GetString(_lines.Line, 0, Math.Min(space < 0 ? _lines.Line.Length : space, MaxVerbCharacters));
+            ReadOnlyMemory<byte> response = await ExecuteAsync(verb, isLong: state == LineState.TooLong).ConfigureAwait(false);
+            await SendAsync(response).ConfigureAwait(false);
             return verb != "END";
         }
         finally
         {
-            _lines.Forget();
+            _lines.Clear();
             client.End();
         }
     }
 
-    private async Task<ReadOnlyMemory<byte>> AnswerAsync(string verb, bool isLong)
+    private async Task<ReadOnlyMemory<byte>> ExecuteAsync(string verb, bool isLong)
     {
         try
         {
-            Command? command = Command.Named(verb);
+            Command? command = Command.Find(verb);
             bool mayBegin = command is null or { IsNewWork: false } || client.MayBeginWork();
-            int most = command?.MostBytes(door.Limits) ?? 0;
-            using IDisposable? room = isLong && command is not null ? await client.RoomForAsync(most, isFinishing: !command.IsNewWork).ConfigureAwait(false) : null;
-            bool isRead = !isLong || await ReadLongAsync(room is null ? 0 : most).ConfigureAwait(false);
+            int maxBytes = command?.MaxBytes(frontEnd.Limits) ?? 0;
+            using IDisposable? reservation = isLong && command is not null ? await client.ReserveBufferAsync(maxBytes, isFinishing: !command.IsNewWork).ConfigureAwait(false) : null;
+            bool isRead = !isLong || await ReadLongAsync(reservation is null ? 0 : maxBytes).ConfigureAwait(false);
             if (command is null) throw new FaktoryException($"Unknown command {verb}");
             if (!mayBegin) throw new FaktoryException("connection limit reached; retry later or connect to another node");
-            if (!isRead) throw new FaktoryException(room is null ? "too many large commands are in progress; retry later" : $"the line is too long; the limit is {most} bytes");
+            if (!isRead) throw new FaktoryException(reservation is null ? "too many large commands are in progress; retry later" : $"the line is too long; the limit is {maxBytes} bytes");
             ReadOnlyMemory<byte> arguments = _lines.Line.AsMemory(Math.Min(verb.Length + 1, _lines.Line.Length));
-            return await command.RunAsync(new CommandContext(door, _worker, arguments, client.Closed)).ConfigureAwait(false);
+            return await command.RunAsync(new CommandContext(frontEnd, _worker, arguments, client.Closed)).ConfigureAwait(false);
         }
         catch (FaktoryException exception)
         {
@@ -105,19 +105,19 @@ internal sealed class Session(FaktoryDoor door, IFaktoryConnection client)
     /// <summary>
     /// Reads the rest of a long line. If it exceeds the limit, skips it so that the client can read the error, and returns false.
     /// </summary>
-    private async Task<bool> ReadLongAsync(int most)
+    private async Task<bool> ReadLongAsync(int maxBytes)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(door.Stopping);
-        patience.CancelAfter(LinePatience);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(frontEnd.Stopping);
+        timeout.CancelAfter(LineTimeout);
         try
         {
-            bool isWhole = most > 0 && await _lines.ReadAsync(most, patience.Token).ConfigureAwait(false) == LineState.Whole;
-            if (!isWhole) await _lines.SkipAsync(patience.Token).ConfigureAwait(false);
+            bool isComplete = maxBytes > 0 && await _lines.ReadAsync(maxBytes, timeout.Token).ConfigureAwait(false) == LineState.Complete;
+            if (!isComplete) await _lines.SkipAsync(timeout.Token).ConfigureAwait(false);
             // Parsing a long line is slow, and must not block the other connections on this thread.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            return isWhole;
+            return isComplete;
         }
-        catch (OperationCanceledException exception) when (!door.Stopping.IsCancellationRequested)
+        catch (OperationCanceledException exception) when (!frontEnd.Stopping.IsCancellationRequested)
         {
             throw new TimeoutException("Timed out reading a line.", exception);
         }
@@ -126,10 +126,10 @@ internal sealed class Session(FaktoryDoor door, IFaktoryConnection client)
     /// <summary>
     /// Writes with a timeout, because a client that does not read its responses would otherwise hold its connection forever.
     /// </summary>
-    private async ValueTask SendAsync(ReadOnlyMemory<byte> answer)
+    private async ValueTask SendAsync(ReadOnlyMemory<byte> response)
     {
-        ValueTask<FlushResult> sent = client.Transport.Output.WriteAsync(answer);
+        ValueTask<FlushResult> sent = client.Transport.Output.WriteAsync(response);
         if (sent.IsCompletedSuccessfully) sent.GetAwaiter().GetResult();
-        else await sent.AsTask().WaitAsync(LinePatience).ConfigureAwait(false);
+        else await sent.AsTask().WaitAsync(LineTimeout).ConfigureAwait(false);
     }
 }

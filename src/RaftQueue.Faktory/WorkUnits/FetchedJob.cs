@@ -19,15 +19,15 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
     public static FetchedJob Read(ShardId shard, scoped in GrantView grant)
     {
         var id = new JobId(grant.Job.Sequence, shard, grant.Job.Slot);
-        using JsonDocument? kept = KeptFields.Find(grant.Job.Content);
-        string jid = KeptFields.JidOf(kept, id);
-        return new FetchedJob(jid, new LeaseToken(id, grant.Fence), Reservation.OfMs(kept), Write(grant.Job, jid, kept));
+        using JsonDocument? fields = PreservedFields.Find(grant.Job.Content);
+        string jid = PreservedFields.JidOf(fields, id);
+        return new FetchedJob(jid, new LeaseToken(id, grant.Fence), Reservation.OfMs(fields), Write(grant.Job, jid, fields));
     }
 
-    private static ReadOnlyMemory<byte> Write(scoped in JobView job, string jid, JsonDocument? kept)
+    private static ReadOnlyMemory<byte> Write(scoped in JobView job, string jid, JsonDocument? fields)
     {
         using var buffer = new PooledBuffer();
-        using (var json = new Utf8JsonWriter(buffer, KeptFields.Options))
+        using (var json = new Utf8JsonWriter(buffer, PreservedFields.Options))
         {
             json.WriteStartObject();
             json.WriteString("jid", jid);
@@ -35,16 +35,16 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
             ReadOnlySpan<byte> type = JobContent.FindText(job.Content, ContentField.Type);
             json.WriteString("jobtype", type.IsEmpty ? job.Queue : type); // Workers dispatch on this field.
             WriteArguments(json, job);
-            var given = new HashSet<string>(StringComparer.Ordinal) { "jid", "enqueued_at" };
-            if (job.Attempt > 1) given.Add("failure");
-            foreach (JsonProperty field in kept?.RootElement.EnumerateObject() ?? default)
+            var written = new HashSet<string>(StringComparer.Ordinal) { "jid", "enqueued_at" };
+            if (job.Attempt > 1) written.Add("failure");
+            foreach (JsonProperty field in fields?.RootElement.EnumerateObject() ?? default)
             {
-                if (given.Add(field.Name)) field.WriteTo(json);
+                if (written.Add(field.Name)) field.WriteTo(json);
             }
 
-            if (!given.Contains("created_at")) json.WriteString("created_at", TimeOf(job.CreatedAtMs));
-            if (!given.Contains("retry")) json.WriteNumber("retry", job.MaxAttempts - 1);
-            if (!given.Contains("reserve_for")) json.WriteNumber("reserve_for", Reservation.DefaultMs / 1000);
+            if (!written.Contains("created_at")) json.WriteString("created_at", TimeOf(job.CreatedAtMs));
+            if (!written.Contains("retry")) json.WriteNumber("retry", job.MaxAttempts - 1);
+            if (!written.Contains("reserve_for")) json.WriteNumber("reserve_for", Reservation.DefaultMs / 1000);
             json.WriteString("enqueued_at", TimeOf(Math.Max(job.RunAtMs, job.CreatedAtMs)));
             if (job.Attempt > 1) WriteFailure(json, job);
             json.WriteEndObject();
@@ -61,14 +61,14 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
         if (!isArray) json.WriteStartArray();
         if (job.PayloadKind == PayloadKind.Bytes) json.WriteBase64StringValue(job.Payload);
         else if (job.Payload.IsEmpty) json.WriteNullValue();
-        else json.WriteRawValue(InOneLine(job.Payload), skipInputValidation: true);
+        else json.WriteRawValue(ToSingleLine(job.Payload), skipInputValidation: true);
         if (!isArray) json.WriteEndArray();
     }
 
     /// <summary>
     /// Replaces line breaks, which several clients treat as the end of the job. In JSON text they can only be whitespace.
     /// </summary>
-    private static ReadOnlySpan<byte> InOneLine(ReadOnlySpan<byte> json)
+    private static ReadOnlySpan<byte> ToSingleLine(ReadOnlySpan<byte> json)
     {
         if (!json.ContainsAny(LineEnds)) return json;
         byte[] line = json.ToArray();

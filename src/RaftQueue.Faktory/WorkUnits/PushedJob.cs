@@ -9,35 +9,35 @@ namespace RaftQueue.Faktory.WorkUnits;
 /// <summary>A job that a Faktory client has pushed.</summary>
 internal sealed class PushedJob
 {
-    private const int LeastJidCharacters = 8;
-    private const int MostTypeCharacters = 128;
+    private const int MinJidCharacters = 8;
+    private const int MaxTypeCharacters = 128;
     private const int DefaultPriority = 5;
     private const int DefaultRetries = 25;
-    private const int MostRetries = 999_999;
+    private const int MaxRetries = 999_999;
 
     /// <summary>As in Faktory, 25 retries span three weeks, so that an outage of several days loses no jobs.</summary>
     private static readonly RetryPolicy Backoff = new(BackoffKind.Exponential, BaseMs: 15_000, MaxMs: 40 * 3_600_000, JitterPpm: 200_000);
 
     private readonly string _type;
     private readonly byte[] _arguments;
-    private readonly byte[] _kept;
+    private readonly byte[] _preservedFields;
     private readonly long? _runAtMs;
     private readonly int _priority;
     private readonly int _retries;
 
     private PushedJob(JsonElement job, FaktoryLimits limits)
     {
-        Jid = job.Text("jid") is { Length: >= LeastJidCharacters } jid ? jid : throw new FaktoryException($"jobs must have a jid of {LeastJidCharacters} characters or more");
-        _type = job.Text("jobtype") is { Length: > 0 and <= MostTypeCharacters } type ? type : throw new FaktoryException($"jobs must have a jobtype of 1 to {MostTypeCharacters} characters");
+        Jid = job.Text("jid") is { Length: >= MinJidCharacters } jid ? jid : throw new FaktoryException($"jobs must have a jid of {MinJidCharacters} characters or more");
+        _type = job.Text("jobtype") is { Length: > 0 and <= MaxTypeCharacters } type ? type : throw new FaktoryException($"jobs must have a jobtype of 1 to {MaxTypeCharacters} characters");
         if (!job.TryGetProperty("args", out JsonElement arguments) || arguments.ValueKind != JsonValueKind.Array) throw new FaktoryException("jobs must have an args array");
         _arguments = Encoding.UTF8.GetBytes(arguments.GetRawText());
         if (_arguments.Length > limits.ArgumentBytes) throw new FaktoryException($"the args have {_arguments.Length} bytes; the limit is {limits.ArgumentBytes}");
-        _kept = KeptFields.Of(job);
-        Queue = QueueNames.Checked(job.Text("queue") is { Length: > 0 } queue ? queue : QueueNames.Default);
+        _preservedFields = PreservedFields.Of(job);
+        Queue = QueueNames.Validate(job.Text("queue") is { Length: > 0 } queue ? queue : QueueNames.Default);
         _runAtMs = ReadTime(job);
         _priority = Number(job, "priority") is >= 1 and <= JobLimits.MaxPriority and var priority ? (int)priority : DefaultPriority;
-        _retries = (int)Math.Clamp(Number(job, "retry") ?? DefaultRetries, -1, MostRetries);
-        if (Number(job, "reserve_for") > Reservation.MostSeconds) throw new FaktoryException("jobs cannot be reserved for more than one day");
+        _retries = (int)Math.Clamp(Number(job, "retry") ?? DefaultRetries, -1, MaxRetries);
+        if (Number(job, "reserve_for") > Reservation.MaxSeconds) throw new FaktoryException("jobs cannot be reserved for more than one day");
     }
 
     public string Jid { get; }
@@ -56,8 +56,8 @@ internal sealed class PushedJob
         JobContent.Add(content, start, ContentField.Type).WriteString(_type);
         MessagePackWriter headers = JobContent.Add(content, start, ContentField.Headers);
         headers.WriteMapHeader(1);
-        headers.WriteString(KeptFields.Header);
-        headers.WriteString(_kept);
+        headers.WriteString(PreservedFields.Header);
+        headers.WriteString(_preservedFields);
         new JobSpec
         {
             PayloadKind = PayloadKind.Json,

@@ -7,15 +7,15 @@ namespace RaftQueue.Faktory.WorkUnits;
 /// </summary>
 internal static class Reservation
 {
-    public const long MostSeconds = 86_400;
+    public const long MaxSeconds = 86_400;
 
     /// <summary>The reservation of a job without that field.</summary>
     public const long DefaultMs = 1_800_000;
 
-    private const long LeastSeconds = 60;
+    private const long MinSeconds = 60;
 
-    public static long OfMs(JsonDocument? kept) =>
-        kept?.RootElement.TryGetProperty("reserve_for", out JsonElement seconds) == true && seconds.ValueKind == JsonValueKind.Number && seconds.GetDouble() is > 0 and var given
-            ? 1000 * (long)Math.Clamp(given, LeastSeconds, MostSeconds)
+    public static long OfMs(JsonDocument? fields) =>
+        fields?.RootElement.TryGetProperty("reserve_for", out JsonElement seconds) == true && seconds.ValueKind == JsonValueKind.Number && seconds.GetDouble() is > 0 and var given
+            ? 1000 * (long)Math.Clamp(given, MinSeconds, MaxSeconds)
             : DefaultMs;
 }

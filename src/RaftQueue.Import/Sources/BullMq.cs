@@ -10,8 +10,8 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
 {
     private const string Prefix = "bull:";
     // The low bits of a delayed job's score order it within a millisecond.
-    private const double ScoresOfAMillisecond = 4096;
-    private static readonly string[] Repeat = ["pattern", "cron", "tz", "every", "count", "offset", "key", "jobId", "immediately"];
+    private const double ScoresPerMillisecond = 4096;
+    private static readonly string[] KnownRepeatOptions = ["pattern", "cron", "tz", "every", "count", "offset", "key", "jobId", "immediately"];
 
     public override async Task<string?> FindWorkerAsync()
     {
@@ -27,83 +27,83 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
         return found < 0 ? null : $"a worker of the queue {queues[found]}";
     }
 
-    public override async Task<IReadOnlyList<Place>> FindPlacesAsync()
+    public override async Task<IReadOnlyList<RedisCollection>> FindCollectionsAsync()
     {
-        var places = new List<Place>();
+        var collections = new List<RedisCollection>();
         foreach (string queue in await QueuesAsync().ConfigureAwait(false))
         {
             string key = Prefix + queue;
             // This key counts the jobs that have a priority.
             bool hasPriorities = await Redis.KeyExistsAsync(key + ":pc").ConfigureAwait(false);
-            places.AddRange(
+            collections.AddRange(
             [
-                new Place(key + ":active", JobKind.Waiting, End.Right, queue, hasPriorities),
-                new Place(key + ":wait", JobKind.Waiting, End.Right, queue, hasPriorities),
-                new Place(key + ":paused", JobKind.Waiting, End.Right, queue, hasPriorities),
-                new Place(key + ":prioritized", JobKind.Waiting, Queue: queue, HasPriorities: hasPriorities),
-                new Place(key + ":waiting-children", JobKind.Waiting, Queue: queue),
-                new Place(key + ":delayed", JobKind.Scheduled, Queue: queue, HasPriorities: hasPriorities),
-                new Place(key + ":failed", JobKind.Dead, Queue: queue, HasPriorities: hasPriorities),
+                new RedisCollection(key + ":active", JobKind.Waiting, ReadEnd.Right, queue, hasPriorities),
+                new RedisCollection(key + ":wait", JobKind.Waiting, ReadEnd.Right, queue, hasPriorities),
+                new RedisCollection(key + ":paused", JobKind.Waiting, ReadEnd.Right, queue, hasPriorities),
+                new RedisCollection(key + ":prioritized", JobKind.Waiting, Queue: queue, HasPriorities: hasPriorities),
+                new RedisCollection(key + ":waiting-children", JobKind.Waiting, Queue: queue),
+                new RedisCollection(key + ":delayed", JobKind.Scheduled, Queue: queue, HasPriorities: hasPriorities),
+                new RedisCollection(key + ":failed", JobKind.Dead, Queue: queue, HasPriorities: hasPriorities),
             ]);
         }
 
-        return places;
+        return collections;
     }
 
-    public override async Task<IReadOnlyList<FoundJob>> ReadAsync(Place place, IReadOnlyList<Entry> entries)
+    public override async Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries)
     {
-        Dictionary<string, RedisValue>[] jobs = await HashesAsync(entries.Select(entry => KeyOf(place, entry))).ConfigureAwait(false);
-        return [.. entries.Select((entry, i) => Read(place, entry, jobs[i]))];
+        Dictionary<string, RedisValue>[] jobs = await HashesAsync(entries.Select(entry => KeyOf(collection, entry))).ConfigureAwait(false);
+        return [.. entries.Select((entry, i) => Read(collection, entry, jobs[i]))];
     }
 
-    public override void Remove(ITransaction transaction, Place place, FoundJob found)
+    public override void Remove(ITransaction transaction, RedisCollection collection, SourceJob found)
     {
         if (found.Schedule is null) return;
-        _ = transaction.SortedSetRemoveAsync($"{Prefix}{place.Queue}:repeat", found.Id);
+        _ = transaction.SortedSetRemoveAsync($"{Prefix}{collection.Queue}:repeat", found.Id);
     }
 
     /// <summary>
     /// Converts a job. <paramref name="entry"/> holds its id, and <paramref name="job"/> is its hash, which is empty if the job
     /// no longer exists.
     /// </summary>
-    public static FoundJob Read(Place place, Entry entry, Dictionary<string, RedisValue> job) => Read(place, entry, entry.Value.ToString(), () =>
+    public static SourceJob Read(RedisCollection collection, Entry entry, Dictionary<string, RedisValue> job) => Read(collection, entry, entry.Value.ToString(), () =>
     {
         string id = entry.Value.ToString();
-        string key = KeyOf(place, entry);
-        bool isRetry = place.Kind == JobKind.Scheduled && AttemptsMade(job) > 0;
-        var found = new FoundJob(entry, place.Queue!, id) { Kind = isRetry ? JobKind.Retrying : place.Kind, Keys = [key, key + ":logs", .. KeptOut(place, job)] };
+        string key = KeyOf(collection, entry);
+        bool isRetry = collection.Kind == JobKind.Scheduled && AttemptsMade(job) > 0;
+        var found = new SourceJob(entry, collection.Queue!, id) { Kind = isRetry ? JobKind.Retrying : collection.Kind, Keys = [key, key + ":logs", .. DeduplicationKeys(collection, job)] };
         if (job.Count == 0) return found;
-        if (job.ContainsKey("parentKey") || place.Key.EndsWith(":waiting-children", StringComparison.Ordinal)) return found with { Stays = "is part of a flow" };
+        if (job.ContainsKey("parentKey") || collection.Key.EndsWith(":waiting-children", StringComparison.Ordinal)) return found with { SkipReason = "is part of a flow" };
         JsonElement options = Parse(job.TryGetValue("opts", out RedisValue text) ? text.ToString() : "{}");
-        var made = new NewJob
+        var converted = new NewJob
         {
             Type = TypeOf(TextOf(job, "name")),
             Payload = JsonText.Parse(TextOf(job, "data")),
-            Priority = PriorityOf(place, NumberOf(job, "priority")),
-            MaxAttempts = Math.Max(1, (NumberOf(options, "attempts") ?? 1) - (place.Kind == JobKind.Dead ? 0 : AttemptsMade(job))),
+            Priority = PriorityOf(collection, NumberOf(job, "priority")),
+            MaxAttempts = Math.Max(1, (NumberOf(options, "attempts") ?? 1) - (collection.Kind == JobKind.Dead ? 0 : AttemptsMade(job))),
             Retry = RetryOf(options),
         };
-        if (id.StartsWith("repeat:", StringComparison.Ordinal) && options.TryGetProperty("repeat", out JsonElement repeat)) return ReadSchedule(found, made, repeat, job);
+        if (id.StartsWith("repeat:", StringComparison.Ordinal) && options.TryGetProperty("repeat", out JsonElement repeat)) return ReadSchedule(found, converted, repeat, job);
         return found with
         {
-            Job = made with
+            Job = converted with
             {
-                RunAt = place.Kind == JobKind.Scheduled ? TimeOf(entry.Score / ScoresOfAMillisecond / 1000) : null,
-                Headers = Kept.Header("bullmq", id, job, "data", "name", "stacktrace", "failedReason", "returnvalue"),
-                State = place.Kind == JobKind.Dead ? JobState.Dead : null,
-                Error = place.Kind == JobKind.Dead ? TextOf(job, "failedReason") : null,
+                RunAt = collection.Kind == JobKind.Scheduled ? TimeOf(entry.Score / ScoresPerMillisecond / 1000) : null,
+                Headers = SourceMetadata.Header("bullmq", id, job, "data", "name", "stacktrace", "failedReason", "returnvalue"),
+                State = collection.Kind == JobKind.Dead ? JobState.Dead : null,
+                Error = collection.Kind == JobKind.Dead ? TextOf(job, "failedReason") : null,
                 // Ids are sequential and restart when a queue is recreated, so the key includes the timestamp.
-                Unique = FoundJob.UniqueBy("bullmq", place.Queue!, id, TextOf(job, "timestamp")),
+                Unique = SourceJob.UniqueBy("bullmq", collection.Queue!, id, TextOf(job, "timestamp")),
             },
         };
     });
 
     /// <summary>BullMQ always stores the next job of a schedule, so the schedule is reconstructed from that job.</summary>
-    private static FoundJob ReadSchedule(FoundJob next, NewJob job, JsonElement repeat, Dictionary<string, RedisValue> hash)
+    private static SourceJob ReadSchedule(SourceJob next, NewJob job, JsonElement repeat, Dictionary<string, RedisValue> hash)
     {
         string name = TextOf(hash, "rjk");
-        if (name.Length == 0 || repeat.EnumerateObject().Any(static member => !Repeat.Contains(member.Name)))
-            return next with { Stays = "belongs to a schedule that is not understood" };
+        if (name.Length == 0 || repeat.EnumerateObject().Any(static member => !KnownRepeatOptions.Contains(member.Name)))
+            return next with { SkipReason = "belongs to a schedule that is not understood" };
         return next with
         {
             Id = name,
@@ -121,8 +121,8 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
     /// <summary>
     /// Returns the deduplication key. While it exists, BullMQ accepts no other job with the same deduplication id.
     /// </summary>
-    private static string[] KeptOut(Place place, Dictionary<string, RedisValue> job) =>
-        job.TryGetValue("deid", out RedisValue id) ? [$"{Prefix}{place.Queue}:de:{id}"] : [];
+    private static string[] DeduplicationKeys(RedisCollection collection, Dictionary<string, RedisValue> job) =>
+        job.TryGetValue("deid", out RedisValue id) ? [$"{Prefix}{collection.Queue}:de:{id}"] : [];
 
     private static RetryOptions? RetryOf(JsonElement options)
     {
@@ -138,7 +138,7 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
     /// <summary>Versions before 5 use a different field name.</summary>
     private static int AttemptsMade(Dictionary<string, RedisValue> job) => NumberOf(job, "atm") ?? NumberOf(job, "attemptsMade") ?? 0;
 
-    private static string KeyOf(Place place, Entry entry) => $"{Prefix}{place.Queue}:{entry.Value}";
+    private static string KeyOf(RedisCollection collection, Entry entry) => $"{Prefix}{collection.Queue}:{entry.Value}";
 
     /// <summary>Workers name their connections after their queue, optionally followed by their own name.</summary>
     private static bool IsWorker(string client, string queue) => client == queue || client.StartsWith(queue + ":w:", StringComparison.Ordinal);

@@ -16,15 +16,15 @@ internal sealed class Celery(IDatabase redis) : Source(redis)
     private const string Binding = "_kombu.binding.";
     private const string Inbox = "celery.pidbox"; // The control queue of the workers.
     private const string Separator = "\u0006\u0016";
-    private const string Taken = "unacked_index";
-    private const string TakenMessages = "unacked";
-    private const int MostAttempts = 1_000_000; // Celery counts retries itself.
-    private static readonly RetryOptions AtOnce = new() { Backoff = Backoff.Fixed, Base = TimeSpan.Zero, Jitter = 0 };
+    private const string UnackedIndex = "unacked_index";
+    private const string UnackedMessages = "unacked";
+    private const int MaxAttempts = 1_000_000; // Celery counts retries itself.
+    private static readonly RetryOptions RetryImmediately = new() { Backoff = Backoff.Fixed, Base = TimeSpan.Zero, Jitter = 0 };
 
     /// <summary>
     /// SQS allows few characters in queue names. Celery replaces the others, and its workers poll the resulting name.
     /// </summary>
-    public override string NameHere(string queue) => string.Concat(queue.Select(static letter => letter switch
+    public override string MapQueueName(string queue) => string.Concat(queue.Select(static letter => letter switch
     {
         '-' or '_' => letter,
         '.' => '-',
@@ -37,52 +37,52 @@ internal sealed class Celery(IDatabase redis) : Source(redis)
         return inbox is null ? null : $"the worker {inbox.Split(Separator)[^1].Replace('.' + Inbox, "", StringComparison.Ordinal)}";
     }
 
-    public override async Task<IReadOnlyList<Place>> FindPlacesAsync()
+    public override async Task<IReadOnlyList<RedisCollection>> FindCollectionsAsync()
     {
-        var places = new List<Place>();
+        var collections = new List<RedisCollection>();
         foreach (string binding in await KeysAsync(Binding + "*").ConfigureAwait(false))
         {
             if (binding[Binding.Length..] is Inbox or "reply." + Inbox or "celeryev") continue;
             foreach (string member in await MembersAsync(binding).ConfigureAwait(false))
             {
                 string queue = member.Split(Separator)[^1];
-                if (places.Exists(place => place.Queue == queue)) continue; // Two routes lead to the same queue.
+                if (collections.Exists(collection => collection.Queue == queue)) continue; // Two routes lead to the same queue.
                 string[] others = [.. Enumerable.Range(1, 9).Select(priority => $"{queue}{Separator}{priority}")];
                 long[] lengths = await Task.WhenAll(others.Select(key => Redis.ListLengthAsync(key))).ConfigureAwait(false);
                 bool hasPriorities = lengths.Any(static length => length > 0);
-                places.AddRange(others.Where((_, i) => lengths[i] > 0).Prepend(queue).Select(key => new Place(key, JobKind.Waiting, End.Right, queue, hasPriorities)));
+                collections.AddRange(others.Where((_, i) => lengths[i] > 0).Prepend(queue).Select(key => new RedisCollection(key, JobKind.Waiting, ReadEnd.Right, queue, hasPriorities)));
             }
         }
 
-        return [new Place(Taken, JobKind.Waiting, HasPriorities: places.Exists(static place => place.HasPriorities)), .. places];
+        return [new RedisCollection(UnackedIndex, JobKind.Waiting, HasPriorities: collections.Exists(static collection => collection.HasPriorities)), .. collections];
     }
 
-    public override async Task<IReadOnlyList<FoundJob>> ReadAsync(Place place, IReadOnlyList<Entry> entries)
+    public override async Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries)
     {
-        if (place.Key != Taken) return [.. entries.Select(entry => Read(place, entry, entry.Value.ToString()))];
-        RedisValue[] messages = await Redis.HashGetAsync(TakenMessages, [.. entries.Select(static entry => entry.Value)]).ConfigureAwait(false);
-        return [.. entries.Select((entry, i) => messages[i].IsNull ? new FoundJob(entry, "?", entry.Value.ToString()) : Read(place, entry, messages[i].ToString()))];
+        if (collection.Key != UnackedIndex) return [.. entries.Select(entry => Read(collection, entry, entry.Value.ToString()))];
+        RedisValue[] messages = await Redis.HashGetAsync(UnackedMessages, [.. entries.Select(static entry => entry.Value)]).ConfigureAwait(false);
+        return [.. entries.Select((entry, i) => messages[i].IsNull ? new SourceJob(entry, "?", entry.Value.ToString()) : Read(collection, entry, messages[i].ToString()))];
     }
 
-    public override void Remove(ITransaction transaction, Place place, FoundJob found)
+    public override void Remove(ITransaction transaction, RedisCollection collection, SourceJob found)
     {
-        if (place.Key == Taken) _ = transaction.HashDeleteAsync(TakenMessages, found.Entry.Value);
+        if (collection.Key == UnackedIndex) _ = transaction.HashDeleteAsync(UnackedMessages, found.Entry.Value);
     }
 
     /// <summary>
     /// Converts a message. For a reserved message, <paramref name="text"/> is an array of the message, its exchange and its
     /// queue.
     /// </summary>
-    public static FoundJob Read(Place place, Entry entry, string text) => Read(place, entry, id: null, () =>
+    public static SourceJob Read(RedisCollection collection, Entry entry, string text) => Read(collection, entry, id: null, () =>
     {
         JsonElement stored = Parse(text);
-        JsonElement message = place.Key == Taken ? stored[0] : stored;
-        string queue = place.Queue ?? stored[2].GetString()!;
+        JsonElement message = collection.Key == UnackedIndex ? stored[0] : stored;
+        string queue = collection.Queue ?? stored[2].GetString()!;
         JsonElement headers = message.GetProperty("headers");
         string id = headers.GetProperty("id").GetString()!;
         DateTimeOffset? due = TimeOf(headers, "eta");
-        var found = new FoundJob(entry, queue, id) { Kind = due is null ? place.Kind : NumberOf(headers, "retries") > 0 ? JobKind.Retrying : JobKind.Scheduled };
-        if (IsPartOfMore(message)) return found with { Stays = "is part of a chain or chord" };
+        var found = new SourceJob(entry, queue, id) { Kind = due is null ? collection.Kind : NumberOf(headers, "retries") > 0 ? JobKind.Retrying : JobKind.Scheduled };
+        if (IsPartOfWorkflow(message)) return found with { SkipReason = "is part of a chain or chord" };
         DateTimeOffset now = DateTimeOffset.UtcNow;
         DateTimeOffset start = due > now ? due.Value : now;
         return found with
@@ -93,28 +93,28 @@ internal sealed class Celery(IDatabase redis) : Source(redis)
                 Payload = JsonText.FromString(Convert.ToBase64String(Encoding.UTF8.GetBytes(message.GetRawText()))),
                 RunAt = due,
                 ExpireAfter = TimeOf(headers, "expires") is { } end ? TimeSpan.FromMilliseconds(Math.Max(1, Math.Floor((end - start).TotalMilliseconds))) : null,
-                Priority = PriorityOf(place, message.TryGetProperty("properties", out JsonElement properties) ? NumberOf(properties, "priority") : null),
-                MaxAttempts = MostAttempts,
-                Retry = AtOnce,
+                Priority = PriorityOf(collection, message.TryGetProperty("properties", out JsonElement properties) ? NumberOf(properties, "priority") : null),
+                MaxAttempts = MaxAttempts,
+                Retry = RetryImmediately,
                 // Empty, because a queue's default headers would appear as SQS attributes.
                 Headers = new Dictionary<string, string>(StringComparer.Ordinal),
                 // A retried task keeps its id, so the key includes the retry count.
-                Unique = FoundJob.UniqueBy("celery", queue, id, (NumberOf(headers, "retries") ?? 0).ToString(CultureInfo.InvariantCulture)),
+                Unique = SourceJob.UniqueBy("celery", queue, id, (NumberOf(headers, "retries") ?? 0).ToString(CultureInfo.InvariantCulture)),
             },
         };
     });
 
     /// <summary>Detects chains and chords. Only JSON bodies can be inspected; pickled messages are imported unchanged.</summary>
-    private static bool IsPartOfMore(JsonElement message)
+    private static bool IsPartOfWorkflow(JsonElement message)
     {
         if (TextOf(message, "content-type") != "application/json") return false;
         string body = message.GetProperty("body").GetString()!;
         bool isPacked = message.TryGetProperty("properties", out JsonElement properties) && TextOf(properties, "body_encoding") == "base64";
         JsonElement task = Parse(isPacked ? Encoding.UTF8.GetString(Convert.FromBase64String(body)) : body);
-        return HasMore(task[2], "chain") || HasMore(task[2], "chord");
+        return HasLink(task[2], "chain") || HasLink(task[2], "chord");
     }
 
-    private static bool HasMore(JsonElement task, string name) =>
+    private static bool HasLink(JsonElement task, string name) =>
         task.TryGetProperty(name, out JsonElement more) && more.ValueKind != JsonValueKind.Null && more.GetRawText() != "[]";
 
     /// <summary>A time without an offset is in UTC, regardless of the application's time zone.</summary>

@@ -17,24 +17,24 @@ internal sealed class Resque(IDatabase redis) : Source(redis)
     public override async Task<string?> FindWorkerAsync() =>
         (await MembersAsync("resque:workers").ConfigureAwait(false)).FirstOrDefault() is { } worker ? $"the worker {worker}" : null;
 
-    public override async Task<IReadOnlyList<Place>> FindPlacesAsync() =>
+    public override async Task<IReadOnlyList<RedisCollection>> FindCollectionsAsync() =>
     [
-        .. (await MembersAsync("resque:queues").ConfigureAwait(false)).Select(static queue => new Place("resque:queue:" + queue, JobKind.Waiting, End.Left, queue)),
-        new Place("resque:failed", JobKind.Dead, End.Left),
+        .. (await MembersAsync("resque:queues").ConfigureAwait(false)).Select(static queue => new RedisCollection("resque:queue:" + queue, JobKind.Waiting, ReadEnd.Left, queue)),
+        new RedisCollection("resque:failed", JobKind.Dead, ReadEnd.Left),
     ];
 
-    public override Task<IReadOnlyList<FoundJob>> ReadAsync(Place place, IReadOnlyList<Entry> entries) =>
-        Task.FromResult<IReadOnlyList<FoundJob>>([.. entries.Select(entry => Read(place, entry))]);
+    public override Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries) =>
+        Task.FromResult<IReadOnlyList<SourceJob>>([.. entries.Select(entry => Read(collection, entry))]);
 
-    public static FoundJob Read(Place place, Entry entry) => Read(place, entry, id: null, () =>
+    public static SourceJob Read(RedisCollection collection, Entry entry) => Read(collection, entry, id: null, () =>
     {
         string text = entry.Value.ToString();
         JsonElement stored = Parse(text);
-        bool isDead = place.Kind == JobKind.Dead;
+        bool isDead = collection.Kind == JobKind.Dead;
         JsonElement job = isDead ? stored.GetProperty("payload") : stored;
-        string queue = place.Queue ?? stored.GetProperty("queue").GetString()!;
+        string queue = collection.Queue ?? stored.GetProperty("queue").GetString()!;
         string type = job.GetProperty("class").GetString()!;
-        var found = new FoundJob(entry, queue, type) { Kind = place.Kind };
+        var found = new SourceJob(entry, queue, type) { Kind = collection.Kind };
         if (TextOf(stored, "retried_at") is not null) return found; // The job was requeued as another entry.
         // The key includes the content, because workers may have consumed jobs since an interrupted import, which shifts the
         // positions.
@@ -46,10 +46,10 @@ internal sealed class Resque(IDatabase redis) : Source(redis)
                 Type = TypeOf(type),
                 Payload = JsonText.Parse(job.GetProperty("args").GetRawText()),
                 MaxAttempts = 1,
-                Headers = isDead ? Kept.Header("resque", stored, "payload", "queue", "exception", "error", "backtrace") : null,
+                Headers = isDead ? SourceMetadata.Header("resque", stored, "payload", "queue", "exception", "error", "backtrace") : null,
                 State = isDead ? JobState.Dead : null,
                 Error = isDead ? $"{TextOf(stored, "exception")}: {TextOf(stored, "error")}" : null,
-                Unique = FoundJob.UniqueBy("resque", entry.Number.ToString(CultureInfo.InvariantCulture), content),
+                Unique = SourceJob.UniqueBy("resque", entry.Number.ToString(CultureInfo.InvariantCulture), content),
             },
         };
     });

@@ -12,7 +12,7 @@ namespace RaftQueue.Import.Sources;
 internal sealed class Rq(IDatabase redis) : Source(redis)
 {
     private const string QueuePrefix = "rq:queue:";
-    private const int MostErrorBytes = 64 * 1024;
+    private const int MaxErrorBytes = 64 * 1024;
 
     public override async Task<string?> FindWorkerAsync()
     {
@@ -24,44 +24,44 @@ internal sealed class Rq(IDatabase redis) : Source(redis)
         return null;
     }
 
-    public override async Task<IReadOnlyList<Place>> FindPlacesAsync()
+    public override async Task<IReadOnlyList<RedisCollection>> FindCollectionsAsync()
     {
         string[] queues = [.. (await MembersAsync("rq:queues").ConfigureAwait(false)).Select(static key => key[QueuePrefix.Length..])];
         return
         [
-            .. queues.Select(static queue => new Place("rq:wip:" + queue, JobKind.Waiting, Queue: queue)),
-            .. queues.Select(static queue => new Place(QueuePrefix + queue, JobKind.Waiting, End.Left, queue)),
-            .. queues.Select(static queue => new Place("rq:deferred:" + queue, JobKind.Waiting, Queue: queue)),
-            .. queues.Select(static queue => new Place("rq:scheduled:" + queue, JobKind.Scheduled, Queue: queue)),
-            .. queues.Select(static queue => new Place("rq:failed:" + queue, JobKind.Dead, Queue: queue)),
+            .. queues.Select(static queue => new RedisCollection("rq:wip:" + queue, JobKind.Waiting, Queue: queue)),
+            .. queues.Select(static queue => new RedisCollection(QueuePrefix + queue, JobKind.Waiting, ReadEnd.Left, queue)),
+            .. queues.Select(static queue => new RedisCollection("rq:deferred:" + queue, JobKind.Waiting, Queue: queue)),
+            .. queues.Select(static queue => new RedisCollection("rq:scheduled:" + queue, JobKind.Scheduled, Queue: queue)),
+            .. queues.Select(static queue => new RedisCollection("rq:failed:" + queue, JobKind.Dead, Queue: queue)),
         ];
     }
 
-    public override async Task<IReadOnlyList<FoundJob>> ReadAsync(Place place, IReadOnlyList<Entry> entries)
+    public override async Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries)
     {
         string[] keys = [.. entries.Select(static entry => "rq:job:" + entry.Value)];
         Dictionary<string, RedisValue>[] jobs = await HashesAsync(keys).ConfigureAwait(false);
         long[] dependents = await Task.WhenAll(keys.Select(key => Redis.SetLengthAsync(key + ":dependents"))).ConfigureAwait(false);
         string?[] errors = new string?[keys.Length];
-        if (place.Kind == JobKind.Dead) errors = await Task.WhenAll(entries.Select((entry, i) => ErrorAsync(entry.Value.ToString(), jobs[i]))).ConfigureAwait(false);
-        return [.. entries.Select((entry, i) => Read(place, entry, jobs[i], dependents[i] > 0, errors[i]))];
+        if (collection.Kind == JobKind.Dead) errors = await Task.WhenAll(entries.Select((entry, i) => ErrorAsync(entry.Value.ToString(), jobs[i]))).ConfigureAwait(false);
+        return [.. entries.Select((entry, i) => Read(collection, entry, jobs[i], dependents[i] > 0, errors[i]))];
     }
 
     /// <summary>Converts a job.</summary>
-    /// <param name="place">The collection that contains the id.</param>
+    /// <param name="collection">The collection that contains the id.</param>
     /// <param name="entry">The job id.</param>
     /// <param name="job">The job's hash, which is empty if the job has expired.</param>
     /// <param name="hasDependents">Whether other jobs depend on it.</param>
     /// <param name="error">The error of a dead job.</param>
-    public static FoundJob Read(Place place, Entry entry, Dictionary<string, RedisValue> job, bool hasDependents, string? error) =>
-        Read(place, entry, entry.Value.ToString(), () =>
+    public static SourceJob Read(RedisCollection collection, Entry entry, Dictionary<string, RedisValue> job, bool hasDependents, string? error) =>
+        Read(collection, entry, entry.Value.ToString(), () =>
         {
             string id = entry.Value.ToString();
-            bool isRetry = place.Kind == JobKind.Scheduled && TextOf(job, "started_at").Length > 0;
-            var found = new FoundJob(entry, place.Queue!, id) { Kind = isRetry ? JobKind.Retrying : place.Kind, Keys = ["rq:job:" + id] };
+            bool isRetry = collection.Kind == JobKind.Scheduled && TextOf(job, "started_at").Length > 0;
+            var found = new SourceJob(entry, collection.Queue!, id) { Kind = isRetry ? JobKind.Retrying : collection.Kind, Keys = ["rq:job:" + id] };
             if (job.Count == 0) return found;
             bool waits = TextOf(job, "dependency_id").Length > 0 || TextOf(job, "dependency_ids").Length > "[]".Length;
-            if (waits || hasDependents) return found with { Stays = "is part of a flow" };
+            if (waits || hasDependents) return found with { SkipReason = "is part of a flow" };
             return found with
             {
                 Job = new NewJob
@@ -69,14 +69,14 @@ internal sealed class Rq(IDatabase redis) : Source(redis)
                     Type = TypeOf(TextOf(job, "description").Split('(')[0]),
                     PayloadBytes = (byte[])job["data"]!,
                     ContentType = "application/zlib",
-                    RunAt = place.Kind == JobKind.Scheduled ? TimeOf(entry.Score) : null,
+                    RunAt = collection.Kind == JobKind.Scheduled ? TimeOf(entry.Score) : null,
                     MaxAttempts = (NumberOf(job, "retries_left") ?? 0) + 1,
                     Timeout = NumberOf(job, "timeout") is > 0 and var seconds ? TimeSpan.FromSeconds(seconds) : null,
-                    Headers = Kept.Header("rq", id, job, "data", "description", "meta", "exc_info", "result"),
-                    State = place.Kind == JobKind.Dead ? JobState.Dead : null,
+                    Headers = SourceMetadata.Header("rq", id, job, "data", "description", "meta", "exc_info", "result"),
+                    State = collection.Kind == JobKind.Dead ? JobState.Dead : null,
                     Error = error,
                     // Applications may reuse an id for successive jobs, so the key includes the timestamps.
-                    Unique = FoundJob.UniqueBy("rq", place.Queue!, id, TextOf(job, "created_at"), TextOf(job, "enqueued_at")),
+                    Unique = SourceJob.UniqueBy("rq", collection.Queue!, id, TextOf(job, "created_at"), TextOf(job, "enqueued_at")),
                 },
             };
         });
@@ -86,23 +86,23 @@ internal sealed class Rq(IDatabase redis) : Source(redis)
     /// </summary>
     private async Task<string?> ErrorAsync(string id, Dictionary<string, RedisValue> job)
     {
-        byte[]? packed = (byte[]?)job.GetValueOrDefault("exc_info");
-        if (packed is null)
+        byte[]? compressed = (byte[]?)job.GetValueOrDefault("exc_info");
+        if (compressed is null)
         {
             StreamEntry[] results = await Redis.StreamRangeAsync("rq:results:" + id, count: 1, messageOrder: Order.Descending).ConfigureAwait(false);
             if (results.Length == 0 || results[0]["exc_string"] is not { HasValue: true } text) return null;
-            packed = Convert.FromBase64String(text.ToString());
+            compressed = Convert.FromBase64String(text.ToString());
         }
 
-        return LastLine(packed);
+        return LastLine(compressed);
     }
 
-    private static string LastLine(byte[] packed)
+    private static string LastLine(byte[] compressed)
     {
-        byte[] text = new byte[MostErrorBytes];
+        byte[] text = new byte[MaxErrorBytes];
         try
         {
-            using var unpacked = new ZLibStream(new MemoryStream(packed), CompressionMode.Decompress);
+            using var unpacked = new ZLibStream(new MemoryStream(compressed), CompressionMode.Decompress);
             int length = unpacked.ReadAtLeast(text, text.Length, throwOnEndOfStream: false);
             return Encoding.UTF8.GetString(text, 0, length).TrimEnd().Split('\n')[^1];
         }

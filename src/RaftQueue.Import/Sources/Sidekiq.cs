@@ -22,36 +22,36 @@ internal sealed class Sidekiq(IDatabase redis) : Source(redis)
         return null;
     }
 
-    public override async Task<IReadOnlyList<Place>> FindPlacesAsync() =>
+    public override async Task<IReadOnlyList<RedisCollection>> FindCollectionsAsync() =>
     [
-        .. (await MembersAsync("queues").ConfigureAwait(false)).Select(static queue => new Place("queue:" + queue, JobKind.Waiting, End.Right, queue)),
-        new Place("schedule", JobKind.Scheduled),
-        new Place("retry", JobKind.Retrying),
-        new Place("dead", JobKind.Dead),
+        .. (await MembersAsync("queues").ConfigureAwait(false)).Select(static queue => new RedisCollection("queue:" + queue, JobKind.Waiting, ReadEnd.Right, queue)),
+        new RedisCollection("schedule", JobKind.Scheduled),
+        new RedisCollection("retry", JobKind.Retrying),
+        new RedisCollection("dead", JobKind.Dead),
     ];
 
-    public override Task<IReadOnlyList<FoundJob>> ReadAsync(Place place, IReadOnlyList<Entry> entries) =>
-        Task.FromResult<IReadOnlyList<FoundJob>>([.. entries.Select(entry => Read(place, entry))]);
+    public override Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries) =>
+        Task.FromResult<IReadOnlyList<SourceJob>>([.. entries.Select(entry => Read(collection, entry))]);
 
-    public static FoundJob Read(Place place, Entry entry) => Read(place, entry, id: null, () =>
+    public static SourceJob Read(RedisCollection collection, Entry entry) => Read(collection, entry, id: null, () =>
     {
         JsonElement job = Parse(entry.Value.ToString());
-        string queue = place.Queue ?? job.GetProperty("queue").GetString()!;
+        string queue = collection.Queue ?? job.GetProperty("queue").GetString()!;
         string id = job.GetProperty("jid").GetString()!;
-        bool isDead = place.Kind == JobKind.Dead;
-        return new FoundJob(entry, queue, id)
+        bool isDead = collection.Kind == JobKind.Dead;
+        return new SourceJob(entry, queue, id)
         {
-            Kind = place.Kind,
+            Kind = collection.Kind,
             Job = new NewJob
             {
                 Type = TypeOf(TextOf(job, "wrapped") ?? job.GetProperty("class").GetString()!),
                 Payload = JsonText.Parse(job.GetProperty("args").GetRawText()),
-                RunAt = place.Kind is JobKind.Scheduled or JobKind.Retrying ? TimeOf(entry.Score) : null,
+                RunAt = collection.Kind is JobKind.Scheduled or JobKind.Retrying ? TimeOf(entry.Score) : null,
                 MaxAttempts = AttemptsOf(job, isDead),
-                Headers = Kept.Header("sidekiq", job, "class", "wrapped", "args", "queue"),
+                Headers = SourceMetadata.Header("sidekiq", job, "class", "wrapped", "args", "queue"),
                 State = isDead ? JobState.Dead : null,
                 Error = isDead ? $"{TextOf(job, "error_class")}: {TextOf(job, "error_message")}" : null,
-                Unique = FoundJob.UniqueBy("sidekiq", queue, RailsId(job) ?? id),
+                Unique = SourceJob.UniqueBy("sidekiq", queue, RailsId(job) ?? id),
             },
         };
     });
@@ -68,8 +68,8 @@ internal sealed class Sidekiq(IDatabase redis) : Source(redis)
     private static string? RailsId(JsonElement job)
     {
         JsonElement args = job.GetProperty("args");
-        bool isOfRails = job.TryGetProperty("wrapped", out _) && args.ValueKind == JsonValueKind.Array && args.GetArrayLength() == 1 && args[0].ValueKind == JsonValueKind.Object;
-        if (!isOfRails) return null;
+        bool isActiveJob = job.TryGetProperty("wrapped", out _) && args.ValueKind == JsonValueKind.Array && args.GetArrayLength() == 1 && args[0].ValueKind == JsonValueKind.Object;
+        if (!isActiveJob) return null;
         return TextOf(args[0], "job_id") is { } id ? string.Create(CultureInfo.InvariantCulture, $"{id}:{NumberOf(args[0], "executions") ?? 0}") : null;
     }
 }

@@ -6,9 +6,9 @@ namespace RaftQueue.Import.Sources;
 /// <summary>Describes where a queue system stores its jobs in Redis, and how to convert them.</summary>
 internal abstract class Source(IDatabase redis)
 {
-    private const int MostTypeCharacters = 128;
+    private const int MaxTypeCharacters = 128;
     // The server decides whether a payload is nested too deeply.
-    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 1000 };
+    private static readonly JsonDocumentOptions DeepJsonOptions = new() { MaxDepth = 1000 };
 
     protected IDatabase Redis => redis;
 
@@ -18,7 +18,7 @@ internal abstract class Source(IDatabase redis)
     public virtual bool HasIds => true;
 
     /// <summary>Maps a source queue name to its name in the cluster.</summary>
-    public virtual string NameHere(string queue) => queue;
+    public virtual string MapQueueName(string queue) => queue;
 
     /// <summary>
     /// Returns a description of a worker that is still active or that died without deregistering, or null if there is none.
@@ -26,17 +26,17 @@ internal abstract class Source(IDatabase redis)
     public abstract Task<string?> FindWorkerAsync();
 
     /// <summary>Returns all collections, in the order in which their jobs would run.</summary>
-    public abstract Task<IReadOnlyList<Place>> FindPlacesAsync();
+    public abstract Task<IReadOnlyList<RedisCollection>> FindCollectionsAsync();
 
-    public abstract Task<IReadOnlyList<FoundJob>> ReadAsync(Place place, IReadOnlyList<Entry> entries);
+    public abstract Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries);
 
-    /// <summary>Removes any data that belongs to a job other than its entry and <see cref="FoundJob.Keys"/>.</summary>
-    public virtual void Remove(ITransaction transaction, Place place, FoundJob found)
+    /// <summary>Removes any data that belongs to a job other than its entry and <see cref="SourceJob.Keys"/>.</summary>
+    public virtual void Remove(ITransaction transaction, RedisCollection collection, SourceJob found)
     {
     }
 
     /// <summary>Converts one entry. An entry that cannot be parsed is left in Redis and reported.</summary>
-    protected static FoundJob Read(Place place, Entry entry, string? id, Func<FoundJob> read)
+    protected static SourceJob Read(RedisCollection collection, Entry entry, string? id, Func<SourceJob> read)
     {
         try
         {
@@ -45,7 +45,7 @@ internal abstract class Source(IDatabase redis)
         catch (Exception exception) when (exception is JsonException or InvalidOperationException or KeyNotFoundException or FormatException or ArgumentException or IndexOutOfRangeException)
         {
             string text = id ?? entry.Value.ToString();
-            return new FoundJob(entry, place.Queue ?? "?", text[..Math.Min(text.Length, 80)]) { Stays = "is not understood" };
+            return new SourceJob(entry, collection.Queue ?? "?", text[..Math.Min(text.Length, 80)]) { SkipReason = "is not understood" };
         }
     }
 
@@ -64,7 +64,7 @@ internal abstract class Source(IDatabase redis)
     protected async Task<Dictionary<string, RedisValue>[]> HashesAsync(IEnumerable<string> keys) =>
         [.. (await Task.WhenAll(keys.Select(key => redis.HashGetAllAsync(key))).ConfigureAwait(false)).Select(static hash => hash.ToDictionary(static field => field.Name.ToString(), static field => field.Value, StringComparer.Ordinal))];
 
-    protected static JsonElement Parse(string json) => JsonElement.Parse(json, Deep);
+    protected static JsonElement Parse(string json) => JsonElement.Parse(json, DeepJsonOptions);
 
     protected static string? TextOf(JsonElement parent, string name) =>
         parent.TryGetProperty(name, out JsonElement value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
@@ -76,12 +76,12 @@ internal abstract class Source(IDatabase redis)
 
     protected static int? NumberOf(Dictionary<string, RedisValue> hash, string name) => hash.GetValueOrDefault(name).TryParse(out int number) ? number : null;
 
-    protected static string TypeOf(string name) => name[..Math.Min(name.Length, MostTypeCharacters)];
+    protected static string TypeOf(string name) => name[..Math.Min(name.Length, MaxTypeCharacters)];
 
     protected static DateTimeOffset TimeOf(double unixSeconds) => DateTimeOffset.UnixEpoch.AddSeconds(unixSeconds);
 
     /// <summary>
     /// In the source, no priority is the highest and larger numbers are lower. In RaftQueue, larger numbers are higher.
     /// </summary>
-    protected static int? PriorityOf(Place place, int? priority) => place.HasPriorities ? Math.Clamp(9 - (priority ?? 0), 0, 9) : null;
+    protected static int? PriorityOf(RedisCollection collection, int? priority) => collection.HasPriorities ? Math.Clamp(9 - (priority ?? 0), 0, 9) : null;
 }

@@ -8,31 +8,31 @@ namespace RaftQueue.JobService;
 /// <summary>Leases jobs, and finishes, extends and releases leases. Thread-safe.</summary>
 public sealed class LeaseService(Node node)
 {
-    private readonly QueueTurns _turns = new();
+    private readonly WeightedQueueSelector _selector = new();
 
     /// <summary>
-    /// Applies the request's outcomes, then leases jobs. If <paramref name="callerGone"/> is signaled, the granted jobs are
+    /// Applies the request's outcomes, then leases jobs. If <paramref name="aborted"/> is signaled, the granted jobs are
     /// released, unless they were granted under an idempotency key, because a retry may already have received them. The request's
     /// buffers may be reused as soon as this method returns its task.
     /// </summary>
-    public async Task<LeaseOutcome> LeaseAsync(LeaseOrder order, CancellationToken callerGone)
+    public async Task<LeaseOutcome> LeaseAsync(LeaseParameters request, CancellationToken aborted)
     {
-        List<LeaseSegment> segments = order.Segments(node.Shards.Count, _turns);
-        if (order.Finish.Count == 0) return new LeaseOutcome(await node.LeaseAsync(segments, order.WaitMs, callerGone).ConfigureAwait(false), []);
+        List<LeaseSegment> segments = request.Segments(node.Shards.Count, _selector);
+        if (request.Finish.Count == 0) return new LeaseOutcome(await node.LeaseAsync(segments, request.WaitMs, aborted).ConfigureAwait(false), []);
 
         // The first lease command is submitted together with the outcomes, so that they share one round trip through the log.
         // Applying the outcomes may make more jobs available, so the request only starts waiting afterwards.
-        Task<TokenResults>[] finishing = [.. order.Finish.Select(FinishAsync)];
-        CommandOutcome leased = await node.LeaseAsync(segments, waitMs: 0, callerGone).ConfigureAwait(false);
+        Task<TokenResults>[] finishing = [.. request.Finish.Select(FinishAsync)];
+        CommandOutcome leased = await node.LeaseAsync(segments, waitMs: 0, aborted).ConfigureAwait(false);
         TokenResults[] finished = await Task.WhenAll(finishing).ConfigureAwait(false);
         if (leased is { Kind: OutcomeKind.Applied, Code: ResultCode.Empty })
         {
-            long waitMs = finished.All(static result => result.AreOk) ? order.WaitMs : 0;
-            leased = await node.LeaseAsync(segments, waitMs, callerGone).ConfigureAwait(false);
+            long waitMs = finished.All(static result => result.AreOk) ? request.WaitMs : 0;
+            leased = await node.LeaseAsync(segments, waitMs, aborted).ConfigureAwait(false);
         }
 
         var outcome = new LeaseOutcome(leased, finished);
-        if (callerGone.IsCancellationRequested && order.Key is null && outcome.IsGrant) node.Revoke(leased.Shard, leased.Result.Span);
+        if (aborted.IsCancellationRequested && request.Key is null && outcome.IsGrant) node.Revoke(leased.Shard, leased.Result.Span);
         return outcome;
     }
 

@@ -12,13 +12,13 @@ namespace RaftQueue.JobService;
 /// <param name="expectedBytes">The estimated total size of the commands.</param>
 public sealed class TokenBatch(CommandType verb, int shards, IdempotencyKey? key, int expectedBytes = 0) : IDisposable
 {
-    private readonly List<ShardId?> _shardOfEach = [];
+    private readonly List<ShardId?> _tokenShards = [];
     private readonly SortedDictionary<ushort, ShardTokens> _byShard = [];
 
     public CommandType Verb => verb;
 
     /// <summary>The shard of each token, in the order in which they were added. Null for a token that is not submitted.</summary>
-    public IReadOnlyList<ShardId?> ShardOfEach => _shardOfEach;
+    public IReadOnlyList<ShardId?> TokenShards => _tokenShards;
 
     /// <summary>Adds a token. A malformed token was never issued, so it is reported as a lost lease.</summary>
     public void Add(ReadOnlySpan<byte> token, scoped in LeaseUpdate update)
@@ -30,11 +30,11 @@ public sealed class TokenBatch(CommandType verb, int shards, IdempotencyKey? key
             TokensOf(lease.Job.Shard).Add(verb, LeaseReference.Of(lease), update);
         }
 
-        _shardOfEach.Add(shard);
+        _tokenShards.Add(shard);
     }
 
     /// <summary>Reserves the position of a token that the caller has already rejected.</summary>
-    public void Skip() => _shardOfEach.Add(null);
+    public void Skip() => _tokenShards.Add(null);
 
     public void Dispose()
     {

@@ -15,10 +15,10 @@ public sealed class TokenResults
     {
         Verb = batch.Verb;
         Decided = [.. outcomes.Where(outcome => outcome.Kind == OutcomeKind.Applied)];
-        _tokens = new TokenResult[batch.ShardOfEach.Count];
+        _tokens = new TokenResult[batch.TokenShards.Count];
         Array.Fill(_tokens, new TokenResult(TokenState.LeaseLost));
         foreach (CommandOutcome outcome in outcomes) Read(batch, outcome);
-        ForAll = WhatHoldsForAll(batch, outcomes);
+        CommonFailure = FindCommonFailure(batch, outcomes);
         AreReplayed = outcomes.All(static outcome =>
             IsConflict(outcome) || (CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result) && result.Replayed));
     }
@@ -32,27 +32,27 @@ public sealed class TokenResults
     public CommandOutcome[] Decided { get; }
 
     /// <summary>The failure that affects every token, or null if the tokens have individual results.</summary>
-    public CommandOutcome? ForAll { get; }
+    public CommandOutcome? CommonFailure { get; }
 
     /// <summary>Whether the batch changed nothing, because every shard had already seen its idempotency key.</summary>
     public bool AreReplayed { get; }
 
     public bool AreOk => Array.TrueForAll(_tokens, static token => token.State == TokenState.Ok);
 
-    private static CommandOutcome? WhatHoldsForAll(TokenBatch batch, IReadOnlyList<CommandOutcome> outcomes)
+    private static CommandOutcome? FindCommonFailure(TokenBatch batch, IReadOnlyList<CommandOutcome> outcomes)
     {
         if (outcomes.Count == 0) return null;
         if (outcomes.All(static outcome => IsConflict(outcome))) return outcomes[0];
-        if (batch.ShardOfEach.Any(static shard => shard is null)) return null;
-        TokenState? state = StateOfAll(outcomes[0]);
-        return state is TokenState.NotApplied or TokenState.Unknown && outcomes.All(outcome => StateOfAll(outcome) == state) ? outcomes[0] : null;
+        if (batch.TokenShards.Any(static shard => shard is null)) return null;
+        TokenState? state = CommonState(outcomes[0]);
+        return state is TokenState.NotApplied or TokenState.Unknown && outcomes.All(outcome => CommonState(outcome) == state) ? outcomes[0] : null;
     }
 
     private static bool IsConflict(in CommandOutcome outcome) =>
         outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.IdempotencyConflict };
 
     /// <summary>Returns the state of all tokens that were sent to this shard, or null if they have individual results.</summary>
-    private static TokenState? StateOfAll(in CommandOutcome outcome) => outcome switch
+    private static TokenState? CommonState(in CommandOutcome outcome) => outcome switch
     {
         { Kind: OutcomeKind.NotApplied } => TokenState.NotApplied,
         { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } => TokenState.Unknown,
@@ -63,7 +63,7 @@ public sealed class TokenResults
 
     private void Read(TokenBatch batch, CommandOutcome outcome)
     {
-        TokenState? shared = StateOfAll(outcome);
+        TokenState? shared = CommonState(outcome);
         CommandResultReader result = default;
         if (shared is null)
         {
@@ -73,7 +73,7 @@ public sealed class TokenResults
 
         for (int i = 0; i < _tokens.Length; i++)
         {
-            if (batch.ShardOfEach[i] != outcome.Shard) continue;
+            if (batch.TokenShards[i] != outcome.Shard) continue;
             _tokens[i] = shared is { } state ? new TokenResult(state, outcome.Code) : ReadRow(ref result.Body);
         }
     }

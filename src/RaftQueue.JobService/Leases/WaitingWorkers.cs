@@ -9,12 +9,12 @@ namespace RaftQueue.JobService;
 public static class WaitingWorkers
 {
     /// <summary>
-    /// Collects the waiting workers from all nodes that respond before <paramref name="patience"/> is signaled.
+    /// Collects the waiting workers from all nodes that respond before <paramref name="timeoutToken"/> is signaled.
     /// </summary>
-    public static async Task<SortedDictionary<string, SortedSet<string>>> ReadAsync(Node node, CancellationToken patience)
+    public static async Task<SortedDictionary<string, SortedSet<string>>> ReadAsync(Node node, CancellationToken timeoutToken)
     {
         var workers = new SortedDictionary<string, SortedSet<string>>(StringComparer.Ordinal);
-        foreach (ReadOnlyMemory<byte> leases in await node.WaitingLeasesAsync(patience).ConfigureAwait(false)) Add(workers, leases.Span);
+        foreach (ReadOnlyMemory<byte> leases in await node.WaitingLeasesAsync(timeoutToken).ConfigureAwait(false)) Add(workers, leases.Span);
         return workers;
     }
 

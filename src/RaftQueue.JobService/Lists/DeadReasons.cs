@@ -17,29 +17,29 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
     /// <summary>
     /// The maximum number of reasons that are reported and (below) tracked individually. The remaining jobs are counted together.
     /// </summary>
-    private const int MostTold = 100;
-    private const int MostCounted = 1000;
+    private const int MaxReported = 100;
+    private const int MaxTracked = 1000;
 
     /// <summary>Counts the jobs whose error contains a given text. Returns null if this node can no longer serve reads.</summary>
     /// <param name="lists">The source of the jobs.</param>
-    /// <param name="what">Selects the jobs. It must include <see cref="JobParts.Error"/>.</param>
+    /// <param name="query">Selects the jobs. It must include <see cref="JobParts.Error"/>.</param>
     /// <param name="text">
     /// The case-insensitive text, or empty for all jobs. As in a reason, <c>#</c> matches an id or number.
     /// </param>
-    /// <param name="cancel">Cancels the count.</param>
-    public static async Task<DeadReasons?> CountAsync(JobLists lists, JobQuery what, string text, CancellationToken cancel)
+    /// <param name="cancellationToken">Cancels the count.</param>
+    public static async Task<DeadReasons?> CountAsync(JobLists lists, JobQuery query, string text, CancellationToken cancellationToken)
     {
         var tally = new Tally(text);
-        for (JobPlace? behind = JobPlace.End; behind is { } place;)
+        for (JobPosition? next = JobPosition.End; next is { } cursor;)
         {
-            JobPage? page = await lists.ReadAsync(what, new ListPlace(place, NewestFirst: true), JobsPerPage, cancel).ConfigureAwait(false);
+            JobPage? page = await lists.ReadAsync(query, new JobListCursor(cursor, NewestFirst: true), JobsPerPage, cancellationToken).ConfigureAwait(false);
             if (page is null) return null;
             foreach ((ShardId shard, ReadOnlyMemory<byte> jobs) in page.Parts) tally.Add(shard, jobs.Span);
-            behind = page.Next;
+            next = page.Next;
         }
 
-        DeadReason[] told = [.. tally.Reasons.OrderByDescending(reason => reason.Count).Take(MostTold)];
-        return new DeadReasons(told, tally.Count - told.Sum(reason => reason.Count));
+        DeadReason[] reported = [.. tally.Reasons.OrderByDescending(reason => reason.Count).Take(MaxReported)];
+        return new DeadReasons(reported, tally.Count - reported.Sum(reason => reason.Count));
     }
 
     /// <summary>
@@ -84,13 +84,13 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
         private void Add(ShardId shard, scoped in JobView job)
         {
             string error = Encoding.UTF8.GetString(job.Error);
-            if (!Has(error)) return;
+            if (!Matches(error)) return;
             Count++;
             string line = WithoutIds(Headline(error));
             (string, JobReason) key = (line, line.Length > 0 ? JobReason.None : job.Reason);
             if (!_reasons.TryGetValue(key, out DeadReason? reason))
             {
-                if (_reasons.Count == MostCounted) return;
+                if (_reasons.Count == MaxTracked) return;
                 _reasons.Add(key, reason = new DeadReason(line, job.Reason));
             }
 
@@ -101,7 +101,7 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
         }
 
         /// <summary>Also matches if the search text has <c>#</c> in place of ids and numbers, as a reason does.</summary>
-        private bool Has(string error) =>
+        private bool Matches(string error) =>
             error.Contains(text, StringComparison.OrdinalIgnoreCase) || WithoutIds(error).Contains(text, StringComparison.OrdinalIgnoreCase);
     }
 }

@@ -10,7 +10,7 @@ namespace RaftQueue.JobService;
 /// <param name="queue">The queue to follow, or empty for all queues.</param>
 public sealed class EventFeed(Node node, byte[] queue)
 {
-    private const int EventsAtATime = 1_000;
+    private const int EventsPerRead = 1_000;
 
     private readonly FollowedShard[] _shards = [.. node.ShardsOf(queue).Select(shard => new FollowedShard(shard))];
 
@@ -23,7 +23,7 @@ public sealed class EventFeed(Node node, byte[] queue)
     /// <summary>
     /// Resumes after a <see cref="Position"/>, which may come from another node. Returns false if it is not valid for this feed.
     /// </summary>
-    public bool TryGoOnFrom(string position)
+    public bool TryResumeFrom(string position)
     {
         string[] positions = position.Split('-');
         if (positions.Length != _shards.Length) return false;
@@ -33,7 +33,7 @@ public sealed class EventFeed(Node node, byte[] queue)
             int number = int.MaxValue;
             if (parts.Length > 2 || !long.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out long index)) return false;
             if (parts.Length == 2 && !int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out number)) return false;
-            _shards[i].GoOnFrom(new EventPosition(new LogIndex(index), number));
+            _shards[i].ResumeFrom(new EventPosition(new LogIndex(index), number));
         }
 
         return true;
@@ -51,21 +51,21 @@ public sealed class EventFeed(Node node, byte[] queue)
     /// <returns>Whether more events may already be available.</returns>
     public async ValueTask<bool> ReadAsync(List<(JobEvent? Event, string Position)> into)
     {
-        bool isMore = false;
+        bool hasMore = false;
         foreach (FollowedShard shard in _shards)
         {
-            isMore |= await shard.ReadAsync(node).ConfigureAwait(false);
+            hasMore |= await shard.ReadAsync(node).ConfigureAwait(false);
             if (shard.HasGap) into.Add((null, PositionText()));
-            foreach (JobEvent happened in shard.Events)
+            foreach (JobEvent jobEvent in shard.Events)
             {
-                shard.Position = happened.Position;
-                if (queue.Length == 0 || queue.AsSpan().SequenceEqual(happened.Queue)) into.Add((happened, PositionText()));
+                shard.Position = jobEvent.Position;
+                if (queue.Length == 0 || queue.AsSpan().SequenceEqual(jobEvent.Queue)) into.Add((jobEvent, PositionText()));
             }
 
-            shard.Next();
+            shard.Advance();
         }
 
-        return isMore;
+        return hasMore;
     }
 
     private string PositionText() => string.Join('-', _shards.Select(shard => shard.Position is not { } position ? "0"
@@ -75,11 +75,11 @@ public sealed class EventFeed(Node node, byte[] queue)
     /// <summary>The read position in one shard's events.</summary>
     private sealed class FollowedShard(ShardId id)
     {
-        private readonly JobEvent[] _events = new JobEvent[EventsAtATime];
+        private readonly JobEvent[] _events = new JobEvent[EventsPerRead];
         private int _count;
         private EventPosition _knownSince;
         private LogIndex _readAt;
-        private bool _isFromElsewhere;
+        private bool _isResumed;
 
         /// <summary>Null if the feed starts with the next event and this node has not determined that position yet.</summary>
         public EventPosition? Position { get; set; }
@@ -91,10 +91,10 @@ public sealed class EventFeed(Node node, byte[] queue)
         public bool HasGap { get; private set; }
 
         /// <summary>Resumes from a position that the client supplied, which may come from another node.</summary>
-        public void GoOnFrom(EventPosition position) => (Position, _isFromElsewhere) = (position, true);
+        public void ResumeFrom(EventPosition position) => (Position, _isResumed) = (position, true);
 
         /// <summary>Advances the position after all events from the last read were sent.</summary>
-        public void Next()
+        public void Advance()
         {
             if (_count < _events.Length && Position < EventPosition.EndOf(_readAt)) Position = EventPosition.EndOf(_readAt);
         }
@@ -105,7 +105,7 @@ public sealed class EventFeed(Node node, byte[] queue)
             (_count, HasGap) = (0, false);
             // After a linearizable read, a position beyond this node's log must belong to another log, for example from before a
             // restore.
-            ReadOutcome read = await node.ReadAsync(id, _isFromElsewhere ? ReadConsistency.Linearizable : ReadConsistency.Stale, this, static (store, shard, _) =>
+            ReadOutcome read = await node.ReadAsync(id, _isResumed ? ReadConsistency.Linearizable : ReadConsistency.Stale, this, static (store, shard, _) =>
             {
                 if (shard.Position is { } after) shard._count = store.CopyEvents(shard._events, after, out shard._knownSince);
                 return true;
@@ -113,11 +113,11 @@ public sealed class EventFeed(Node node, byte[] queue)
             if (!read.Decided) return false;
             _readAt = read.Index;
             EventPosition end = EventPosition.EndOf(read.Index);
-            bool isOfAnotherLog = _isFromElsewhere && Position > end;
-            _isFromElsewhere = false;
+            bool isFromAnotherLog = _isResumed && Position > end;
+            _isResumed = false;
             Position ??= end;
-            HasGap = isOfAnotherLog || Position < _knownSince;
-            if (HasGap) Position = isOfAnotherLog ? end : _knownSince;
+            HasGap = isFromAnotherLog || Position < _knownSince;
+            if (HasGap) Position = isFromAnotherLog ? end : _knownSince;
             return _count == _events.Length;
         }
     }

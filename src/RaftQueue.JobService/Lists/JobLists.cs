@@ -22,62 +22,62 @@ public sealed class JobLists(Node node) : IDisposable
     /// <summary>
     /// Waits until the local state satisfies the requested consistency. The pages are then read from the local state.
     /// </summary>
-    public Task<ReadOutcome[]> CatchUpAsync(JobQuery what, ReadConsistency consistency) => Task.WhenAll(
-        node.ShardsOf(what.Queue).Select(shard => node.ReadAsync(shard, consistency, 0, static (_, _, _) => true).AsTask()));
+    public Task<ReadOutcome[]> CatchUpAsync(JobQuery query, ReadConsistency consistency) => Task.WhenAll(
+        node.ShardsOf(query.Queue).Select(shard => node.ReadAsync(shard, consistency, 0, static (_, _, _) => true).AsTask()));
 
     /// <summary>Returns the next page after a cursor, or null if this node can no longer serve reads.</summary>
-    public async Task<JobPage?> ReadAsync(JobQuery what, ListPlace behind, int limit, CancellationToken cancel)
+    public async Task<JobPage?> ReadAsync(JobQuery query, JobListCursor after, int limit, CancellationToken cancellationToken)
     {
-        if (await _search.FindAsync(what.Filter, node.ShardsOf(what.Queue), behind, cancel).ConfigureAwait(false) is not { } found) return null;
+        if (await _search.FindAsync(query.Filter, node.ShardsOf(query.Queue), after, cancellationToken).ConfigureAwait(false) is not { } found) return null;
         var parts = new List<(ShardId Shard, ReadOnlyMemory<byte> Jobs)>();
-        ReadOnlyMemory<JobPlace> places = found.Places;
-        for (int bytes = 0; limit > 0 && places.Length > 0 && bytes < PageBytes;)
+        ReadOnlyMemory<JobPosition> positions = found.Positions;
+        for (int bytes = 0; limit > 0 && positions.Length > 0 && bytes < PageBytes;)
         {
-            ReadOnlyMemory<JobPlace> next = OfOneShard(places, Math.Min(limit, JobsPerRead));
+            ReadOnlyMemory<JobPosition> next = SameShardPrefix(positions, Math.Min(limit, JobsPerRead));
             ReadOutcome read = await node.ReadAsync(
-                next.Span[0].Shard, ReadConsistency.Stale, (what, next), static (store, wanted, into) => WriteJobs(store, wanted, into),
-                cancel).ConfigureAwait(false);
+                next.Span[0].Shard, ReadConsistency.Stale, (query, next), static (store, request, into) => WriteJobs(store, request, into),
+                cancellationToken).ConfigureAwait(false);
             if (!read.Decided) return null;
-            places = places[BinaryPrimitives.ReadInt32LittleEndian(read.Result.Span)..];
+            positions = positions[BinaryPrimitives.ReadInt32LittleEndian(read.Result.Span)..];
             limit -= BinaryPrimitives.ReadInt32LittleEndian(read.Result.Span[sizeof(int)..]);
             parts.Add((read.Shard, read.Result[(2 * sizeof(int))..]));
             bytes += read.Result.Length;
         }
 
-        int done = found.Places.Length - places.Length;
-        if (done == 0 || (places.IsEmpty && found.IsAll)) return new JobPage(parts, Next: null);
-        JobPlace last = found.Places.Span[done - 1];
-        if (!places.IsEmpty) _search.Keep(what.Filter, behind with { Job = last }, found with { Places = places });
+        int done = found.Positions.Length - positions.Length;
+        if (done == 0 || (positions.IsEmpty && found.IsComplete)) return new JobPage(parts, Next: null);
+        JobPosition last = found.Positions.Span[done - 1];
+        if (!positions.IsEmpty) _search.Cache(query.Filter, after with { Job = last }, found with { Positions = positions });
         return new JobPage(parts, last);
     }
 
     /// <summary>Returns the longest prefix whose jobs belong to the same shard.</summary>
-    private static ReadOnlyMemory<JobPlace> OfOneShard(ReadOnlyMemory<JobPlace> places, int most)
+    private static ReadOnlyMemory<JobPosition> SameShardPrefix(ReadOnlyMemory<JobPosition> positions, int maxCount)
     {
         int count = 1;
-        while (count < Math.Min(most, places.Length) && places.Span[count].Shard == places.Span[0].Shard) count++;
-        return places[..count];
+        while (count < Math.Min(maxCount, positions.Length) && positions.Span[count].Shard == positions.Span[0].Shard) count++;
+        return positions[..count];
     }
 
     /// <summary>
     /// Writes the number of positions that were examined, the number of jobs that still match, and then those jobs.
     /// </summary>
-    private static bool WriteJobs(JobStore store, (JobQuery What, ReadOnlyMemory<JobPlace> Places) wanted, PooledBuffer into)
+    private static bool WriteJobs(JobStore store, (JobQuery What, ReadOnlyMemory<JobPosition> Places) request, PooledBuffer into)
     {
-        ReadOnlySpan<JobPlace> places = wanted.Places.Span;
+        ReadOnlySpan<JobPosition> positions = request.Places.Span;
         into.Write(stackalloc byte[2 * sizeof(int)]);
-        Invariant.That(JobFilter.TryRead(wanted.What.Filter, out JobFilter filter), "a locally encoded filter can be read");
-        int looked = 0;
-        int fitting = 0;
-        while (looked < places.Length && into.Length < PageBytes)
+        Invariant.That(JobFilter.TryRead(request.What.Filter, out JobFilter filter), "a locally encoded filter can be read");
+        int examined = 0;
+        int matching = 0;
+        while (examined < positions.Length && into.Length < PageBytes)
         {
-            JobPlace place = places[looked++];
-            var id = new JobId(place.Job.Sequence, place.Shard, place.Job.Slot);
-            if (store.TryWriteListed(filter, id, wanted.What.Parts, new MessagePackWriter(into))) fitting++;
+            JobPosition position = positions[examined++];
+            var id = new JobId(position.Job.Sequence, position.Shard, position.Job.Slot);
+            if (store.TryWriteListed(filter, id, request.What.Parts, new MessagePackWriter(into))) matching++;
         }
 
-        BinaryPrimitives.WriteInt32LittleEndian(into.Patch(0, sizeof(int)), looked);
-        BinaryPrimitives.WriteInt32LittleEndian(into.Patch(sizeof(int), sizeof(int)), fitting);
+        BinaryPrimitives.WriteInt32LittleEndian(into.Patch(0, sizeof(int)), examined);
+        BinaryPrimitives.WriteInt32LittleEndian(into.Patch(sizeof(int), sizeof(int)), matching);
         return true;
     }
 }

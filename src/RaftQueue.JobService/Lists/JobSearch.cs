@@ -18,73 +18,73 @@ internal sealed class JobSearch(Node node) : IDisposable
     /// <summary>
     /// The maximum number of results of one scan. If more jobs match, the scan is repeated when the reader reaches the end.
     /// </summary>
-    private const int MostFound = 65_536;
+    private const int MaxResults = 65_536;
 
     /// <summary>The cache capacity across all searches, in results of about 32 bytes each.</summary>
-    private const int MostKept = 16 * MostFound;
+    private const int MaxCachedResults = 16 * MaxResults;
 
-    private static readonly TimeSpan KeptFor = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan CacheLifetime = TimeSpan.FromMinutes(1);
 
-    private readonly MemoryCache _kept = new(new MemoryCacheOptions { SizeLimit = MostKept });
+    private readonly MemoryCache _cache = new(new MemoryCacheOptions { SizeLimit = MaxCachedResults });
 
-    public void Dispose() => _kept.Dispose();
+    public void Dispose() => _cache.Dispose();
 
     /// <summary>Returns the matches, or null if this node can no longer serve reads.</summary>
     /// <param name="filter">An encoded <see cref="JobFilter"/>.</param>
     /// <param name="shards">The shards to search.</param>
-    /// <param name="behind">The end of the previous page.</param>
-    /// <param name="cancel">Cancels the search.</param>
-    public async Task<FoundJobs?> FindAsync(byte[] filter, IReadOnlyList<ShardId> shards, ListPlace behind, CancellationToken cancel)
+    /// <param name="cursor">The end of the previous page.</param>
+    /// <param name="cancellationToken">Cancels the search.</param>
+    public async Task<FoundJobs?> FindAsync(byte[] filter, IReadOnlyList<ShardId> shards, JobListCursor cursor, CancellationToken cancellationToken)
     {
-        (string, ListPlace) key = KeyOf(filter, behind);
-        if (!_kept.TryGetValue(key, out FoundJobs? found)) return await LookAsync(filter, shards, behind, cancel).ConfigureAwait(false);
-        _kept.Remove(key);
+        (string, JobListCursor) key = KeyOf(filter, cursor);
+        if (!_cache.TryGetValue(key, out FoundJobs? found)) return await ScanAsync(filter, shards, cursor, cancellationToken).ConfigureAwait(false);
+        _cache.Remove(key);
         return found;
     }
 
     /// <summary>Caches the remaining matches for the page that starts after the given cursor.</summary>
-    public void Keep(byte[] filter, ListPlace behind, FoundJobs rest) =>
-        _kept.Set(KeyOf(filter, behind), rest, new MemoryCacheEntryOptions { Size = rest.Places.Length, AbsoluteExpirationRelativeToNow = KeptFor });
+    public void Cache(byte[] filter, JobListCursor cursor, FoundJobs rest) =>
+        _cache.Set(KeyOf(filter, cursor), rest, new MemoryCacheEntryOptions { Size = rest.Positions.Length, AbsoluteExpirationRelativeToNow = CacheLifetime });
 
-    private static (string Filter, ListPlace Behind) KeyOf(byte[] filter, ListPlace behind) =>
-        (Convert.ToBase64String(filter), behind with { Job = behind.Job with { Job = behind.Job.Job with { Slot = 0 } } });
+    private static (string Filter, JobListCursor Behind) KeyOf(byte[] filter, JobListCursor cursor) =>
+        (Convert.ToBase64String(filter), cursor with { Job = cursor.Job with { Job = cursor.Job.Job with { Slot = 0 } } });
 
-    private async Task<FoundJobs?> LookAsync(byte[] filter, IReadOnlyList<ShardId> shards, ListPlace behind, CancellationToken cancel)
+    private async Task<FoundJobs?> ScanAsync(byte[] filter, IReadOnlyList<ShardId> shards, JobListCursor cursor, CancellationToken cancellationToken)
     {
-        var found = new List<JobPlace>();
-        JobPlace after = behind.NewestFirst ? default : behind.Job;
-        JobPlace before = behind.NewestFirst ? behind.Job : JobPlace.End;
-        bool isAll = true;
+        var found = new List<JobPosition>();
+        JobPosition after = cursor.NewestFirst ? default : cursor.Job;
+        JobPosition before = cursor.NewestFirst ? cursor.Job : JobPosition.End;
+        bool isComplete = true;
         foreach (ShardId shard in shards)
         {
             long from = 0;
             do
             {
-                var look = new Look(filter, after.In(shard), before.In(shard), from);
-                ReadOutcome read = await node.ReadAsync(shard, ReadConsistency.Stale, look, static (store, part, into) => part.Run(store, into), cancel).ConfigureAwait(false);
+                var step = new ScanStep(filter, after.In(shard), before.In(shard), from);
+                ReadOutcome read = await node.ReadAsync(shard, ReadConsistency.Stale, step, static (store, part, into) => part.Run(store, into), cancellationToken).ConfigureAwait(false);
                 if (!read.Decided) return null;
                 from = BinaryPrimitives.ReadInt64LittleEndian(read.Result.Span);
-                foreach (ListedJob job in MemoryMarshal.Cast<byte, ListedJob>(read.Result.Span[sizeof(long)..])) found.Add(new JobPlace(shard, job));
-                if (found.Count >= 2 * MostFound) KeepNext();
+                foreach (ListedJob job in MemoryMarshal.Cast<byte, ListedJob>(read.Result.Span[sizeof(long)..])) found.Add(new JobPosition(shard, job));
+                if (found.Count >= 2 * MaxResults) SortAndTruncate();
             }
             while (from != 0);
         }
 
-        KeepNext();
-        return new FoundJobs(found.ToArray(), isAll);
+        SortAndTruncate();
+        return new FoundJobs(found.ToArray(), isComplete);
 
-        void KeepNext()
+        void SortAndTruncate()
         {
-            found.Sort(behind.NewestFirst ? static (one, other) => other.CompareTo(one) : static (one, other) => one.CompareTo(other));
-            if (found.Count <= MostFound) return;
-            found.RemoveRange(MostFound, found.Count - MostFound);
-            isAll = false;
-            if (behind.NewestFirst) after = found[^1];
+            found.Sort(cursor.NewestFirst ? static (one, other) => other.CompareTo(one) : static (one, other) => one.CompareTo(other));
+            if (found.Count <= MaxResults) return;
+            found.RemoveRange(MaxResults, found.Count - MaxResults);
+            isComplete = false;
+            if (cursor.NewestFirst) after = found[^1];
             else before = found[^1];
         }
     }
 
-    private sealed record Look(byte[] Filter, ListedJob After, ListedJob Before, long From)
+    private sealed record ScanStep(byte[] Filter, ListedJob After, ListedJob Before, long From)
     {
         public bool Run(JobStore store, PooledBuffer into)
         {
@@ -97,5 +97,5 @@ internal sealed class JobSearch(Node node) : IDisposable
     }
 }
 
-/// <summary>Matching jobs in list order. If <paramref name="IsAll"/> is false, more matches may follow the last one.</summary>
-internal sealed record FoundJobs(ReadOnlyMemory<JobPlace> Places, bool IsAll);
+/// <summary>Matching jobs in list order. If <paramref name="IsComplete"/> is false, more matches may follow the last one.</summary>
+internal sealed record FoundJobs(ReadOnlyMemory<JobPosition> Positions, bool IsComplete);

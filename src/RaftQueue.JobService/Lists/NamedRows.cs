@@ -51,8 +51,8 @@ public sealed class NamedRows(NamedRows.WriteRows writeRows)
         }
 
         rows.Sort(static (left, right) => string.CompareOrdinal(left.Name, right.Name));
-        int whole = end is null ? rows.Count : rows.FindIndex(row => row.Name == end) + 1;
-        int count = Math.Min(limit, whole);
+        int complete = end is null ? rows.Count : rows.FindIndex(row => row.Name == end) + 1;
+        int count = Math.Min(limit, complete);
         return (rows[..count], end is not null || rows.Count > count);
     }
 

@@ -11,17 +11,17 @@ namespace RaftQueue.Jobs.Commands;
 public ref struct DependencyList
 {
     private MessagePackReader _reader;
-    private int _left;
+    private int _remaining;
 
     /// <summary>Enumerates a list that <see cref="TryRead"/> has validated. An empty span means no dependencies.</summary>
     public DependencyList(ReadOnlySpan<byte> encoded)
     {
         if (encoded.IsEmpty) return;
         _reader = new MessagePackReader(encoded);
-        bool isWhole = _reader.TryReadArrayHeader(out int count) & _reader.TryReadBool(out bool runsAfterFailure);
-        Invariant.That(isWhole, "the dependency list was already validated");
+        bool isRead = _reader.TryReadArrayHeader(out int count) & _reader.TryReadBool(out bool runsAfterFailure);
+        Invariant.That(isRead, "the dependency list was already validated");
         RunsAfterFailure = runsAfterFailure;
-        Count = _left = count - 1;
+        Count = _remaining = count - 1;
     }
 
     /// <summary>
@@ -35,9 +35,9 @@ public ref struct DependencyList
 
     public bool MoveNext()
     {
-        if (_left-- <= 0) return false;
-        Invariant.That(TryReadOne(ref _reader, out Dependency one), "the dependency list was already validated");
-        Current = one;
+        if (_remaining-- <= 0) return false;
+        Invariant.That(TryReadOne(ref _reader, out Dependency dependency), "the dependency list was already validated");
+        Current = dependency;
         return true;
     }
 
@@ -63,7 +63,7 @@ public ref struct DependencyList
         return true;
     }
 
-    internal static bool TryReadOne(scoped ref MessagePackReader reader, out Dependency one)
+    internal static bool TryReadOne(scoped ref MessagePackReader reader, out Dependency dependency)
     {
         ulong first = 0;
         long slot = 0;
@@ -75,7 +75,7 @@ public ref struct DependencyList
             && (count < 2 || (reader.TryReadInt64(out slot) && slot is > 0 and <= JobId.MaxSlot))
             && (count < 3 || (reader.TryReadInt32(out shard) && shard is >= 0 and <= ushort.MaxValue))
             && (count < 4 || reader.TryReadUInt64(out number));
-        one = !isRead ? default
+        dependency = !isRead ? default
             : count == 1 ? new Dependency { EarlierJob = (int)Math.Min(first, int.MaxValue) }
             : new Dependency { Sequence = first, Slot = slot, Shard = shard, Number = number };
         return isRead;

@@ -18,10 +18,10 @@ public ref struct FollowUp
     }
 
     private static bool TryRead(scoped ref MessagePackReader reader, scoped ref FollowUp followUp) =>
-        reader.TryReadArray(FieldCount) && reader.TryReadQueueName(out followUp.Queue) && JobSpec.TryRead(ref reader, out followUp.Job) && !NamesEarlierJob(followUp.Job.DependsOn);
+        reader.TryReadArray(FieldCount) && reader.TryReadQueueName(out followUp.Queue) && JobSpec.TryRead(ref reader, out followUp.Job) && !ReferencesEarlierJob(followUp.Job.DependsOn);
 
     /// <summary>References by index are only valid between the jobs of one enqueue.</summary>
-    private static bool NamesEarlierJob(ReadOnlySpan<byte> dependsOn)
+    private static bool ReferencesEarlierJob(ReadOnlySpan<byte> dependsOn)
     {
         for (var each = new DependencyList(dependsOn); each.MoveNext();)
         {
@@ -40,10 +40,10 @@ public ref struct FollowUp
         if (!reader.TryReadRawOrNil(out followUps)) return false;
         if (followUps.IsEmpty) return true;
         if (!inside.TryReadArrayHeader(out int count) || count > JobLimits.MaxRowsPerCommand) return false;
-        FollowUp one = default;
+        FollowUp followUp = default;
         for (int i = 0; i < count; i++)
         {
-            if (!TryRead(ref inside, ref one)) return false;
+            if (!TryRead(ref inside, ref followUp)) return false;
         }
 
         return true;
@@ -53,13 +53,13 @@ public ref struct FollowUp
     public ref struct Reader
     {
         private MessagePackReader _reader;
-        private int _left;
+        private int _remaining;
 
         public Reader(ReadOnlySpan<byte> followUps)
         {
             _reader = new MessagePackReader(followUps);
-            Primitives.Invariant.That(followUps.IsEmpty || _reader.TryReadArrayHeader(out _left), "the follow-ups were already validated");
-            Count = _left;
+            Primitives.Invariant.That(followUps.IsEmpty || _reader.TryReadArrayHeader(out _remaining), "the follow-ups were already validated");
+            Count = _remaining;
         }
 
         public int Count { get; }
@@ -68,7 +68,7 @@ public ref struct FollowUp
 
         public bool MoveNext()
         {
-            if (_left-- <= 0) return false;
+            if (_remaining-- <= 0) return false;
             Primitives.Invariant.That(TryRead(ref _reader, ref Current), "the follow-ups were already validated");
             return true;
         }

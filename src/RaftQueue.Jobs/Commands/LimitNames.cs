@@ -7,26 +7,26 @@ namespace RaftQueue.Jobs.Commands;
 public ref struct LimitNames
 {
     private MessagePackReader _reader;
-    private int _left;
+    private int _remaining;
 
     /// <summary>Enumerates an array that <see cref="TryRead"/> has validated. An empty span means no limits.</summary>
     public LimitNames(ReadOnlySpan<byte> encoded)
     {
         _reader = new MessagePackReader(encoded);
-        Invariant.That(encoded.IsEmpty || _reader.TryReadArrayHeader(out _left), "the limit names were already validated");
+        Invariant.That(encoded.IsEmpty || _reader.TryReadArrayHeader(out _remaining), "the limit names were already validated");
     }
 
     public ReadOnlySpan<byte> Current { get; private set; }
 
     public bool MoveNext()
     {
-        if (_left-- <= 0) return false;
+        if (_remaining-- <= 0) return false;
         Invariant.That(_reader.TryReadString(out ReadOnlySpan<byte> name), "the limit names were already validated");
         Current = name;
         return true;
     }
 
-    internal static int Count(ReadOnlySpan<byte> encoded) => new LimitNames(encoded)._left;
+    internal static int Count(ReadOnlySpan<byte> encoded) => new LimitNames(encoded)._remaining;
 
     internal static bool Contains(ReadOnlySpan<byte> encoded, ReadOnlySpan<byte> name)
     {

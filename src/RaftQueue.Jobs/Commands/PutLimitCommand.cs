@@ -25,7 +25,7 @@ public ref struct PutLimitCommand
     {
         command = default;
         if (!CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)) return false;
-        if (!reader.TryReadString(out command.Name) || !LimitName.CanBeSet(command.Name)) return false;
+        if (!reader.TryReadString(out command.Name) || !LimitName.IsValidSettingName(command.Name)) return false;
         if (reader.TryReadNil()) return true;
         bool isRead = Jobs.Limit.TryRead(ref reader, out Limit limit);
         command.Limit = limit;

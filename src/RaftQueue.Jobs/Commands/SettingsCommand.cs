@@ -28,7 +28,7 @@ public static class SettingsCommand
             if (!reader.TryReadDuration(out value)) return false;
         }
 
-        settings = ReplicatedSettings.Of(values);
+        settings = ReplicatedSettings.FromArray(values);
         return values.SequenceEqual(settings.ToArray()) // Each value fits its field.
             && settings.DefaultMaxAttempts >= 1
             && settings.DefaultLeaseMs >= 1

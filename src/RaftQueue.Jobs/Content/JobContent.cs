@@ -50,7 +50,7 @@ public static class JobContent
     }
 
     /// <summary>Returns all fields of <paramref name="first"/>, plus those that are only in <paramref name="second"/>.</summary>
-    internal static ReadOnlySpan<byte> Join(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, PooledBuffer into)
+    internal static ReadOnlySpan<byte> Merge(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, PooledBuffer into)
     {
         if (first.IsEmpty) return second;
         if (second.IsEmpty) return first;
@@ -88,9 +88,9 @@ public static class JobContent
             return;
         }
 
-        int texts = 0;
-        for (var reader = new Reader(content); reader.MoveNext();) texts += reader.Field.Kind == ContentKind.Text ? 1 : 0;
-        writer.WriteMapHeader(texts);
+        int stringCount = 0;
+        for (var reader = new Reader(content); reader.MoveNext();) stringCount += reader.Field.Kind == ContentKind.Text ? 1 : 0;
+        writer.WriteMapHeader(stringCount);
         for (var reader = new Reader(content); reader.MoveNext();)
         {
             if (reader.Field.Kind != ContentKind.Text) continue;
@@ -139,12 +139,12 @@ public static class JobContent
     public ref struct Reader
     {
         private MessagePackReader _reader;
-        private int _left;
+        private int _remaining;
 
         public Reader(ReadOnlySpan<byte> content)
         {
             _reader = new MessagePackReader(content);
-            Invariant.That(content.IsEmpty || _reader.TryReadMapHeader(out _left), "validated content can be read");
+            Invariant.That(content.IsEmpty || _reader.TryReadMapHeader(out _remaining), "validated content can be read");
         }
 
         public ContentField Field { get; private set; } = ContentField.Type;
@@ -154,7 +154,7 @@ public static class JobContent
 
         public bool MoveNext()
         {
-            if (_left-- <= 0) return false;
+            if (_remaining-- <= 0) return false;
             bool isRead = _reader.TryReadInt32(out int number) & _reader.TryReadRaw(out ReadOnlySpan<byte> value);
             Invariant.That(isRead, "validated content can be read");
             Field = ContentField.All[number];

@@ -45,18 +45,18 @@ internal sealed class BulkOperations(
         int states = 0;
         foreach (JobState each in Enum.GetValues<JobState>())
         {
-            if (command.Filter.MayBe(each) && command.Action.Touches(each)) states |= BitOf(each);
+            if (command.Filter.AllowsState(each) && command.Action.AppliesTo(each)) states |= BitOf(each);
         }
 
         return Accept(Begin(CommandType.Bulk, command.Action, queue, command.Filter with { States = states }, command.To));
     }
 
     /// <summary>Performs this entry's share of the running operations. Called after all other work of the entry.</summary>
-    public void GoOn()
+    public void Advance()
     {
         int points = _state.Settings.OperationJobsPerEntry * JobPoints;
         int share = Math.Max(JobPoints, points / Math.Max(1, _operations.RunningCount));
-        while (points > 0 && _operations.AnyRuns) points -= TakeTurn(_operations.NextTurn(), Math.Min(share, points));
+        while (points > 0 && _operations.AnyRunning) points -= RunTurn(_operations.NextTurn(), Math.Min(share, points));
     }
 
     private static int BitOf(JobState state) => 1 << (int)state;
@@ -83,8 +83,8 @@ internal sealed class BulkOperations(
 
     private ResultCode Accept(in OperationId id)
     {
-        _entry.Note(id.Number);
-        if (_entry.IsShown)
+        _entry.MixOutcome(id.Number);
+        if (_entry.NeedsResult)
         {
             var writer = new MessagePackWriter(_entry.Reply);
             writer.WriteArrayHeader(OperationRow.FieldCount);
@@ -96,7 +96,7 @@ internal sealed class BulkOperations(
     }
 
     /// <summary>Works on one operation until its share of points is spent. Returns the points spent.</summary>
-    private int TakeTurn(RunningOperation operation, int share)
+    private int RunTurn(RunningOperation operation, int share)
     {
         ref OperationRecord record = ref operation.Record;
         JobFilter filter = operation.ReadFilter();
@@ -159,7 +159,7 @@ internal sealed class BulkOperations(
     private bool TryChange(RunningOperation operation, QueueState queue, long slot, ref JobRecord job)
     {
         BulkAction action = operation.Record.Action;
-        if (action == BulkAction.Move) return action.Touches(job.State) && TryMove(operation, queue, slot, ref job);
+        if (action == BulkAction.Move) return action.AppliesTo(job.State) && TryMove(operation, queue, slot, ref job);
         if (!_operations.Matches(operation, job)) return false;
         if (action == BulkAction.Retry)
             return !_operations.IsOverruled(operation, job) && commands.TryRetry(queue, slot, job.Sequence) == ResultCode.Ok;

@@ -25,8 +25,8 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
         while (true)
         {
             if (job.State == JobState.Leased && job.Time <= _entry.Now) lifecycle.ExpireLease(queue, slot, ref job);
-            else if (job.Has(JobFlags.Expires) && job.Time <= _entry.Now) lifecycle.Kill(queue, slot, ref job);
-            else if (job.State.IsFinished() && !job.Has(JobFlags.Ghost) && job.Time <= _entry.Now) lifecycle.Forget(queue, slot, ref job);
+            else if (job.Has(JobFlags.Expires) && job.Time <= _entry.Now) lifecycle.ExpireJob(queue, slot, ref job);
+            else if (job.State.IsFinished() && !job.Has(JobFlags.Ghost) && job.Time <= _entry.Now) lifecycle.Evict(queue, slot, ref job);
             else return;
             lifecycle.TrimAfterFinish();
             if (!_jobs.TryLoad(slot, job.Sequence, out JobRecord now))
@@ -53,7 +53,7 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
 
     /// <summary>Whether an accepted purge, queue deletion or bulk cancel has yet to process the job.</summary>
     public bool IsClaimed(QueueState queue, long slot, in JobRecord job) =>
-        queue.IsDeleted || (_operations.AnyRuns && _operations.ClaimOn(slot, job) is not null);
+        queue.IsDeleted || (_operations.AnyRunning && _operations.ClaimOn(slot, job) is not null);
 
     /// <summary>
     /// Applies the accepted purges and bulk cancels to a job ahead of its turn, and reloads the job. They take effect when they
@@ -70,7 +70,7 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
             return false;
         }
 
-        while (_operations.AnyRuns && _operations.ClaimOn(slot, job) is { } operation)
+        while (_operations.AnyRunning && _operations.ClaimOn(slot, job) is { } operation)
         {
             _operations.Deselect(operation, slot, job.Sequence);
             bool cancels = operation.Record.Action == BulkAction.Cancel;
@@ -100,7 +100,7 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
     public long FindHolder(QueueState queue, ReadOnlySpan<byte> key)
     {
         long slot = _keys.Find(queue.Page.Value, key);
-        if (slot == 0 || (!IsBehind && !_operations.AnyRuns)) return slot;
+        if (slot == 0 || (!IsBehind && !_operations.AnyRunning)) return slot;
         JobRecord job = _jobs.Load(slot);
         if (!job.Has(JobFlags.Ghost) && IsClaimed(queue, slot, job))
         {

@@ -19,7 +19,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     /// Called after a job has died and was saved. It stays dead in its own queue if the dead-letter queue is full, if it has
     /// dependencies or dependents, or if it has already died in that queue, which would be a cycle.
     /// </summary>
-    public void GoOn(QueueState queue, long slot, ref JobRecord job)
+    public void Forward(QueueState queue, long slot, ref JobRecord job)
     {
         if (queue.Settings.DeadLetterQueue is not { } name || !JobCopies.CanCopy(_state, job)) return;
         if (MemoryMarshal.Cast<byte, ulong>(DiedIn(queue, job)).Contains(StableHash.Hash64(name))) return;
@@ -29,7 +29,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
             using var content = new PooledBuffer();
             WriteContent(new MessagePackWriter(content), name, slot, job);
             _state.Send(to: default, CommandType.DeadLetter, content.WrittenSpan);
-            lifecycle.Stay(queue, slot, ref job, JobState.Dead, JobRecord.UntilDelivered, new JobReference { Queue = name });
+            lifecycle.Retain(queue, slot, ref job, JobState.Dead, JobRecord.UntilDelivered, new JobReference { Queue = name });
             return;
         }
 
@@ -38,7 +38,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         default(CommandEnvelope).WriteStart(writer, DeadLetterCommand.FieldCount);
         WriteContent(writer, name, slot, job);
         Invariant.That(DeadLetterCommand.TryRead(written.WrittenSpan, out DeadLetterCommand letter), "a dead letter that was just encoded can be read");
-        if (TryDeliver(letter, out JobReference there)) lifecycle.Stay(queue, slot, ref job, JobState.Cancelled, job.Time, there);
+        if (TryDeliver(letter, out JobReference target)) lifecycle.Retain(queue, slot, ref job, JobState.Cancelled, job.Time, target);
     }
 
     /// <summary>Writes the dead job as a <see cref="DeadLetterCommand"/> for the named queue, without the envelope.</summary>
@@ -69,37 +69,37 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     public ResultCode ApplyDeadLetter(ReadOnlySpan<byte> body)
     {
         if (!DeadLetterCommand.TryRead(body, out DeadLetterCommand letter)) return ResultCode.InvalidCommand;
-        if (TryDeliver(letter, out JobReference there) && _entry.IsShown) there.Write(new MessagePackWriter(_entry.Reply));
+        if (TryDeliver(letter, out JobReference target) && _entry.NeedsResult) target.Write(new MessagePackWriter(_entry.Reply));
         return ResultCode.Ok;
     }
 
     /// <summary>Creates the copy. It does not hold its unique key, so it is never treated as a duplicate.</summary>
-    private bool TryDeliver(scoped in DeadLetterCommand letter, out JobReference there)
+    private bool TryDeliver(scoped in DeadLetterCommand letter, out JobReference target)
     {
-        there = default;
+        target = default;
         QueueState? queue = _queues.Find(letter.Queue);
         ResultCode code = queue is null && _queues.Count >= _state.Settings.MaxQueues ? ResultCode.TooManyQueues
             : _state.IsFull ? ResultCode.StateFull
-            : queue is { Settings.MaxJobs: { } most } && queue.Unfinished >= most ? ResultCode.QueueFull
+            : queue is { Settings.MaxJobs: { } maxJobs } && queue.Unfinished >= maxJobs ? ResultCode.QueueFull
             : ResultCode.Ok;
-        _entry.Note((ulong)code);
+        _entry.MixOutcome((ulong)code);
         _entry.Output.MoveCodes.Add(code);
         if (code != ResultCode.Ok) return false;
         queue ??= _queues.Create(letter.Queue);
         JobSpec spec = letter.Job;
         using var content = new PooledBuffer();
-        queue.Settings.Defaults.Complete(ref spec, content);
+        queue.Settings.Defaults.ApplyTo(ref spec, content);
         long slot = enqueues.CreateCopy(queue, spec);
         JobRecord job = _jobs.Load(slot);
         int district = _jobs.DistrictOf(slot);
         job.Reason = letter.Reason;
-        job.Run = KeepAttempts(letter, district);
+        job.Run = CopyAttempts(letter, district);
         RareFields rare = _jobs.Rare(job);
         rare.Origin = letter.Origin;
         rare.DiedIn = letter.DiedIn;
         _jobs.SetRare(ref job, rare, district);
         _jobs.Save(slot, job);
-        there = new JobReference { Id = new JobId(job.Sequence, _state.Shard, slot), Queue = queue.Name };
+        target = new JobReference { Id = new JobId(job.Sequence, _state.Shard, slot), Queue = queue.Name };
         return true;
     }
 
@@ -107,7 +107,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     /// Copies the attempt history. The times are clamped, because the other shard's clock may be ahead and the next attempt must
     /// start after these.
     /// </summary>
-    private BlobRef KeepAttempts(scoped in DeadLetterCommand letter, int district)
+    private BlobRef CopyAttempts(scoped in DeadLetterCommand letter, int district)
     {
         if (letter.AttemptCount == 0) return BlobRef.None;
         _jobs.Run.Load(BlobRef.None);
@@ -119,16 +119,16 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
             _jobs.Run.End(attempt.Outcome, attempt.Error, Math.Min(attempt.EndedAtMs!.Value, _entry.Now));
         }
 
-        _jobs.Run.BeginAnew();
+        _jobs.Run.Restart();
         return _jobs.Run.Save(BlobRef.None, district);
     }
 
     /// <summary>Records that another shard accepted the job, or rejected it, in which case the job stays dead here.</summary>
-    public void HasArrived(QueueState queue, long slot, ref JobRecord job, scoped in JobReference there)
+    public void CompleteDelivery(QueueState queue, long slot, ref JobRecord job, scoped in JobReference target)
     {
-        lifecycle.Stay(queue, slot, ref job, there.IsNone ? JobState.Dead : JobState.Cancelled, _entry.Now + (_jobs.Rare(job).KeepDeadMs ?? _state.Settings.DefaultKeepDeadMs), there);
+        lifecycle.Retain(queue, slot, ref job, target.IsNone ? JobState.Dead : JobState.Cancelled, _entry.Now + (_jobs.Rare(job).KeepDeadMs ?? _state.Settings.DefaultKeepDeadMs), target);
         // Notifies dependents that were added after the job died.
-        if (!there.IsNone) _state.Dependencies.JobLost(job.Sequence, _entry.Now);
+        if (!target.IsNone) _state.Dependencies.JobLost(job.Sequence, _entry.Now);
         lifecycle.TrimAfterFinishIn(queue);
     }
 }

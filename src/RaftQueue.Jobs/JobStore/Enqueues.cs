@@ -29,21 +29,21 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         QueueState? queue = _queues.Find(command.Queue);
         if (queue is null && _queues.Count >= _state.Settings.MaxQueues) return ResultCode.TooManyQueues;
         if (_state.IsFull) return ResultCode.StateFull;
-        if (command.HasReject && IsRefused(queue, command)) return ResultCode.UniqueConflict;
-        if (queue is not null && RoomFor(queue, command) is not ResultCode.Ok and var full) return full;
+        if (command.HasReject && HasUniqueConflict(queue, command)) return ResultCode.UniqueConflict;
+        if (queue is not null && CheckCapacity(queue, command) is not ResultCode.Ok and var full) return full;
         if (command.HasDependencies && IsAnyMissing(command)) return ResultCode.JobNotFound;
 
         queue ??= _queues.Create(command.Queue);
         _queues.MarkDirty(queue);
         var writer = new MessagePackWriter(_entry.Reply);
-        if (_entry.IsShown && !command.Single) writer.WriteArrayHeader(command.Count);
+        if (_entry.NeedsResult && !command.Single) writer.WriteArrayHeader(command.Count);
         if (command.HasDependencies) FindReferenced(command);
         MessagePackReader jobs = command.Jobs;
         for (int i = 0; i < command.Count; i++)
         {
             Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
             Enqueue(queue, ref spec, schedule, scheduledForMs, out bool isNew, out bool? replaced);
-            if (_entry.IsShown) Write(writer, command.Single, isNew, replaced);
+            if (_entry.NeedsResult) WriteResult(writer, command.Single, isNew, replaced);
             if (command.HasDependencies) _earlier.Add(new JobId(_jobs.Load(LastSlot).Sequence, _state.Shard, LastSlot));
         }
 
@@ -63,18 +63,18 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
 
     private void Enqueue(QueueState queue, scoped ref JobSpec spec, byte[]? schedule, long scheduledForMs, out bool isNew, out bool? replaced)
     {
-        queue.Settings.Defaults.Complete(ref spec, _content);
+        queue.Settings.Defaults.ApplyTo(ref spec, _content);
         ReadOnlySpan<byte> key = KeyOf(queue, spec);
         long holder = key.IsEmpty ? 0 : current.FindHolder(queue, key);
         isNew = holder == 0;
         replaced = null;
         if (!isNew && spec.OnConflict == ConflictChoice.Replace) replaced = !spec.IsDead && TryReplace(queue, holder, spec, schedule, scheduledForMs);
         LastSlot = isNew ? Create(queue, spec, key, schedule, scheduledForMs) : holder;
-        _entry.Note((ulong)LastSlot);
+        _entry.MixOutcome((ulong)LastSlot);
     }
 
     /// <summary>Writes the result for the last job.</summary>
-    private void Write(in MessagePackWriter writer, bool single, bool isNew, bool? replaced)
+    private void WriteResult(in MessagePackWriter writer, bool single, bool isNew, bool? replaced)
     {
         JobRecord job = _jobs.Load(LastSlot);
         if (single)
@@ -93,7 +93,7 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         writer.WriteBool(!isNew);
         if (replaced is { } known) writer.WriteBool(known);
         else writer.WriteNil();
-        if (single) views.WriteJob(writer, LastSlot, job, JobParts.Run, JobLimits.ShownBytes);
+        if (single) views.WriteJob(writer, LastSlot, job, JobParts.Run, JobLimits.MaxInlineBytes);
     }
 
     /// <summary>
@@ -103,21 +103,21 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
     {
         if (!spec.UniqueKey.IsEmpty) return spec.UniqueKey;
         if (queue is null || queue.Settings.UniqueBy.Count == 0) return default;
-        return _derivedKey.Of(queue.Settings.UniqueBy, spec.PayloadKind, spec.Payload);
+        return _derivedKey.Derive(queue.Settings.UniqueBy, spec.PayloadKind, spec.Payload);
     }
 
     /// <summary>Finds the jobs whose unique key conflicts reject the batch, and writes them as its result.</summary>
-    private bool IsRefused(QueueState? queue, scoped in EnqueueCommand command)
+    private bool HasUniqueConflict(QueueState? queue, scoped in EnqueueCommand command)
     {
         if (command.Count > _batchHashes.Length) _batchHashes = new ulong[command.Count];
         uint page = queue?.Page.Value ?? 0;
         var writer = new MessagePackWriter(_entry.Reply);
-        for (int pass = 0, refusals = 0; pass < 2; pass++)
+        for (int pass = 0, rejections = 0; pass < 2; pass++)
         {
             if (pass == 1)
             {
-                if (refusals == 0) return false;
-                if (_entry.IsShown) writer.WriteArrayHeader(refusals);
+                if (rejections == 0) return false;
+                if (_entry.NeedsResult) writer.WriteArrayHeader(rejections);
             }
 
             MessagePackReader jobs = command.Jobs;
@@ -129,8 +129,8 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
                 if (spec.OnConflict != ConflictChoice.Reject || spec.UniqueKey.IsEmpty) continue;
                 long holder = queue is null ? 0 : current.FindHolder(queue, key);
                 if (holder == 0 && !IsTakenEarlier(queue, command, i, key)) continue;
-                if (pass == 0) refusals++;
-                else if (_entry.IsShown) WriteRefusal(writer, i, holder);
+                if (pass == 0) rejections++;
+                else if (_entry.NeedsResult) WriteRejection(writer, i, holder);
             }
         }
 
@@ -151,12 +151,12 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         }
 
         if (rows.Count == 0) return false;
-        if (!_entry.IsShown) return true;
+        if (!_entry.NeedsResult) return true;
         var writer = new MessagePackWriter(_entry.Reply);
         writer.WriteArrayHeader(rows.Count);
         foreach ((int index, Dependency missing) in rows)
         {
-            writer.WriteArrayHeader(RefusalRow.FieldCount);
+            writer.WriteArrayHeader(RejectionRow.FieldCount);
             writer.WriteInt64(index);
             writer.WriteInt64((byte)ResultCode.JobNotFound);
             writer.WriteUInt64(missing.Sequence);
@@ -202,9 +202,9 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         return false;
     }
 
-    private void WriteRefusal(in MessagePackWriter writer, int index, long holder)
+    private void WriteRejection(in MessagePackWriter writer, int index, long holder)
     {
-        writer.WriteArrayHeader(RefusalRow.FieldCount);
+        writer.WriteArrayHeader(RejectionRow.FieldCount);
         writer.WriteInt64(index);
         writer.WriteInt64((byte)ResultCode.UniqueConflict);
         if (holder == 0)
@@ -267,7 +267,7 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         }
 
         if (!rare.Group.IsEmpty) job.Set(JobFlags.Grouped);
-        if (!rare.Schedule.IsEmpty) job.Set(JobFlags.OfSchedule);
+        if (!rare.Schedule.IsEmpty) job.Set(JobFlags.FromSchedule);
         if (!key.IsEmpty) TakeKey(queue, slot, ref job, spec, ref rare);
         _jobs.SetRare(ref job, rare, district);
         states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
@@ -278,7 +278,7 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         else states.Wait(queue, slot, ref job, retry: false);
         _entry.Output.Created?.Add(id);
         if (end is not { } state) return slot;
-        if (!spec.Error.IsEmpty) job.Run = Remember(spec.Error, district);
+        if (!spec.Error.IsEmpty) job.Run = RecordImportedError(spec.Error, district);
         // Keeps the job out of the dead-letter queue.
         if (_referenced.Contains(_earlier.Count)) dependents.Hold(id, durationMs: 0);
         lifecycle.Finish(queue, slot, ref job, state, spec.IsDead ? JobReason.None : JobReason.Dependency, runLoaded: false);
@@ -288,12 +288,12 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
     private bool HasUnmetDependencies(in JobRecord job) => _state.Dependencies.Unmet.Worst(job.Sequence, out _) != UnmetDependency.None;
 
     /// <summary>Records the error of an imported dead job as an attempt that precedes its first one here.</summary>
-    private BlobRef Remember(ReadOnlySpan<byte> error, int district)
+    private BlobRef RecordImportedError(ReadOnlySpan<byte> error, int district)
     {
         _jobs.Run.Load(BlobRef.None);
         _jobs.Run.Begin(number: 0, worker: default, _entry.Now, leaseKey: 0);
         _jobs.Run.End(AttemptOutcome.Failed, error, _entry.Now);
-        _jobs.Run.BeginAnew();
+        _jobs.Run.Restart();
         return _jobs.Run.Save(BlobRef.None, district);
     }
 
@@ -318,7 +318,7 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         }
 
         job.Set(JobFlags.HoldsKey);
-        _keys.Take(queue.Page.Value, rare.UniqueKey, slot);
+        _keys.Acquire(queue.Page.Value, rare.UniqueKey, slot);
     }
 
     /// <summary>
@@ -355,11 +355,11 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         rare.ScheduledForMs = scheduledForMs;
         if (dependsOn is not null) rare.DependsOn = dependsOn;
         _jobs.SetRare(ref job, rare, district);
-        job.Clear(JobFlags.OfSchedule);
-        if (schedule is not null) job.Set(JobFlags.OfSchedule);
+        job.Clear(JobFlags.FromSchedule);
+        if (schedule is not null) job.Set(JobFlags.FromSchedule);
         states.CountForSchedule(job, 1);
         job.Priority = (byte)(spec.Priority ?? 0);
-        JobLifecycle.ForgetExpiry(ref job);
+        JobLifecycle.InvalidateExpiredToken(ref job);
         if (!job.Has(JobFlags.Started)) states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
         job.Version++;
         if (dependsOn is not null && HasUnmetDependencies(job)) states.Await(queue, slot, ref job);
@@ -373,24 +373,24 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
     /// queue does not allow waiting or can never hold that many; the command itself then determines the result. This is
     /// read-only, so a key that has just expired may count as held.
     /// </summary>
-    public int WaitsForRoomOf(scoped in EnqueueCommand command)
+    public int RequiredCapacity(scoped in EnqueueCommand command)
     {
-        if (_queues.Find(command.Queue) is not { Settings.LetsWait: true } queue) return 0;
-        int created = CountNew(queue, command, isRead: true);
+        if (_queues.Find(command.Queue) is not { Settings.WaitsWhenFull: true } queue) return 0;
+        int created = CountNew(queue, command, isReadOnly: true);
         return created <= queue.Settings.MaxJobs ? created : 0;
     }
 
     /// <summary>Checks whether the queue has capacity for the new jobs in a command.</summary>
-    private ResultCode RoomFor(QueueState queue, scoped in EnqueueCommand command)
+    private ResultCode CheckCapacity(QueueState queue, scoped in EnqueueCommand command)
     {
-        if (queue.Settings.MaxJobs is not { } most || queue.Unfinished + command.Count <= most) return ResultCode.Ok;
-        int created = CountNew(queue, command, isRead: false);
-        if (created == 0 || queue.Unfinished + created <= most) return ResultCode.Ok;
-        return created > most ? ResultCode.BatchTooLarge : ResultCode.QueueFull;
+        if (queue.Settings.MaxJobs is not { } maxJobs || queue.Unfinished + command.Count <= maxJobs) return ResultCode.Ok;
+        int created = CountNew(queue, command, isReadOnly: false);
+        if (created == 0 || queue.Unfinished + created <= maxJobs) return ResultCode.Ok;
+        return created > maxJobs ? ResultCode.BatchTooLarge : ResultCode.QueueFull;
     }
 
     /// <summary>Counts the new jobs. A job whose unique key is already held is not new.</summary>
-    private int CountNew(QueueState queue, scoped in EnqueueCommand command, bool isRead)
+    private int CountNew(QueueState queue, scoped in EnqueueCommand command, bool isReadOnly)
     {
         int created = 0;
         MessagePackReader jobs = command.Jobs;
@@ -398,7 +398,7 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         {
             Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
             ReadOnlySpan<byte> key = KeyOf(queue, spec);
-            if (key.IsEmpty || (isRead ? _keys.Find(queue.Page.Value, key) : current.FindHolder(queue, key)) == 0) created++;
+            if (key.IsEmpty || (isReadOnly ? _keys.Find(queue.Page.Value, key) : current.FindHolder(queue, key)) == 0) created++;
         }
 
         return created;
@@ -406,7 +406,7 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
 
     public void TrimBuffers()
     {
-        _content.Clear(ApplyOutput.KeptBytes);
+        _content.Clear(ApplyOutput.MaxRetainedBytes);
         _derivedKey.Trim();
     }
 

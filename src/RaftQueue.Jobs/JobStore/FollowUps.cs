@@ -17,12 +17,12 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     /// </summary>
     /// <param name="followUps">See <see cref="FollowUp.TryReadAll"/>.</param>
     /// <param name="succeeding">The slot of a job whose unique key will be free by then, or 0.</param>
-    /// <param name="refused">The index of the rejected follow-up, if any.</param>
-    public ResultCode Check(ReadOnlySpan<byte> followUps, long succeeding, out int refused)
+    /// <param name="rejectedIndex">The index of the rejected follow-up, if any.</param>
+    public ResultCode Check(ReadOnlySpan<byte> followUps, long succeeding, out int rejectedIndex)
     {
-        refused = 0;
+        rejectedIndex = 0;
         HashSet<ulong>? keys = null;
-        for (var each = new FollowUp.Reader(followUps); each.MoveNext(); refused++)
+        for (var each = new FollowUp.Reader(followUps); each.MoveNext(); rejectedIndex++)
         {
             if (!_state.IsOwn(each.Current.Queue)) continue;
             if (dependents.IsAnyMissing(each.Current.Job.DependsOn, earlierJobs: 0, out _)) return ResultCode.JobNotFound;
@@ -67,19 +67,19 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         if (followUps.IsEmpty) return;
         Span<byte> id = stackalloc byte[JobId.TextLength];
         var each = new FollowUp.Reader(followUps);
-        if (_entry.IsShown) writer.WriteArrayHeader(each.Count);
-        bool areAllOwn = true;
+        if (_entry.NeedsResult) writer.WriteArrayHeader(each.Count);
+        bool areAllLocal = true;
         while (each.MoveNext())
         {
-            bool isOwn = _state.IsOwn(each.Current.Queue);
-            areAllOwn &= isOwn;
-            long slot = isOwn ? EnqueueOne(ref each.Current) : 0;
-            if (!_entry.IsShown) continue;
-            if (isOwn) new JobId(_jobs.Load(slot).Sequence, _state.Shard, slot).Format(id);
-            writer.WriteStringOrNil(isOwn ? id : default);
+            bool isLocal = _state.IsOwn(each.Current.Queue);
+            areAllLocal &= isLocal;
+            long slot = isLocal ? EnqueueOne(ref each.Current) : 0;
+            if (!_entry.NeedsResult) continue;
+            if (isLocal) new JobId(_jobs.Load(slot).Sequence, _state.Shard, slot).Format(id);
+            writer.WriteStringOrNil(isLocal ? id : default);
         }
 
-        if (!areAllOwn) Send(followUps);
+        if (!areAllLocal) Send(followUps);
     }
 
     /// <summary>

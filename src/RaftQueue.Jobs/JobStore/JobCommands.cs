@@ -25,8 +25,8 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
             if (code != ResultCode.Ok) return code;
         }
 
-        _entry.Note(command.Sequence);
-        if (_entry.IsShown) views.ShowJob(command.Slot);
+        _entry.MixOutcome(command.Sequence);
+        if (_entry.NeedsResult) views.WriteJobResult(command.Slot);
         lifecycle.TrimAfterFinish();
         return ResultCode.Ok;
     }
@@ -58,14 +58,14 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
             if (current.FindHolder(queue, key) != 0) return ResultCode.UniqueConflict;
             // Settling a previous holder of the key may have evicted this job.
             if (!_jobs.TryLoad(slot, sequence, out job)) return ResultCode.JobNotFound;
-            _keys.Forget(queue.Page.Value, key, slot);
+            _keys.RemoveFormerHolder(queue.Page.Value, key, slot);
             job.Clear(JobFlags.HadKey);
-            _keys.Take(queue.Page.Value, key, slot);
+            _keys.Acquire(queue.Page.Value, key, slot);
             job.Set(JobFlags.HoldsKey);
         }
 
         states.Leave(queue, slot, ref job);
-        JobLifecycle.ForgetExpiry(ref job);
+        JobLifecycle.InvalidateExpiredToken(ref job);
         job.Attempt = 0;
         job.Version++;
         // A job that only ended because of a dependency still waits for its own due time.
@@ -91,19 +91,19 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
         if (!current.TryTouch(command.Slot, command.Sequence, out JobRecord job, out QueueState queue)) return ResultCode.JobNotFound;
         if (command.IfVersion is { } version && version != _state.VersionOf(job)) return ResultCode.VersionMismatch;
         bool isTimed = command.Fields.HasFlag(ChangedFields.Schedule);
-        if (job.State == JobState.Leased || job.IsUnderWay || (isTimed && job.State.IsFinished())) return ResultCode.WrongState;
+        if (job.State == JobState.Leased || job.IsMoveInFlight || (isTimed && job.State.IsFinished())) return ResultCode.WrongState;
         if (command.Fields.HasFlag(ChangedFields.Payload) && _state.IsFull) return ResultCode.StateFull;
 
         JobSpec spec = command.Job;
         using var content = new PooledBuffer();
-        queue.Settings.Defaults.Complete(ref spec, content);
+        queue.Settings.Defaults.ApplyTo(ref spec, content);
         ChangeContent(command.Slot, ref job, command.Fields, spec);
         job.Version++;
         int priority = command.Fields.HasFlag(ChangedFields.Priority) ? spec.Priority ?? 0 : job.Priority;
         if (isTimed) ChangeSchedule(queue, command.Slot, ref job, priority, _entry.DueTime(spec.DelayMs, spec.RunAtMs));
         else ChangePriority(queue, command.Slot, ref job, priority);
-        _entry.Note(command.Sequence);
-        if (_entry.IsShown) views.ShowJob(command.Slot);
+        _entry.MixOutcome(command.Sequence);
+        if (_entry.NeedsResult) views.WriteJobResult(command.Slot);
         return ResultCode.Ok;
     }
 
@@ -119,7 +119,7 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
         {
             rare.ContentType = spec.ContentType;
             _jobs.SetPayload(ref job, spec.PayloadKind, spec.Payload, district);
-            JobLifecycle.ForgetExpiry(ref job);
+            JobLifecycle.InvalidateExpiredToken(ref job);
         }
 
         _jobs.SetRare(ref job, rare, district);

@@ -12,19 +12,19 @@ namespace RaftQueue.Jobs;
 /// </summary>
 internal sealed class JobFinder(ShardState state, StateChanges states, ViewWriter views) : JobStorePart(state)
 {
-    private const int SlotsPerLook = 16_384;
+    private const int SlotsPerStep = 16_384;
 
     /// <summary>The maximum number of jobs that an indexed search examines. It runs in a single step.</summary>
-    private const int MostTogether = 8_192;
+    private const int MaxIndexedJobs = 8_192;
 
     /// <summary>A step ends after this many pages had to be read from disk.</summary>
-    private const int PagesPerLook = 64;
+    private const int PagesPerStep = 64;
 
     /// <summary>
     /// How often an indexed search may be cut short and retried with the previous pages cached, before falling back to a full
     /// scan.
     /// </summary>
-    private const int MostLooksTogether = 2 * MostTogether / PagesPerLook;
+    private const int MaxIndexedAttempts = 2 * MaxIndexedJobs / PagesPerStep;
 
     private readonly List<long> _ofKey = [];
     private bool _isKeyKnown; // Whether _ofKey contains every job with the key.
@@ -42,64 +42,64 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         QueueState? queue = null;
         if (!filter.Queue.IsEmpty && (queue = _queues.Find(filter.Queue)) is null) return 0;
         var search = new Search { Filter = filter, After = after, Before = before, Into = into, ColdReads = _pages.Counters.ColdReads };
-        if (from > 0) return LookAtSlots(ref search, queue, from);
-        if (from > -MostLooksTogether && StandTogether(search, queue))
+        if (from > 0) return ScanSlots(ref search, queue, from);
+        if (from > -MaxIndexedAttempts && CanUseIndexes(search, queue))
         {
             int begin = into.Length;
-            LookTogether(ref search, queue);
-            if (!IsOver(search)) return 0;
+            ScanIndexes(ref search, queue);
+            if (!IsOverBudget(search)) return 0;
             into.Truncate(begin);
-            if (search.Looked <= MostTogether) return from - 1;
+            if (search.Examined <= MaxIndexedJobs) return from - 1;
         }
 
-        return LookAtSlots(ref search, queue, from: 0);
+        return ScanSlots(ref search, queue, from: 0);
     }
 
     /// <summary>Writes a previously found job as a <see cref="Views.JobView"/>, if it still exists and still matches.</summary>
     public bool TryWriteListed(scoped in JobFilter filter, in JobId id, JobParts parts, in MessagePackWriter writer)
     {
         _pages.BeginStep();
-        if (!_state.TryFind(id, out JobRecord job) || !Fits(filter, job)) return false;
+        if (!_state.TryFind(id, out JobRecord job) || !Matches(filter, job)) return false;
         views.WriteJob(writer, id.Slot, job, parts);
         return true;
     }
 
-    private long LookAtSlots(scoped ref Search search, QueueState? queue, long from)
+    private long ScanSlots(scoped ref Search search, QueueState? queue, long from)
     {
-        long last = Math.Min(from + SlotsPerLook, _jobs.HighWater);
+        long last = Math.Min(from + SlotsPerStep, _jobs.HighWater);
         for (long slot = from; (slot = _jobs.Next(slot, last)) != 0;)
         {
-            LookAt(ref search, queue, slot);
-            if (slot % PagesPerLook == 0 && IsSlow(search)) return slot;
+            Examine(ref search, queue, slot);
+            if (slot % PagesPerStep == 0 && IsSlow(search)) return slot;
         }
 
         return last < _jobs.HighWater ? last : 0;
     }
 
-    private bool IsSlow(scoped in Search search) => _pages.Counters.ColdReads - search.ColdReads >= PagesPerLook;
+    private bool IsSlow(scoped in Search search) => _pages.Counters.ColdReads - search.ColdReads >= PagesPerStep;
 
-    private bool IsOver(scoped in Search search) => search.Looked > MostTogether || IsSlow(search);
+    private bool IsOverBudget(scoped in Search search) => search.Examined > MaxIndexedJobs || IsSlow(search);
 
     /// <summary>Loads and returns a job, and writes it to the output if it matches.</summary>
-    private JobRecord LookAt(scoped ref Search search, QueueState? queue, long slot)
+    private JobRecord Examine(scoped ref Search search, QueueState? queue, long slot)
     {
-        search.Looked++;
+        search.Examined++;
         JobRecord job = _jobs.Load(slot);
-        var place = new ListedJob(job.CreatedAt, job.Sequence, slot);
-        bool isThere = !job.Has(JobFlags.Ghost) && (queue is null ? !_queues.At(job.Queue).IsDeleted : queue.Page.Value == job.Queue);
-        if (isThere && search.After.IsOlderThan(place) && place.IsOlderThan(search.Before) && Fits(search.Filter, job))
-            search.Into.Write(MemoryMarshal.AsBytes(new ReadOnlySpan<ListedJob>(in place)));
+        var position = new ListedJob(job.CreatedAt, job.Sequence, slot);
+        bool isCandidate = !job.Has(JobFlags.Ghost) && (queue is null ? !_queues.At(job.Queue).IsDeleted : queue.Page.Value == job.Queue);
+        if (isCandidate && search.After.IsOlderThan(position) && position.IsOlderThan(search.Before) && Matches(search.Filter, job))
+            search.Into.Write(MemoryMarshal.AsBytes(new ReadOnlySpan<ListedJob>(in position)));
         return job;
     }
 
     /// <summary>Checks every criterion except the queue, which never changes for a job.</summary>
-    private bool Fits(scoped in JobFilter filter, in JobRecord job) => filter.Fits(job) && (!filter.LooksInside || _jobs.FitsInside(filter, job));
+    private bool Matches(scoped in JobFilter filter, in JobRecord job) => filter.Matches(job) && (!filter.NeedsContent || _jobs.MatchesDetails(filter, job));
 
     /// <summary>
-    /// Estimates whether <see cref="LookTogether"/> can visit all candidates within its limit. Also returns true if estimating is
+    /// Estimates whether <see cref="ScanIndexes"/> can visit all candidates within its limit. Also returns true if estimating is
     /// slow.
     /// </summary>
-    private bool StandTogether(scoped in Search search, QueueState? queue)
+    private bool CanUseIndexes(scoped in Search search, QueueState? queue)
     {
         JobFilter filter = search.Filter;
         _ofKey.Clear();
@@ -107,32 +107,32 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         if (_isKeyKnown) return true;
         bool isGroup = queue is not null && !filter.Group.IsEmpty;
         long count = 0;
-        for (int i = 0; i < (queue is null ? _queues.Count : 1) && count <= MostTogether && !IsSlow(search); i++)
+        for (int i = 0; i < (queue is null ? _queues.Count : 1) && count <= MaxIndexedJobs && !IsSlow(search); i++)
         {
             for (OperationStage stage = OperationStage.Dependent; stage <= OperationStage.Leased; stage++)
-                if (IsMeant(filter, stage) && !(isGroup && IsInGroups(stage))) count += CountOf(queue ?? _queues[i], stage);
+                if (CanMatch(filter, stage) && !(isGroup && IsInGroups(stage))) count += CountOf(queue ?? _queues[i], stage);
         }
 
-        return count <= MostTogether;
+        return count <= MaxIndexedJobs;
     }
 
-    /// <summary>Stops early if <see cref="IsOver"/> becomes true, in which case the output must be discarded.</summary>
-    private void LookTogether(scoped ref Search search, QueueState? queue)
+    /// <summary>Stops early if <see cref="IsOverBudget"/> becomes true, in which case the output must be discarded.</summary>
+    private void ScanIndexes(scoped ref Search search, QueueState? queue)
     {
         if (_isKeyKnown)
         {
-            foreach (long slot in _ofKey) LookAt(ref search, queue, slot);
+            foreach (long slot in _ofKey) Examine(ref search, queue, slot);
             return;
         }
 
         bool isGroup = queue is not null && !search.Filter.Group.IsEmpty;
-        if (isGroup) LookAtGroup(ref search, queue!);
-        for (int i = 0; i < (queue is null ? _queues.Count : 1) && !IsOver(search); i++)
+        if (isGroup) ScanGroup(ref search, queue!);
+        for (int i = 0; i < (queue is null ? _queues.Count : 1) && !IsOverBudget(search); i++)
         {
             for (OperationStage stage = OperationStage.Dependent; stage <= OperationStage.Leased; stage++)
             {
-                if (!IsMeant(search.Filter, stage) || (isGroup && IsInGroups(stage))) continue;
-                LookAtStage(ref search, queue ?? _queues[i], stage, withPlace: !isGroup);
+                if (!CanMatch(search.Filter, stage) || (isGroup && IsInGroups(stage))) continue;
+                ScanStage(ref search, queue ?? _queues[i], stage, includeSlotHolders: !isGroup);
             }
         }
     }
@@ -141,44 +141,44 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     /// Examines the jobs that hold or wait for a slot in their group. Jobs that are not due, wait for dependencies or are
     /// finished are only stored with the other jobs in the same state.
     /// </summary>
-    private void LookAtGroup(scoped ref Search search, QueueState queue)
+    private void ScanGroup(scoped ref Search search, QueueState queue)
     {
         long group = states.Groups.GroupNumber(search.Filter.Group);
-        for (TreeEntry at = default; !IsOver(search) && queue.Groups.TryNextOf(group, ref at, waits: false);) LookAt(ref search, queue, at.Value);
-        for (TreeEntry at = default; !IsOver(search) && queue.Groups.TryNextOf(group, ref at, waits: true);) LookAt(ref search, queue, at.Value);
+        for (TreeEntry at = default; !IsOverBudget(search) && queue.Groups.TryNextOf(group, ref at, waits: false);) Examine(ref search, queue, at.Value);
+        for (TreeEntry at = default; !IsOverBudget(search) && queue.Groups.TryNextOf(group, ref at, waits: true);) Examine(ref search, queue, at.Value);
     }
 
-    /// <summary>Returns whether <see cref="LookAtGroup"/> visits all of a group's jobs in this stage.</summary>
+    /// <summary>Returns whether <see cref="ScanGroup"/> visits all of a group's jobs in this stage.</summary>
     private static bool IsInGroups(OperationStage stage) =>
         stage is not (OperationStage.Dependent or OperationStage.Scheduled or OperationStage.Dead or OperationStage.Finished);
 
-    private void LookAtStage(scoped ref Search search, QueueState queue, OperationStage stage, bool withPlace)
+    private void ScanStage(scoped ref Search search, QueueState queue, OperationStage stage, bool includeSlotHolders)
     {
         if (!stage.IsInTree())
         {
-            for (long slot = queue.ListOf(stage).Head; slot != 0 && !IsOver(search);) slot = LookAt(ref search, queue, slot).Next;
+            for (long slot = queue.ListOf(stage).Head; slot != 0 && !IsOverBudget(search);) slot = Examine(ref search, queue, slot).Next;
             return;
         }
 
         TreeEntry last = default;
-        while (!IsOver(search) && queue.TryNext(stage, last, out TreeEntry next))
+        while (!IsOverBudget(search) && queue.TryNext(stage, last, out TreeEntry next))
         {
             last = next;
-            if (withPlace || !_jobs.Load(next.Value).Has(JobFlags.HasPlace)) LookAt(ref search, queue, next.Value);
+            if (includeSlotHolders || !_jobs.Load(next.Value).Has(JobFlags.HasGroupSlot)) Examine(ref search, queue, next.Value);
         }
     }
 
     /// <summary>Whether the stage can hold jobs that match the filter.</summary>
-    public static bool IsMeant(scoped in JobFilter filter, OperationStage stage) => stage switch
+    public static bool CanMatch(scoped in JobFilter filter, OperationStage stage) => stage switch
     {
-        OperationStage.Retries => filter.MayBe(JobState.Scheduled) && filter.Retrying != false,
+        OperationStage.Retries => filter.AllowsState(JobState.Scheduled) && filter.Retrying != false,
         _ when filter.Retrying == true => false,
-        OperationStage.Scheduled => filter.MayBe(JobState.Scheduled),
-        OperationStage.Blocked or OperationStage.Dependent => filter.MayBe(JobState.Blocked),
-        OperationStage.Dead => filter.MayBe(JobState.Dead),
-        OperationStage.Finished => filter.MayBe(JobState.Succeeded) || filter.MayBe(JobState.Cancelled),
-        OperationStage.Leased => filter.MayBe(JobState.Leased),
-        _ => filter.MayBe(JobState.Ready),
+        OperationStage.Scheduled => filter.AllowsState(JobState.Scheduled),
+        OperationStage.Blocked or OperationStage.Dependent => filter.AllowsState(JobState.Blocked),
+        OperationStage.Dead => filter.AllowsState(JobState.Dead),
+        OperationStage.Finished => filter.AllowsState(JobState.Succeeded) || filter.AllowsState(JobState.Cancelled),
+        OperationStage.Leased => filter.AllowsState(JobState.Leased),
+        _ => filter.AllowsState(JobState.Ready),
     };
 
     /// <summary>All ready jobs are counted under the stage for released jobs.</summary>
@@ -206,6 +206,6 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         public long ColdReads;
 
         /// <summary>The number of jobs examined so far.</summary>
-        public int Looked;
+        public int Examined;
     }
 }

@@ -33,7 +33,7 @@ public sealed partial class JobStore
         if (Root.HashSeed == 0) SeedHashes(entryBytes);
 
         ReadOnlySpan<byte> commands = entryBytes[EntryHeader.Size..];
-        if (IsFirstOfRestored(commands)) GoOnFromBackup();
+        if (IsFirstEntryAfterRestore(commands)) ResumeFromBackup();
         _readAhead.BeginEntry();
         _readAhead.Tokens(commands);
         FireDue();
@@ -45,12 +45,12 @@ public sealed partial class JobStore
             FireDue();
         }
 
-        _bulk.GoOn();
+        _bulk.Advance();
         EndEntry(header, entryBytes);
     }
 
     /// <summary>Returns whether nothing remains of the queue and no operation still needs to scan it.</summary>
-    private bool IsUsedUp(QueueState queue) => queue.IsUsedUp && !_operations.AnyFor(queue.Page);
+    private bool CanRemoveQueue(QueueState queue) => queue.IsRemovable && !_operations.AnyFor(queue.Page);
 
     private void SeedHashes(ReadOnlySpan<byte> entryBytes)
     {
@@ -60,14 +60,14 @@ public sealed partial class JobStore
 
     private void EndEntry(in EntryHeader header, ReadOnlySpan<byte> entryBytes)
     {
-        _entry.Note(Root.LastSequence);
-        _entry.Note(Root.LastFence);
-        _entry.Note((ulong)_entry.TimersLeft);
+        _entry.MixOutcome(Root.LastSequence);
+        _entry.MixOutcome(Root.LastFence);
+        _entry.MixOutcome((ulong)_entry.TimersLeft);
         Root.AppliedIndex = header.Index.Value;
         Root.AppliedTerm = header.Term.Value;
         Root.LastTimestampMs = _entry.Now;
         Root.StateHash = SplitMix64.Mix(SplitMix64.Mix(Root.StateHash ^ StableHash.Hash64(entryBytes)) ^ _entry.Outcome);
-        _queues.RemoveThose(_isUsedUp);
+        _queues.RemoveWhere(_canRemoveQueue);
         _queues.Flush();
         _operations.Flush();
         _timers.Flush();
@@ -78,14 +78,14 @@ public sealed partial class JobStore
     private void ApplyCommand(in CommandFrame frame)
     {
         var type = (CommandType)frame.Type;
-        bool own = type is CommandType.Settings or CommandType.Tick or CommandType.Checkpoint or CommandType.ScheduleTimes or CommandType.Delivered;
+        bool isInternal = type is CommandType.Settings or CommandType.Tick or CommandType.Checkpoint or CommandType.ScheduleTimes or CommandType.Delivered;
         // A lease request may wait longer than the window of request numbers covers, so its origin revokes a duplicate grant
         // instead.
-        bool numbered = !own && type != CommandType.Lease && !frame.Origin.IsNone && frame.RequestNumber != 0;
+        bool numbered = !isInternal && type != CommandType.Lease && !frame.Origin.IsNone && frame.RequestNumber != 0;
         bool local = !frame.Origin.IsNone && frame.RequestNumber != 0 && frame.Origin == _entry.Output.Local;
         _queues.TrimSettings();
-        _entry.Reply.Clear(ApplyOutput.KeptBytes);
-        _entry.IsShown = local;
+        _entry.Reply.Clear(ApplyOutput.MaxRetainedBytes);
+        _entry.NeedsResult = local;
         _leases.BeginCommand();
         _isLocal = local;
         _keyed = false;
@@ -102,7 +102,7 @@ public sealed partial class JobStore
             if (numbered) _state.Requests.Mark(frame.Origin, frame.RequestNumber, _entry.Index);
         }
 
-        _entry.Note(((ulong)code << 16) | frame.Type);
+        _entry.MixOutcome(((ulong)code << 16) | frame.Type);
         _entry.Output.Codes.Add(code);
         if (type == CommandType.Lease)
             _entry.Output.Grants.Add(new GrantOutcome(frame.Origin, frame.RequestNumber, _leases.Granted.Count, code));
@@ -133,7 +133,7 @@ public sealed partial class JobStore
         CommandType.PauseDelivery => Root.Delivery.Apply(body, _entry.Now),
         CommandType.Settings => ApplySettings(body),
         CommandType.Tick => ResultCode.Ok,
-        CommandType.Checkpoint => NameCheckpoint(),
+        CommandType.Checkpoint => RequestCheckpoint(),
         CommandType.ScheduleTimes => _recurring.ApplyTimes(body),
         CommandType.Delivered => _outbox.ApplyDelivered(body),
         _ => ExecuteRequest(type, body),
@@ -166,15 +166,15 @@ public sealed partial class JobStore
             CommandType.Pause or CommandType.Resume => _queueCommands.PauseOrResume(type, body),
             CommandType.Purge or CommandType.Redrive => _bulk.PurgeOrRedrive(type, body),
             CommandType.Bulk => _bulk.ApplyBulk(body),
-            CommandType.LimitPlace => _states.Limited.ApplyPlace(body),
+            CommandType.LimitPlace => _states.Limited.ApplyPermitMessage(body),
             CommandType.PutLimit => _limitCommands.Put(body),
             CommandType.PutSchedule => _recurring.Put(body),
             CommandType.DeleteSchedule or CommandType.PauseSchedule or CommandType.ResumeSchedule or CommandType.RunSchedule => _recurring.Apply(type, body),
             _ => ResultCode.InvalidCommand,
         };
-        if (code == ResultCode.Ok && envelope.HasKey) Remember(envelope, type);
+        if (code == ResultCode.Ok && envelope.HasKey) StoreResult(envelope, type);
         if (code == ResultCode.Ok && type.IsShardMessage()) _state.Receipts.Add(envelope, _entry.Index, _entry.Reply.WrittenSpan);
-        _idempotency.GiveBackReserved();
+        _idempotency.ReleaseReserved();
         return code;
     }
 
@@ -188,7 +188,7 @@ public sealed partial class JobStore
         return true;
     }
 
-    private ResultCode NameCheckpoint()
+    private ResultCode RequestCheckpoint()
     {
         _entry.Output.CheckpointStarted = true;
         return ResultCode.Ok;
@@ -197,10 +197,10 @@ public sealed partial class JobStore
     private ResultCode ApplySettings(ReadOnlySpan<byte> body)
     {
         if (!SettingsCommand.TryRead(body, out ReplicatedSettings settings)) return ResultCode.InvalidCommand;
-        bool keepsOther = settings.DefaultKeepFinished != Settings.DefaultKeepFinished;
+        bool retentionChanged = settings.DefaultKeepFinished != Settings.DefaultKeepFinished;
         _state.Settings = settings;
         RootPage.WriteSettings(_pages, settings);
-        for (int i = 0; keepsOther && i < _queues.Count; i++) _lifecycle.TrimLater(_queues[i]);
+        for (int i = 0; retentionChanged && i < _queues.Count; i++) _lifecycle.ScheduleTrim(_queues[i]);
         return ResultCode.Ok;
     }
 
@@ -213,14 +213,14 @@ public sealed partial class JobStore
     {
         code = ResultCode.Ok;
         if (!envelope.HasKey) return false;
-        _entry.IsShown = true;
+        _entry.NeedsResult = true;
         _keyed = true;
         if (_idempotency.TryFind(envelope, out long slot, out IdempotencyRecord record))
         {
-            bool isOver = record.Type == CommandType.Lease ? !_leases.HasLivingGrants(record) : record.ExpiresAt <= _entry.Now;
-            if (!isOver)
+            bool isExpired = record.Type == CommandType.Lease ? !_leases.HasActiveGrants(record) : record.ExpiresAt <= _entry.Now;
+            if (!isExpired)
             {
-                if (IdempotencyKeys.SameBody(envelope, record))
+                if (IdempotencyKeys.HasSameBody(envelope, record))
                 {
                     Replay(record);
                     return true;
@@ -231,18 +231,18 @@ public sealed partial class JobStore
                 return true;
             }
 
-            if (record.Type != CommandType.Lease) _idempotency.Forget(slot);
+            if (record.Type != CommandType.Lease) _idempotency.Remove(slot);
         }
 
-        if (HasRoomForKey || type.IsFinishing()) return false;
+        if (HasCapacityForKey || type.IsFinishing()) return false;
         code = ResultCode.IdempotencyFull;
         return true;
     }
 
-    private bool HasRoomForKey => _idempotency.Count < Settings.MaxIdempotencyKeys || CanForgetFirstKey;
+    private bool HasCapacityForKey => _idempotency.Count < Settings.MaxIdempotencyKeys || CanEvictOldestKey;
 
     /// <summary>Whether the oldest key is old enough to be evicted.</summary>
-    private bool CanForgetFirstKey => _idempotency.FirstEndMs <= _entry.Now + Settings.IdempotencyWindowMs - JobLimits.LeastIdempotencyMs;
+    private bool CanEvictOldestKey => _idempotency.FirstExpiryMs <= _entry.Now + Settings.IdempotencyWindowMs - JobLimits.MinIdempotencyMs;
 
     /// <summary>
     /// Replays a stored result. For a lease request, the caller has already collected the leases that are still active.
@@ -260,16 +260,16 @@ public sealed partial class JobStore
     /// Stores the result of an accepted command. For a lease, only the grants are stored, because a replay returns the jobs'
     /// current state.
     /// </summary>
-    private void Remember(in CommandEnvelope envelope, CommandType type)
+    private void StoreResult(in CommandEnvelope envelope, CommandType type)
     {
         // Commands that finish jobs use at most half of the table, because they are idempotent even without a key.
         if (type.IsRepeatable() && _idempotency.Count >= Settings.MaxIdempotencyKeys / 2) return;
-        if (_idempotency.Count >= Settings.MaxIdempotencyKeys && CanForgetFirstKey) _idempotency.ForgetFirst();
+        if (_idempotency.Count >= Settings.MaxIdempotencyKeys && CanEvictOldestKey) _idempotency.EvictOldest();
         bool isLease = type == CommandType.Lease;
 
         if (isLease) _entry.Reply.Write(MemoryMarshal.AsBytes(CollectionsMarshal.AsSpan(_leases.Granted)));
         long windowMs = Settings.IdempotencyWindowMs;
-        _idempotency.Remember(envelope, type, _entry.Index, _entry.Reply.WrittenSpan, isLease ? 0 : _entry.Now + windowMs, _leases.Granted.Count);
+        _idempotency.Add(envelope, type, _entry.Index, _entry.Reply.WrittenSpan, isLease ? 0 : _entry.Now + windowMs, _leases.Granted.Count);
         if (isLease) _entry.Reply.Clear();
     }
 
@@ -283,15 +283,15 @@ public sealed partial class JobStore
         writer.WriteInt64((byte)code);
         writer.WriteBool(_replayOf is not null);
         writer.WriteInt64((_replayOf ?? _entry.Index).Value);
-        if (_entry.Reply.Length >= ApplyOutput.OwnArrayBytes) ownArray = _entry.Output.MakeLong(offset, _entry.Reply.WrittenSpan);
+        if (_entry.Reply.Length >= ApplyOutput.OwnArrayBytes) ownArray = _entry.Output.DetachLargeResult(offset, _entry.Reply.WrittenSpan);
         else writer.WriteRawOrNil(_entry.Reply.WrittenSpan);
         int length = ownArray?.Length ?? _entry.Output.Buffer.Length - offset;
         _entry.Output.Results.Add(new CommandResult(type, requestNumber, code, _entry.Index, offset, length, _keyed, ownArray));
     }
 
-    private void HasEnded(QueueState queue, long slot, ref JobRecord job)
+    private void OnJobEnded(QueueState queue, long slot, ref JobRecord job)
     {
-        if (job.State == JobState.Dead) _deadLetters.GoOn(queue, slot, ref job);
-        if (!queue.IsDeleted) _views.ShowAwaited(slot, job);
+        if (job.State == JobState.Dead) _deadLetters.Forward(queue, slot, ref job);
+        if (!queue.IsDeleted) _views.CaptureAwaited(slot, job);
     }
 }

@@ -35,13 +35,13 @@ public sealed partial class JobStore
                 _lifecycle.EndWindow(timer.Value);
                 break;
             case TimerKind.Idempotency:
-                _idempotency.Forget(timer.Value);
+                _idempotency.Remove(timer.Value);
                 break;
             case TimerKind.Trim:
                 Trim(_queues.At((uint)timer.Value), timer);
                 break;
             case TimerKind.Operation:
-                _operations.Forget(timer.Value);
+                _operations.Remove(timer.Value);
                 break;
             case TimerKind.Permit:
                 QueueState limited = _queues.At((uint)timer.Value);
@@ -49,13 +49,13 @@ public sealed partial class JobStore
                 _entry.Wake(limited);
                 break;
             case TimerKind.Groups:
-                _states.Groups.LetInNext(_queues.At((uint)timer.Value), timer);
+                _states.Groups.AdmitNext(_queues.At((uint)timer.Value), timer);
                 break;
             case TimerKind.Dependents:
                 _dependencyChanges.NotifyNext(timer);
                 break;
             case TimerKind.Limit:
-                _states.Limited.LookAgain(timer);
+                _states.Limited.Reevaluate(timer);
                 break;
             case TimerKind.Schedule:
                 _recurring.Fire(timer.Value);
@@ -76,10 +76,10 @@ public sealed partial class JobStore
                 if (_current.TrySettleClaims(queue, slot, ref job)) _lifecycle.ExpireLease(queue, slot, ref job);
                 break;
             case TimerKind.Expiry:
-                if (_current.TrySettleClaims(queue, slot, ref job) && job.Has(JobFlags.Expires)) _lifecycle.Kill(queue, slot, ref job);
+                if (_current.TrySettleClaims(queue, slot, ref job) && job.Has(JobFlags.Expires)) _lifecycle.ExpireJob(queue, slot, ref job);
                 break;
             case TimerKind.Retention:
-                _lifecycle.Forget(queue, slot, ref job);
+                _lifecycle.Evict(queue, slot, ref job);
                 break;
             default:
                 Invariant.Broken("every timer has a known kind");
@@ -90,7 +90,7 @@ public sealed partial class JobStore
     /// <summary>Evicts one excess finished job. The timer remains until there is no excess.</summary>
     private void Trim(QueueState queue, in TreeEntry timer)
     {
-        if (queue.KeptFinished > _lifecycle.KeepFinished(queue)) _lifecycle.ForgetOldest(queue);
+        if (queue.KeptFinished > _lifecycle.KeepFinished(queue)) _lifecycle.EvictOldest(queue);
         if (queue.KeptFinished > _lifecycle.KeepFinished(queue)) return;
         _timers.Remove(timer);
         queue.Record.Trimming = false;

@@ -12,16 +12,16 @@ namespace RaftQueue.Jobs;
 public sealed partial class JobStore
 {
     /// <summary>More entries than a cluster writes in a century.</summary>
-    private const long IndexesOfACluster = 1L << 40;
+    private const long IndexGap = 1L << 40;
 
     /// <summary>More versions than a job can ever have.</summary>
-    private const long VersionsOfAJob = 1L << 32;
+    private const long VersionGap = 1L << 32;
 
     /// <summary>More jobs, and more leases, than a shard can create in a millisecond.</summary>
     private const ulong NumbersPerMs = 1_000;
 
     /// <summary>The maximum assumed clock skew between the two clusters.</summary>
-    private const long ClocksDifferMs = 60_000;
+    private const long MaxClockSkewMs = 60_000;
 
     /// <summary>
     /// The cluster time, in Unix ms, until which a backup has paused the exchange of messages with other shards.
@@ -39,29 +39,29 @@ public sealed partial class JobStore
     /// Called once on a restored state, before a new log starts after it. Advances the log index, which also forms event ids, and
     /// the job versions beyond anything that a cluster continuing from an earlier state can reach.
     /// </summary>
-    public void SkipNumbersOfBackup()
+    public void SkipNumbersAfterRestore()
     {
         _pages.BeginStep();
-        Root.AppliedIndex += IndexesOfACluster;
-        Root.VersionsBefore += VersionsOfAJob;
+        Root.AppliedIndex += IndexGap;
+        Root.VersionsBefore += VersionGap;
         Root.Save(_pages);
     }
 
-    private static bool IsFirstOfRestored(ReadOnlySpan<byte> commands) =>
+    private static bool IsFirstEntryAfterRestore(ReadOnlySpan<byte> commands) =>
         CommandFrame.TryTake(ref commands, out CommandFrame frame) && frame.Type == CommandFrame.RestoredMembershipType;
 
-    private void GoOnFromBackup()
+    private void ResumeFromBackup()
     {
-        ulong given = NumbersPerMs * (ulong)(_entry.Now - LastTimestampMs + ClocksDifferMs);
-        Root.LastSequence += given;
-        Root.LastFence += given;
-        _operations.SkipNumbers(given);
+        ulong gap = NumbersPerMs * (ulong)(_entry.Now - LastTimestampMs + MaxClockSkewMs);
+        Root.LastSequence += gap;
+        Root.LastFence += gap;
+        _operations.SkipNumbers(gap);
         Root.Delivery.UntilMs = 0;
         // A backup may hold a message both as received and as still pending, so the receiver must still detect the duplicate
         // after any delay.
         _idempotency.SkipTime(_entry.Now - LastTimestampMs);
         Root.IdempotencyClockOffsetMs = _idempotency.ClockOffsetMs;
-        EndLeases();
+        ExpireAllLeases();
         // No node has a checkpoint with the new membership until this one is taken.
         _entry.Output.CheckpointStarted = true;
         // The subscriptions that the holds wait for may be pending in the backup, and could not be delivered until now.
@@ -72,7 +72,7 @@ public sealed partial class JobStore
     /// Expires all leases, because their holders worked for another cluster. The timers then process them as usual, a batch per
     /// entry.
     /// </summary>
-    private void EndLeases()
+    private void ExpireAllLeases()
     {
         var leases = new List<TreeEntry>();
         for (var at = new TreeEntry(_entry.Now, TreeEntry.MaxSequence, TreeEntry.MaxValue); _timers.TryNext(at, out TreeEntry next); at = next)

@@ -16,7 +16,7 @@ public sealed partial class JobStore : IDisposable
     private const int MaxCountedAhead = 4_096; // About 20 pages.
 
     private readonly ShardState _state;
-    private readonly EntryStep _entry;
+    private readonly EntryContext _entry;
     private readonly PageStore _pages;
     private readonly Timers _timers;
     private readonly JobTable _jobs;
@@ -45,7 +45,7 @@ public sealed partial class JobStore : IDisposable
     private readonly LimitCommands _limitCommands;
     private readonly JobFinder _finder;
     private readonly StateHashes _hashes = new();
-    private readonly Predicate<QueueState> _isUsedUp;
+    private readonly Predicate<QueueState> _canRemoveQueue;
 
     private JobStore(PageStore pages, RootPage root)
     {
@@ -59,7 +59,7 @@ public sealed partial class JobStore : IDisposable
         _operations = _state.Operations;
         _states = new StateChanges(_state);
         _limits = new QueueLimits(_state);
-        _lifecycle = new JobLifecycle(_state, _states, _limits, HasEnded);
+        _lifecycle = new JobLifecycle(_state, _states, _limits, OnJobEnded);
         _views = new ViewWriter(_state, _states.Limited);
         _readAhead = new ReadAhead(_state);
         _current = new CurrentJobs(_state, _states, _lifecycle, _readAhead);
@@ -78,7 +78,7 @@ public sealed partial class JobStore : IDisposable
         _recurring = new RecurringJobs(_state, _enqueues);
         _limitCommands = new LimitCommands(_state);
         _finder = new JobFinder(_state, _states, _views);
-        _isUsedUp = IsUsedUp;
+        _canRemoveQueue = CanRemoveQueue;
     }
 
     public ShardId Shard => _state.Shard;
@@ -95,7 +95,7 @@ public sealed partial class JobStore : IDisposable
     /// A counter that increases while the store works, even within one entry. If it stops during a call, that call is stalled.
     /// Thread-safe.
     /// </summary>
-    public long Headway => _jobs.Touched;
+    public long ProgressCounter => _jobs.RecordAccesses;
 
     /// <summary>The timestamp of the last entry, in Unix ms. It never decreases.</summary>
     public long LastTimestampMs => Root.LastTimestampMs;
@@ -107,7 +107,7 @@ public sealed partial class JobStore : IDisposable
     /// The time of the earliest timer, in Unix ms, or <see cref="long.MaxValue"/> if there is none. While a purge, redrive or
     /// bulk change is running, work is always due.
     /// </summary>
-    public long NextDueMs => _operations.AnyRuns ? Math.Min(LastTimestampMs, _timers.NextMs) : _timers.NextMs;
+    public long NextDueMs => _operations.AnyRunning ? Math.Min(LastTimestampMs, _timers.NextMs) : _timers.NextMs;
 
     /// <summary>
     /// Whether a tick should be proposed immediately, because timers are still due at <see cref="LastTimestampMs"/> or a purge,
@@ -239,7 +239,7 @@ public sealed partial class JobStore : IDisposable
     public long GroupNumber(ReadOnlySpan<byte> group) => _states.Groups.GroupNumber(group);
 
     /// <summary>Returns whether a request with this idempotency key would now be replayed or rejected as a conflict.</summary>
-    public bool Remembers(scoped in CommandEnvelope envelope) =>
+    public bool HasIdempotencyKey(scoped in CommandEnvelope envelope) =>
         envelope.HasKey && _idempotency.TryFind(envelope, out _, out IdempotencyRecord record) && (record.Leases > 0 || record.ExpiresAt > LastTimestampMs);
 
     /// <summary>Returns the number of ready jobs that can be leased now, or 0 for an unknown queue.</summary>
@@ -289,23 +289,23 @@ public sealed partial class JobStore : IDisposable
     }
 
     /// <summary>Returns whether enqueues wait for capacity while the queue is full (<c>onFull: wait</c>). Thread-safe.</summary>
-    public bool LetsWait(ReadOnlySpan<byte> queueName) => _queues.LetsWait(queueName);
+    public bool WaitsWhenFull(ReadOnlySpan<byte> queueName) => _queues.WaitsWhenFull(queueName);
 
     /// <summary>
     /// Returns the number of new jobs that the queue can accept, which is unlimited if enqueues do not wait for capacity.
     /// </summary>
-    public long RoomIn(ReadOnlySpan<byte> queueName) =>
-        _queues.Find(queueName) is { Settings: { LetsWait: true, MaxJobs: { } most } } queue ? most - queue.Unfinished : long.MaxValue;
+    public long FreeCapacity(ReadOnlySpan<byte> queueName) =>
+        _queues.Find(queueName) is { Settings: { WaitsWhenFull: true, MaxJobs: { } maxJobs } } queue ? maxJobs - queue.Unfinished : long.MaxValue;
 
     /// <summary>
     /// Returns the number of jobs for which an enqueue must wait if the queue is full. Returns 0 if it creates no jobs, or if the
     /// queue does not allow waiting or can never hold that many; the command itself then determines the result. This is
     /// read-only, so a key that has just expired may count as held.
     /// </summary>
-    public int WaitsForRoomOf(ReadOnlySpan<byte> enqueue)
+    public int RequiredCapacity(ReadOnlySpan<byte> enqueue)
     {
         _pages.BeginStep();
-        return EnqueueCommand.TryRead(enqueue, out EnqueueCommand command) && !Remembers(command.Envelope) ? _enqueues.WaitsForRoomOf(command) : 0;
+        return EnqueueCommand.TryRead(enqueue, out EnqueueCommand command) && !HasIdempotencyKey(command.Envelope) ? _enqueues.RequiredCapacity(command) : 0;
     }
 
     /// <inheritdoc cref="JobFinder.Find"/>
@@ -354,7 +354,7 @@ public sealed partial class JobStore : IDisposable
     /// </summary>
     public void TrimBuffers()
     {
-        _entry.Reply.Clear(ApplyOutput.KeptBytes);
+        _entry.Reply.Clear(ApplyOutput.MaxRetainedBytes);
         _enqueues.TrimBuffers();
         _views.TrimBuffers();
         _idempotency.TrimBuffers();

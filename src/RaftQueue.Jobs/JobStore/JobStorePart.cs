@@ -8,7 +8,7 @@ internal abstract class JobStorePart(ShardState state)
 {
     protected readonly ShardState _state = state;
     protected readonly PageStore _pages = state.Pages;
-    protected readonly EntryStep _entry = state.Entry;
+    protected readonly EntryContext _entry = state.Entry;
     protected readonly JobTable _jobs = state.Jobs;
     protected readonly QueueTable _queues = state.Queues;
     protected readonly Timers _timers = state.Timers;

@@ -13,10 +13,10 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     : JobStorePart(state)
 {
     /// <summary>If the rendered grants exceed this size, buffer space for all of them is reserved in one step.</summary>
-    private const int ReservingBytes = 256 * 1024;
+    private const int ReserveThresholdBytes = 256 * 1024;
 
     /// <summary>The allowance for a rendered job's numeric fields and queue name.</summary>
-    private const int BytesBesideBlobs = 512;
+    private const int JobOverheadBytes = 512;
 
     private long _leasedBytes; // Leased by the current entry.
 
@@ -40,31 +40,31 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     /// <summary>Grants ready jobs. Jobs that are due soon are only pulled ahead if none is ready.</summary>
     private void GrantAll(scoped in LeaseCommand command)
     {
-        var room = new LeaseRoom { Jobs = command.MaxJobs, Bytes = command.MaxBytes, Promotions = JobLimits.TimersPerEntry };
+        var budget = new LeaseBudget { Jobs = command.MaxJobs, Bytes = command.MaxBytes, Promotions = JobLimits.TimersPerEntry };
         states.Limited.Reservations.Released.Clear();
-        GrantFromAll(command, ref room, isAhead: false);
-        if (Granted.Count == 0 && command.PullAheadMs > 0) GrantFromAll(command, ref room, isAhead: true);
+        GrantFromAll(command, ref budget, isAhead: false);
+        if (Granted.Count == 0 && command.PullAheadMs > 0) GrantFromAll(command, ref budget, isAhead: true);
     }
 
-    private void GrantFromAll(scoped in LeaseCommand command, scoped ref LeaseRoom room, bool isAhead)
+    private void GrantFromAll(scoped in LeaseCommand command, scoped ref LeaseBudget budget, bool isAhead)
     {
         MessagePackReader names = command.Queues;
-        for (int i = 0; i < command.QueueCount && room.Jobs > 0; i++)
+        for (int i = 0; i < command.QueueCount && budget.Jobs > 0; i++)
         {
             Invariant.That(names.TryReadString(out ReadOnlySpan<byte> name), "the queue names were already validated");
             if (_queues.Find(name) is not { } queue) continue;
-            if (isAhead) GrantAhead(queue, command, ref room);
-            else GrantReady(queue, command, ref room);
+            if (isAhead) GrantAhead(queue, command, ref budget);
+            else GrantReady(queue, command, ref budget);
         }
     }
 
-    private void GrantReady(QueueState queue, scoped in LeaseCommand command, scoped ref LeaseRoom room)
+    private void GrantReady(QueueState queue, scoped in LeaseCommand command, scoped ref LeaseBudget budget)
     {
-        if (current.IsBehind) CatchUp(queue, ref room);
+        if (current.IsBehind) CatchUp(queue, ref budget);
         if (PermitReservations.MayHaveNominee(queue) && limits.LeasesLeft(queue) > 0) states.Limited.Reservations.Nominate(queue);
-        while (room.Jobs > 0 && limits.LeasesLeft(queue) > 0 && NextReady(queue, ref room) is not 0 and long slot)
+        while (budget.Jobs > 0 && limits.LeasesLeft(queue) > 0 && NextReady(queue, ref budget) is not 0 and long slot)
         {
-            if (!TryGrant(queue, slot, command, ref room)) return;
+            if (!TryGrant(queue, slot, command, ref budget)) return;
         }
     }
 
@@ -72,43 +72,43 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     /// Returns the slot of the next ready job, or 0 if there is none. It is either the first job with limits that may start, or
     /// the first job without limits.
     /// </summary>
-    private long NextReady(QueueState queue, scoped ref LeaseRoom room)
+    private long NextReady(QueueState queue, scoped ref LeaseBudget budget)
     {
         if (states.Limited.NextReserved(queue) is not 0 and long reserved) return reserved;
         long next = queue.NextReady();
-        long limited = states.Limited.Next(queue, ref room.Promotions, room.Jobs);
-        if (limited + next != 0 && !states.Limited.QueueWide.CheckOrHold(queue, room.Jobs)) return 0;
+        long limited = states.Limited.Next(queue, ref budget.Promotions, budget.Jobs);
+        if (limited + next != 0 && !states.Limited.QueueWide.CheckOrHold(queue, budget.Jobs)) return 0;
         if (limited == 0 || next == 0) return limited + next;
-        return PlaceOf(_jobs.Load(limited)).CompareTo(PlaceOf(_jobs.Load(next))) < 0 ? limited : next;
+        return OrderKey(_jobs.Load(limited)).CompareTo(OrderKey(_jobs.Load(next))) < 0 ? limited : next;
     }
 
-    private static (int Priority, bool IsNew, long RunAt, ulong Sequence) PlaceOf(in JobRecord job) =>
+    private static (int Priority, bool IsNew, long RunAt, ulong Sequence) OrderKey(in JobRecord job) =>
         (-job.Priority, !job.Has(JobFlags.Returned), job.RunAt, job.Sequence);
 
     /// <summary>
     /// Grants the earliest scheduled jobs within the pull-ahead window, regardless of priority. Retries are never pulled ahead.
     /// </summary>
-    private void GrantAhead(QueueState queue, scoped in LeaseCommand command, scoped ref LeaseRoom room)
+    private void GrantAhead(QueueState queue, scoped in LeaseCommand command, scoped ref LeaseBudget budget)
     {
         long until = _entry.Now + command.PullAheadMs;
         int ahead = 0;
         List<long?>? passed = null;
         TreeEntry next = default;
-        while (room.Jobs > 0 && limits.LeasesLeft(queue) > 0 && queue.Scheduled.HasDue(until))
+        while (budget.Jobs > 0 && limits.LeasesLeft(queue) > 0 && queue.Scheduled.HasDue(until))
         {
-            if (ahead-- == 0) ahead = readAhead.Grants(queue.Scheduled, until, room.Jobs) - 1;
-            if (!states.Groups.TryFirstAhead(queue, until, ref next, ref passed) || !TryGrant(queue, next.Value, command, ref room)) return;
+            if (ahead-- == 0) ahead = readAhead.Grants(queue.Scheduled, until, budget.Jobs) - 1;
+            if (!states.Groups.TryFirstAhead(queue, until, ref next, ref passed) || !TryGrant(queue, next.Value, command, ref budget)) return;
         }
     }
 
     /// <summary>
     /// Grants the next job, or ends it if it has expired. Returns false if the request can get no more jobs from this queue.
     /// </summary>
-    private bool TryGrant(QueueState queue, long slot, scoped in LeaseCommand command, scoped ref LeaseRoom room)
+    private bool TryGrant(QueueState queue, long slot, scoped in LeaseCommand command, scoped ref LeaseBudget budget)
     {
         JobRecord job = _jobs.Load(slot);
-        if (IsTooOld(job) || current.IsClaimed(queue, slot, job)) return TryEnd(queue, slot, ref job, ref room);
-        if (!Fits(job, ref room)) return false;
+        if (IsExpired(job) || current.IsClaimed(queue, slot, job)) return TryEnd(queue, slot, ref job, ref budget);
+        if (!TryCharge(job, ref budget)) return false;
         long leaseMs = command.LeaseMs ?? queue.Settings.Defaults.LeaseMs ?? _state.Settings.DefaultLeaseMs;
         lifecycle.Grant(queue, slot, ref job, leaseMs, command.Worker, Key);
         Granted.Add(new LeaseReference(slot, job.Sequence, job.Fence));
@@ -116,30 +116,30 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     }
 
     /// <summary>Returns whether the job expired without being leased, and its timer has not fired yet.</summary>
-    private bool IsTooOld(in JobRecord job) => job.Has(JobFlags.Expires) && job.Time <= _entry.Now;
+    private bool IsExpired(in JobRecord job) => job.Has(JobFlags.Expires) && job.Time <= _entry.Now;
 
     /// <summary>Ends an expired or claimed job. Returns false if the request has used up its budget for such work.</summary>
-    private bool TryEnd(QueueState queue, long slot, ref JobRecord job, scoped ref LeaseRoom room)
+    private bool TryEnd(QueueState queue, long slot, ref JobRecord job, scoped ref LeaseBudget budget)
     {
-        if (room.Promotions == 0) return false;
-        room.Promotions--;
+        if (budget.Promotions == 0) return false;
+        budget.Promotions--;
         if (current.IsClaimed(queue, slot, job)) current.TrySettleClaims(queue, slot, ref job);
-        else lifecycle.Kill(queue, slot, ref job);
+        else lifecycle.ExpireJob(queue, slot, ref job);
         lifecycle.TrimAfterFinish();
         return true;
     }
 
     /// <summary>Promotes due jobs that the entry's timers did not reach, in due order and within the request's budget.</summary>
-    private void CatchUp(QueueState queue, scoped ref LeaseRoom room)
+    private void CatchUp(QueueState queue, scoped ref LeaseBudget budget)
     {
-        while (room.Promotions > 0)
+        while (budget.Promotions > 0)
         {
             bool scheduled = queue.Scheduled.Entries.TryFirst(out TreeEntry first) && first.Time <= _entry.Now;
             bool retry = queue.Retries.Entries.TryFirst(out TreeEntry second) && second.Time <= _entry.Now;
             if (!scheduled && !retry) return;
             bool takeRetry = !scheduled || (retry && (second.Time, second.Sequence).CompareTo((first.Time, first.Sequence)) < 0);
             current.Promote(queue, takeRetry ? queue.Retries : queue.Scheduled);
-            room.Promotions--;
+            budget.Promotions--;
         }
     }
 
@@ -148,19 +148,19 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     /// also has a budget, because its results are in memory together. A request that gets nothing for that reason waits for the
     /// next entry.
     /// </summary>
-    private bool Fits(in JobRecord job, scoped ref LeaseRoom room)
+    private bool TryCharge(in JobRecord job, scoped ref LeaseBudget budget)
     {
         long bytes = job.Payload.Length + (long)job.Rare.Length + job.Run.Length + views.Dependencies.ResultBytes(job);
-        if ((Granted.Count > 0 && bytes > room.Bytes) || (_leasedBytes > 0 && _leasedBytes + bytes > JobLimits.LeasedBytesPerEntry))
+        if ((Granted.Count > 0 && bytes > budget.Bytes) || (_leasedBytes > 0 && _leasedBytes + bytes > JobLimits.LeasedBytesPerEntry))
         {
             // Smaller jobs in later queues must not overtake this job.
-            room.Jobs = 0;
+            budget.Jobs = 0;
             return false;
         }
 
         _leasedBytes += bytes;
-        room.Bytes -= bytes;
-        room.Jobs--;
+        budget.Bytes -= bytes;
+        budget.Jobs--;
         return true;
     }
 
@@ -173,9 +173,9 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
         {
             LeaseReference grant = Granted[i];
             JobRecord job = _jobs.Load(grant.Slot);
-            if (!isReserved && _entry.Reply.Length + job.Payload.Length > ReservingBytes)
+            if (!isReserved && _entry.Reply.Length + job.Payload.Length > ReserveThresholdBytes)
             {
-                _entry.Reply.Reserve(MostBytesOfGrantsFrom(i));
+                _entry.Reply.Reserve(MaxRenderedBytesFrom(i));
                 isReserved = true;
             }
 
@@ -188,13 +188,13 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     }
 
     /// <summary>Returns an upper bound on the rendered size of the grants from <paramref name="first"/> onward.</summary>
-    private int MostBytesOfGrantsFrom(int first)
+    private int MaxRenderedBytesFrom(int first)
     {
         long bytes = 0;
         for (int i = first; i < Granted.Count; i++)
         {
             JobRecord job = _jobs.Load(Granted[i].Slot);
-            bytes += job.Payload.Length + job.Rare.Length + job.Run.Length + BytesBesideBlobs;
+            bytes += job.Payload.Length + job.Rare.Length + job.Run.Length + JobOverheadBytes;
         }
 
         return (int)Math.Min(bytes, _entry.Reply.MaxBytes - _entry.Reply.Length);
@@ -204,7 +204,7 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     /// Collects the still active leases that the first request with this key was granted. They are rendered in their current
     /// state.
     /// </summary>
-    public bool HasLivingGrants(in IdempotencyRecord record)
+    public bool HasActiveGrants(in IdempotencyRecord record)
     {
         foreach (LeaseReference grant in MemoryMarshal.Cast<byte, LeaseReference>(_idempotency.ReadResult(record)))
         {
@@ -216,7 +216,7 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     }
 
     /// <summary>The remaining budget of a lease request.</summary>
-    private struct LeaseRoom
+    private struct LeaseBudget
     {
         public int Jobs;
         public long Bytes;

@@ -40,7 +40,7 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
         }
 
         var writer = new MessagePackWriter(_entry.Reply);
-        if (_entry.IsShown) writer.WriteArrayHeader(command.Count);
+        if (_entry.NeedsResult) writer.WriteArrayHeader(command.Count);
         items = command.Items;
         for (int i = 0; i < command.Count; i++)
         {
@@ -69,7 +69,7 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
         long slot = item.Lease.Slot;
         lifecycle.EndAttempt(queue, ref job, LeaseEnd.Nack, AttemptOutcome.Failed, item.Error);
         if (!_wasLate) lifecycle.CountFailure(queue);
-        if (!lifecycle.EndsWithFailure(queue, slot, ref job, item.Dead))
+        if (!lifecycle.TryFinishFailed(queue, slot, ref job, item.Dead))
         {
             states.Leave(queue, slot, ref job);
             lifecycle.WaitForRetry(queue, slot, ref job, item.DelayMs);
@@ -80,13 +80,13 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
 
     private void Extend(scoped in ExtendItem item, in MessagePackWriter writer)
     {
-        bool live = TryTakeUp(item.Lease, LeaseEnd.None, out JobRecord job, out _);
-        _entry.Note(live ? 1UL : 0);
+        bool live = TryReinstate(item.Lease, LeaseEnd.None, out JobRecord job, out _);
+        _entry.MixOutcome(live ? 1UL : 0);
         if (live)
         {
             long slot = item.Lease.Slot;
             _timers.Remove(TimerKind.LeaseEnd, job.Time, job.Sequence, slot);
-            job.Time = Math.Min(_entry.Now + item.LeaseMs, lifecycle.LatestEnd(job));
+            job.Time = Math.Min(_entry.Now + item.LeaseMs, lifecycle.AttemptDeadline(job));
             _timers.Insert(TimerKind.LeaseEnd, job.Time, job.Sequence, slot);
             job.Version++;
             if (!item.Progress.IsEmpty)
@@ -99,7 +99,7 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
             _jobs.Save(slot, job);
         }
 
-        if (!_entry.IsShown) return;
+        if (!_entry.NeedsResult) return;
         writer.WriteArrayHeader(ExtendRow.FieldCount);
         writer.WriteInt64((byte)(live ? TokenStatus.Ok : TokenStatus.LeaseLost));
         writer.WriteInt64(live ? job.Time : 0);
@@ -107,24 +107,24 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
         writer.WriteBool(live && job.Has(JobFlags.CancelRequested));
     }
 
-    private void Release(scoped in ReleaseItem item, in MessagePackWriter writer) => HandBack(item, LeaseEnd.Release, writer);
+    private void Release(scoped in ReleaseItem item, in MessagePackWriter writer) => ReleaseLease(item, LeaseEnd.Release, writer);
 
-    private void Revoke(scoped in ReleaseItem item, in MessagePackWriter writer) => HandBack(item, LeaseEnd.Revoke, writer);
+    private void Revoke(scoped in ReleaseItem item, in MessagePackWriter writer) => ReleaseLease(item, LeaseEnd.Revoke, writer);
 
-    private void HandBack(scoped in ReleaseItem item, LeaseEnd end, in MessagePackWriter writer)
+    private void ReleaseLease(scoped in ReleaseItem item, LeaseEnd end, in MessagePackWriter writer)
     {
         if (!TryEnd(item.Lease, end, next: default, writer, out JobRecord job, out QueueState queue)) return;
         long slot = item.Lease.Slot;
         lifecycle.EndAttempt(queue, ref job, end, AttemptOutcome.Released, default);
         job.Attempt--;
-        if (lifecycle.EndsCancelled(queue, slot, ref job)) return;
+        if (lifecycle.TryFinishCancelled(queue, slot, ref job)) return;
         if (item.DelayMs > 0 || job.RunAt > _entry.Now)
         {
             if (item.DelayMs > 0) job.RunAt = _entry.Now + item.DelayMs.Value;
             states.Leave(queue, slot, ref job);
             lifecycle.SaveRun(ref job, _state.DistrictOf(job.RunAt));
             // A job that only had its group slot because it was pulled ahead must not hold up the jobs that are due.
-            if (item.DelayMs is null or 0 && job.BorrowsPlace) states.Groups.LeaveGroup(queue, slot, ref job);
+            if (item.DelayMs is null or 0 && job.BorrowsGroupSlot) states.Groups.LeaveGroup(queue, slot, ref job);
             states.Wait(queue, slot, ref job, retry: false);
         }
         else
@@ -139,7 +139,7 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
     {
         if (!TryEnd(item.Lease, LeaseEnd.Reschedule, item.FollowUps, writer, out JobRecord job, out QueueState queue)) return;
         lifecycle.EndAttempt(queue, ref job, LeaseEnd.Reschedule, AttemptOutcome.Rescheduled, default);
-        if (!lifecycle.EndsCancelled(queue, item.Lease.Slot, ref job)) RunAgain(queue, item, ref job);
+        if (!lifecycle.TryFinishCancelled(queue, item.Lease.Slot, ref job)) RunAgain(queue, item, ref job);
         followUps.Enqueue(item.FollowUps, writer);
     }
 
@@ -184,17 +184,17 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
         out JobRecord job,
         out QueueState queue)
     {
-        if (!next.IsEmpty && IsRefused(lease, end, next, writer))
+        if (!next.IsEmpty && IsFollowUpRejected(lease, end, next, writer))
         {
             (job, queue) = (default, null!);
             return false;
         }
 
-        bool live = TryTakeUp(lease, end, out job, out queue);
+        bool live = TryReinstate(lease, end, out job, out queue);
         bool repeat = !live && job.Sequence != 0 && lease.Fence != 0 && job.Fence == lease.Fence && job.LastEnd == end;
-        _entry.Note(live ? 1UL : repeat ? 2UL : 0);
+        _entry.MixOutcome(live ? 1UL : repeat ? 2UL : 0);
         if (live && !next.IsEmpty) followUps.HoldDependencies(next);
-        if (!_entry.IsShown) return live;
+        if (!_entry.NeedsResult) return live;
         writer.WriteArrayHeader(live && !next.IsEmpty ? TokenRow.FieldCount + 1 : TokenRow.FieldCount);
         writer.WriteInt64((byte)(live || repeat ? TokenStatus.Ok : TokenStatus.LeaseLost));
         return live;
@@ -203,27 +203,27 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
     /// <summary>
     /// Returns whether an otherwise valid operation is rejected because of a follow-up job. The lease is then left unchanged.
     /// </summary>
-    private bool IsRefused(LeaseReference lease, LeaseEnd end, ReadOnlySpan<byte> jobs, in MessagePackWriter writer)
+    private bool IsFollowUpRejected(LeaseReference lease, LeaseEnd end, ReadOnlySpan<byte> jobs, in MessagePackWriter writer)
     {
-        if (!Counts(lease, end, out JobRecord job, out _, out _)) return false;
+        if (!IsValidCall(lease, end, out JobRecord job, out _, out _)) return false;
         bool freesItsKey = end == LeaseEnd.Ack && !job.Has(JobFlags.KeyUntilWindow);
-        ResultCode code = followUps.Check(jobs, succeeding: freesItsKey ? lease.Slot : 0, out int refused);
+        ResultCode code = followUps.Check(jobs, succeeding: freesItsKey ? lease.Slot : 0, out int rejectedIndex);
         if (code == ResultCode.Ok) return false;
-        _entry.Note((ulong)code << 8);
-        if (!_entry.IsShown) return true;
+        _entry.MixOutcome((ulong)code << 8);
+        if (!_entry.NeedsResult) return true;
         writer.WriteArrayHeader(TokenRow.FieldCount + 2);
         writer.WriteInt64((byte)TokenStatus.Refused);
         writer.WriteInt64((byte)code);
-        writer.WriteInt64(refused);
+        writer.WriteInt64(rejectedIndex);
         return true;
     }
 
     /// <summary>Returns whether the lease is active, reinstating it if the call is late but still valid.</summary>
-    private bool TryTakeUp(LeaseReference lease, LeaseEnd end, out JobRecord job, out QueueState queue)
+    private bool TryReinstate(LeaseReference lease, LeaseEnd end, out JobRecord job, out QueueState queue)
     {
-        bool counts = Counts(lease, end, out job, out queue, out _wasLate);
+        bool isValid = IsValidCall(lease, end, out job, out queue, out _wasLate);
         if (_wasLate) lifecycle.UndoExpiry(queue, lease.Slot, ref job);
-        return counts;
+        return isValid;
     }
 
     /// <summary>
@@ -231,14 +231,14 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
     /// meantime, only an ack is valid. A late extend also needs a free slot in the queue's <c>concurrency</c>, permits from the
     /// job's limits, and time left for the attempt.
     /// </summary>
-    private bool Counts(LeaseReference lease, LeaseEnd end, out JobRecord job, out QueueState queue, out bool isLate)
+    private bool IsValidCall(LeaseReference lease, LeaseEnd end, out JobRecord job, out QueueState queue, out bool isLate)
     {
         isLate = false;
-        if (TryLive(lease, out job, out queue)) return true;
-        bool ranOut = lease.Fence != 0 && job.Fence == lease.Fence && job.LastEnd == LeaseEnd.Expiry;
-        bool mayBeUndone = job.State is JobState.Scheduled or JobState.Ready || (job.State == JobState.Dead && end == LeaseEnd.Ack && !job.IsUnderWay);
-        bool goesOn = end == LeaseEnd.None;
-        isLate = ranOut && mayBeUndone && !(goesOn && (QueueLimits.SlotsLeft(queue) == 0 || !states.Limited.HasRoom(job, starts: false) || lifecycle.LatestEnd(job) <= _entry.Now));
+        if (TryLoadActive(lease, out job, out queue)) return true;
+        bool expired = lease.Fence != 0 && job.Fence == lease.Fence && job.LastEnd == LeaseEnd.Expiry;
+        bool mayBeUndone = job.State is JobState.Scheduled or JobState.Ready || (job.State == JobState.Dead && end == LeaseEnd.Ack && !job.IsMoveInFlight);
+        bool isExtend = end == LeaseEnd.None;
+        isLate = expired && mayBeUndone && !(isExtend && (QueueLimits.SlotsLeft(queue) == 0 || !states.Limited.HasCapacity(job, starts: false) || lifecycle.AttemptDeadline(job) <= _entry.Now));
         return isLate;
     }
 
@@ -246,7 +246,7 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
     /// Returns whether the lease is active. If not, <paramref name="job"/> is still loaded, or has sequence 0 if it does not
     /// exist.
     /// </summary>
-    private bool TryLive(LeaseReference lease, out JobRecord job, out QueueState queue)
+    private bool TryLoadActive(LeaseReference lease, out JobRecord job, out QueueState queue)
     {
         if (current.TryTouch(lease.Slot, lease.Sequence, out job, out queue))
             return job.State == JobState.Leased && job.Fence == lease.Fence;

@@ -23,9 +23,9 @@ internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
             _state.Limits.Set(command.Name, command.Limit);
         }
 
-        _state.LimitUses.LookAtAll(_entry.Now);
-        _entry.Note(isNew ? 1UL : 0);
-        if (!_entry.IsShown || command.Limit is null) return ResultCode.Ok;
+        _state.LimitUses.ReevaluateAll(_entry.Now);
+        _entry.MixOutcome(isNew ? 1UL : 0);
+        if (!_entry.NeedsResult || command.Limit is null) return ResultCode.Ok;
         var writer = new MessagePackWriter(_entry.Reply);
         writer.WriteArrayHeader(2);
         writer.WriteBool(isNew);

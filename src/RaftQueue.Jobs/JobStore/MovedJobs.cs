@@ -19,19 +19,19 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
     public bool TryMove(QueueState queue, long slot, ref JobRecord job, byte[] to)
     {
         if (to.AsSpan().SequenceEqual(queue.Name)) return false;
-        if (job.IsUnderWay || !JobCopies.CanCopy(_state, job)) return false;
+        if (job.IsMoveInFlight || !JobCopies.CanCopy(_state, job)) return false;
         if (_state.Settings.Shards == 0 || (_state.IsOwn(to) && _queues.Find(to) is null && _queues.Count >= _state.Settings.MaxQueues)) return false;
         using var content = new PooledBuffer();
         Write(new MessagePackWriter(content), to, queue, slot, job);
-        var there = new JobReference { Queue = to };
-        lifecycle.Move(queue, slot, ref job, there);
+        var target = new JobReference { Queue = to };
+        lifecycle.Move(queue, slot, ref job, target);
         if (_state.IsOwn(to))
         {
             var reader = new MessagePackReader(content.WrittenSpan);
             MovedJobCommand moved = default;
             Invariant.That(MovedJobCommand.TryReadContent(ref reader, ref moved), "a moved job that was just encoded can be read");
-            there.Id = TakeIn(moved);
-            HasArrived(slot, job.Sequence, there);
+            target.Id = CreateMovedJob(moved);
+            CompleteDelivery(slot, job.Sequence, target);
         }
         else
         {
@@ -39,7 +39,7 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
         }
 
         // Render the job again in its final state, because it may not be retained.
-        views.ShowAwaited(slot, _jobs.Load(slot));
+        views.CaptureAwaited(slot, _jobs.Load(slot));
         return true;
     }
 
@@ -52,28 +52,28 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
         if (!MovedJobCommand.TryRead(body, out MovedJobCommand moved)) return ResultCode.InvalidCommand;
         var predecessor = new CommandEnvelope { ScopedKey = moved.PredecessorKey, BodyHash = moved.PredecessorKey };
         if (predecessor.HasKey && !_state.Receipts.TryFind(predecessor, out _, out _)) return ResultCode.WrongState;
-        JobId id = TakeIn(moved);
-        if (_entry.IsShown) new JobReference { Id = id, Queue = moved.Queue }.Write(new MessagePackWriter(_entry.Reply));
+        JobId id = CreateMovedJob(moved);
+        if (_entry.NeedsResult) new JobReference { Id = id, Queue = moved.Queue }.Write(new MessagePackWriter(_entry.Reply));
         return ResultCode.Ok;
     }
 
     /// <summary>Records in a moved job which new job replaces it.</summary>
-    public void HasArrived(long slot, ulong sequence, scoped in JobReference there)
+    public void CompleteDelivery(long slot, ulong sequence, scoped in JobReference target)
     {
         if (!_jobs.TryLoad(slot, sequence, out JobRecord job) || job.Has(JobFlags.Ghost)) return;
         RareFields rare = _jobs.Rare(job);
-        rare.MovedTo = there;
+        rare.MovedTo = target;
         _jobs.SetRare(ref job, rare, _jobs.DistrictOf(slot));
         _jobs.Save(slot, job);
     }
 
-    private JobId TakeIn(scoped in MovedJobCommand moved)
+    private JobId CreateMovedJob(scoped in MovedJobCommand moved)
     {
         QueueState queue = _queues.Find(moved.Queue) ?? _queues.Create(moved.Queue);
         _queues.MarkDirty(queue);
         JobSpec spec = moved.Job;
         using var content = new PooledBuffer();
-        queue.Settings.Defaults.Complete(ref spec, content);
+        queue.Settings.Defaults.ApplyTo(ref spec, content);
         long slot = enqueues.CreateCopy(queue, spec);
         JobRecord job = _jobs.Load(slot);
         RareFields rare = _jobs.Rare(job);
@@ -90,7 +90,7 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
     private void Write(in MessagePackWriter writer, byte[] to, QueueState queue, long slot, in JobRecord job)
     {
         JobSpec spec = JobCopies.SpecOf(_jobs, job);
-        spec.RunAtMs = job.State == JobState.Dead || job.Has(JobFlags.HasPlace) ? _entry.Now : job.RunAt;
+        spec.RunAtMs = job.State == JobState.Dead || job.Has(JobFlags.HasGroupSlot) ? _entry.Now : job.RunAt;
         var origin = new JobReference { Id = new JobId(job.Sequence, _state.Shard, slot), Queue = queue.Name };
         MovedJobCommand.WriteContent(writer, to, origin, spec);
     }

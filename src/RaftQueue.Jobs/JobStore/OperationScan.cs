@@ -26,15 +26,15 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
         ref OperationRecord record = ref operation.Record;
         if (_queues.InDirectorySlot(record.ScannedQueue) is { } queue)
         {
-            for (; record.Stage <= OperationStage.Leased; record.Stage++, record.HasBegun = false)
+            for (; record.Stage <= OperationStage.Leased; record.Stage++, record.HasPosition = false)
             {
-                if (JobFinder.IsMeant(filter, record.Stage) && TryAdvance(queue, ref record, filter, pointsLeft, out long slot))
+                if (JobFinder.CanMatch(filter, record.Stage) && TryAdvance(queue, ref record, filter, pointsLeft, out long slot))
                     return Inspect(operation, filter, slot);
             }
         }
 
         record.ScannedQueue = record.Queue == 0 ? _queues.NextDirectorySlot(record.ScannedQueue) : 0L;
-        (record.Stage, record.HasBegun) = (default, false);
+        (record.Stage, record.HasPosition) = (default, false);
         if (record.ScannedQueue == 0) record.Phase = OperationPhase.Processing;
         return InspectionPoints;
     }
@@ -42,8 +42,8 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
     private int Inspect(RunningOperation operation, scoped in JobFilter filter, long slot)
     {
         JobRecord job = _jobs.Load(slot);
-        if (!operation.Record.Covers(job) || !filter.Fits(job)) return 1;
-        if (filter.LooksInside && !_jobs.FitsInside(filter, job)) return InspectionPoints;
+        if (!operation.Record.Covers(job) || !filter.Matches(job)) return 1;
+        if (filter.NeedsContent && !_jobs.MatchesDetails(filter, job)) return InspectionPoints;
         if (!operation.Selection.TryFind(job.Sequence, out _))
             operation.Selection.Add(new JobSelection.Entry(job.Sequence, slot, IsSelected: true), _state.IsLarge);
         return SelectionPoints;
@@ -53,9 +53,9 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
     private bool TryAdvance(
         QueueState queue, ref OperationRecord record, scoped in JobFilter filter, int pointsLeft, out long slot)
     {
-        if (!record.HasBegun)
+        if (!record.HasPosition)
         {
-            (record.HasBegun, record.AfterTime, record.AfterSequence) = (true, 0L, 0);
+            (record.HasPosition, record.AfterTime, record.AfterSequence) = (true, 0L, 0);
             record.Cursor = record.Stage.IsInTree() ? 0L : queue.ListOf(record.Stage).Head;
             readAhead.RestartScan();
         }
@@ -68,7 +68,7 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
             return slot != 0;
         }
 
-        bool hasNext = queue.TryNext(record.Stage, record.Place, out TreeEntry next);
+        bool hasNext = queue.TryNext(record.Stage, record.Position, out TreeEntry next);
         (slot, record.AfterTime, record.AfterSequence) = (next.Value, next.Time, (ulong)next.Sequence);
         return hasNext;
     }

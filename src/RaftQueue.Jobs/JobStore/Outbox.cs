@@ -34,30 +34,30 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
     {
         if (!DeliveredCommand.TryRead(body, out DeliveredCommand delivered)) return ResultCode.InvalidCommand;
         var result = new MessagePackReader(delivered.Result);
-        if (!JobReference.TryRead(ref result, out JobReference there)) return ResultCode.InvalidCommand;
+        if (!JobReference.TryRead(ref result, out JobReference target)) return ResultCode.InvalidCommand;
         if (!_state.Messages.TryTake(delivered.Slot, delivered.Sequence, out CommandType type, out byte[] content))
             return ResultCode.JobNotFound;
-        if (type == CommandType.MovedJob) NoteArrival(content, there);
-        if (type == CommandType.DeadLetter) NoteDeadLetter(content, there);
+        if (type == CommandType.MovedJob) RecordMove(content, target);
+        if (type == CommandType.DeadLetter) RecordDeadLetter(content, target);
         return ResultCode.Ok;
     }
 
     /// <summary>Records the new job in the moved one, if the moved job is still retained.</summary>
-    private void NoteArrival(byte[] content, scoped in JobReference there)
+    private void RecordMove(byte[] content, scoped in JobReference target)
     {
         var reader = new MessagePackReader(content);
         MovedJobCommand sent = default;
         Invariant.That(MovedJobCommand.TryReadContent(ref reader, ref sent), "a message that was sent can be read");
-        moved.HasArrived(sent.Origin.Id.Slot, sent.Origin.Id.Sequence, there);
+        moved.CompleteDelivery(sent.Origin.Id.Slot, sent.Origin.Id.Sequence, target);
     }
 
     /// <summary>Records the outcome in the dead job, unless that job has been deleted.</summary>
-    private void NoteDeadLetter(byte[] content, scoped in JobReference there)
+    private void RecordDeadLetter(byte[] content, scoped in JobReference target)
     {
         DeadLetterCommand.ReadRoute(content, out _, out JobId origin);
         if (!current.TryTouch(origin.Slot, origin.Sequence, out JobRecord job, out QueueState queue)) return;
-        Invariant.That(job.IsUnderWay, "only a deletion changes a dead job whose dead letter is in the outbox");
-        letters.HasArrived(queue, origin.Slot, ref job, there);
+        Invariant.That(job.IsMoveInFlight, "only a deletion changes a dead job whose dead letter is in the outbox");
+        letters.CompleteDelivery(queue, origin.Slot, ref job, target);
     }
 
     /// <summary>

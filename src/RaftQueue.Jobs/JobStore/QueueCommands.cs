@@ -26,9 +26,9 @@ internal sealed class QueueCommands(ShardState state, StateChanges states, Queue
 
         queue ??= _queues.Create(command.Queue);
         PutSettings(queue, merged.WrittenSpan, parsed.Defaults.Limits);
-        lifecycle.TrimLater(queue);
+        lifecycle.ScheduleTrim(queue);
         _entry.Wake(queue); // The new settings may allow more leases.
-        return views.ShowQueue(queue, created);
+        return views.WriteQueueResult(queue, created);
     }
 
     public ResultCode PauseOrResume(CommandType type, ReadOnlySpan<byte> body)
@@ -43,7 +43,7 @@ internal sealed class QueueCommands(ShardState state, StateChanges states, Queue
         if (queue.Record.Paused) states.Limited.Reservations.Withdraw(queue);
         _queues.MarkDirty(queue);
         _entry.Wake(queue);
-        return views.ShowQueue(queue, created);
+        return views.WriteQueueResult(queue, created);
     }
 
     public ResultCode Delete(ReadOnlySpan<byte> body)
@@ -55,8 +55,8 @@ internal sealed class QueueCommands(ShardState state, StateChanges states, Queue
         queue.Record.Paused = false;
         PutSettings(queue, default, default);
         bulk.BeginPurge(CommandType.DeleteQueue, queue);
-        _queues.ForgetName(queue);
-        _entry.Note(queue.Page.Value);
+        _queues.MarkDeleted(queue);
+        _entry.MixOutcome(queue.Page.Value);
         return ResultCode.Ok;
     }
 
@@ -67,13 +67,13 @@ internal sealed class QueueCommands(ShardState state, StateChanges states, Queue
     private void PutSettings(QueueState queue, ReadOnlySpan<byte> map, ReadOnlySpan<byte> newLimits)
     {
         RateLimit? rateBefore = queue.Settings.Rate;
-        int placesBefore = queue.Settings.GroupConcurrency;
+        int slotsBefore = queue.Settings.GroupConcurrency;
         byte[] limitsBefore = queue.Settings.Defaults.Limits;
         bool changesLimits = !newLimits.SequenceEqual(limitsBefore);
         if (changesLimits) states.Limited.Reservations.Withdraw(queue);
         _queues.SetSettings(queue, map);
         if (changesLimits) states.Limited.QueueWide.Change(queue, limitsBefore);
         limits.ChangeRate(queue, rateBefore);
-        states.Groups.LetInLater(queue, placesBefore);
+        states.Groups.ScheduleAdmission(queue, slotsBefore);
     }
 }

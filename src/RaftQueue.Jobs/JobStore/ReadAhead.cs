@@ -14,11 +14,11 @@ namespace RaftQueue.Jobs;
 /// </summary>
 internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
 {
-    private const int MostTokens = 1_024; // Per entry.
+    private const int MaxTokens = 1_024; // Per entry.
 
-    private readonly TreeEntry[] _soon = new TreeEntry[PageStore.MostPrefetched];
-    private readonly List<PageNumber> _together = []; // The pages to prefetch next.
-    private bool _asksPlaces;    // Whether the batch includes pages that map slots to record pages.
+    private readonly TreeEntry[] _upcoming = new TreeEntry[PageStore.MaxPrefetchedPages];
+    private readonly List<PageNumber> _batch = []; // The pages to prefetch next.
+    private bool _hasSlotMappings;    // Whether the batch includes pages that map slots to record pages.
     private int _timersAhead;    // How many of the next timers were prefetched.
     private DueTree? _promoting; // The tree whose next jobs were prefetched.
     private int _promotionsAhead;
@@ -39,33 +39,33 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     public void Tokens(ReadOnlySpan<byte> commands)
     {
         if (_pages.PrefetchDepth < 2) return;
-        AddTokens(commands, waits: false);
-        if (FetchTogether())
+        AddTokens(commands, mayBlock: false);
+        if (FetchBatch())
         {
-            AddTokens(commands, waits: true);
-            FetchTogether();
+            AddTokens(commands, mayBlock: true);
+            FetchBatch();
         }
 
-        int left = _pages.PrefetchDepth;
-        while (left > 0 && CommandFrame.TryTake(ref commands, out CommandFrame frame))
+        int remaining = _pages.PrefetchDepth;
+        while (remaining > 0 && CommandFrame.TryTake(ref commands, out CommandFrame frame))
         {
-            if (frame.Type == (ushort)CommandType.Reschedule) AddDueTimes(frame.Body, ref left);
+            if (frame.Type == (ushort)CommandType.Reschedule) AddDueTimes(frame.Body, ref remaining);
         }
 
-        FetchTogether();
+        FetchBatch();
     }
 
-    private void AddTokens(ReadOnlySpan<byte> commands, bool waits)
+    private void AddTokens(ReadOnlySpan<byte> commands, bool mayBlock)
     {
-        int left = MostTokens;
-        while (left > 0 && CommandFrame.TryTake(ref commands, out CommandFrame frame))
+        int remaining = MaxTokens;
+        while (remaining > 0 && CommandFrame.TryTake(ref commands, out CommandFrame frame))
         {
             if (!HasTokens(frame) || !TokenCommand.TryReadStart(frame.Body, out TokenCommand command)) continue;
             MessagePackReader items = command.Items;
-            for (int i = 0; i < command.Count && left > 0; i++, left--)
+            for (int i = 0; i < command.Count && remaining > 0; i++, remaining--)
             {
                 if (!items.TryReadArrayHeader(out int fields) || fields < 1 || !items.TryReadInt64(out long slot)) break;
-                AddRecord(slot, waits);
+                AddRecord(slot, mayBlock);
                 if (!items.TrySkipMany(fields - 1)) break;
             }
         }
@@ -73,40 +73,40 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
 
     /// <summary>
     /// Adds the page of a job's record. If the page that maps its slot is not in memory, adds that page instead, unless
-    /// <paramref name="waits"/> is true.
+    /// <paramref name="mayBlock"/> is true.
     /// </summary>
-    private void AddRecord(long slot, bool waits)
+    private void AddRecord(long slot, bool mayBlock)
     {
         PageNumber page;
-        if (waits)
+        if (mayBlock)
         {
             page = _jobs.PageOf(slot);
         }
         else if (!_jobs.TryPageOf(slot, out page))
         {
-            _asksPlaces = true;
-            if (_together.Contains(page)) return; // One such page maps hundreds of jobs.
+            _hasSlotMappings = true;
+            if (_batch.Contains(page)) return; // One such page maps hundreds of jobs.
         }
 
-        _together.Add(page);
+        _batch.Add(page);
     }
 
-    /// <summary>Prefetches the records of the first <paramref name="count"/> items in <see cref="_soon"/>.</summary>
+    /// <summary>Prefetches the records of the first <paramref name="count"/> items in <see cref="_upcoming"/>.</summary>
     private void FetchRecords(int count)
     {
-        for (int i = 0; i < count; i++) AddRecord(_soon[i].Value, waits: false);
-        if (!FetchTogether()) return;
-        for (int i = 0; i < count; i++) AddRecord(_soon[i].Value, waits: true);
-        FetchTogether();
+        for (int i = 0; i < count; i++) AddRecord(_upcoming[i].Value, mayBlock: false);
+        if (!FetchBatch()) return;
+        for (int i = 0; i < count; i++) AddRecord(_upcoming[i].Value, mayBlock: true);
+        FetchBatch();
     }
 
     /// <summary>Prefetches the batch. Returns true if it included slot mappings, whose records can now be prefetched.</summary>
-    private bool FetchTogether()
+    private bool FetchBatch()
     {
-        if (_together.Count > 0) _pages.Prefetch(CollectionsMarshal.AsSpan(_together));
-        _together.Clear();
-        bool again = _asksPlaces;
-        _asksPlaces = false;
+        if (_batch.Count > 0) _pages.Prefetch(CollectionsMarshal.AsSpan(_batch));
+        _batch.Clear();
+        bool again = _hasSlotMappings;
+        _hasSlotMappings = false;
         return again;
     }
 
@@ -116,11 +116,11 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     /// <summary>
     /// Adds the pages that reschedules touch: each job's position in its queue's tree, and its blobs, which move to other pages.
     /// </summary>
-    private void AddDueTimes(ReadOnlySpan<byte> body, ref int left)
+    private void AddDueTimes(ReadOnlySpan<byte> body, ref int remaining)
     {
         if (!TokenCommand.TryReadStart(body, out TokenCommand command)) return;
         MessagePackReader items = command.Items;
-        for (int i = 0; i < command.Count && left > 0; i++, left--)
+        for (int i = 0; i < command.Count && remaining > 0; i++, remaining--)
         {
             if (!RescheduleItem.TryRead(ref items, out RescheduleItem item)) return;
             bool live = _jobs.TryLoad(item.Lease.Slot, item.Lease.Sequence, out JobRecord job)
@@ -128,7 +128,7 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
             if (!live) continue;
             long runAt = _entry.DueTime(item.DelayMs, item.RunAtMs);
             AddBlobs(job, payload: _state.Settings.HorizonMs > 0);
-            _together.Add(_queues.At(job.Queue).Scheduled.Entries.PageOf(runAt));
+            _batch.Add(_queues.At(job.Queue).Scheduled.Entries.PageOf(runAt));
         }
     }
 
@@ -136,11 +136,11 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     /// Prefetches the first jobs of a tree up to a given time, with everything that granting them reads. Returns their number, at
     /// least 1.
     /// </summary>
-    public int Grants(DueTree tree, long until, int most)
+    public int Grants(DueTree tree, long until, int maxJobs)
     {
-        int count = PrefetchJobs(tree, until, most);
-        for (int i = 0; i < count; i++) AddBlobs(_jobs.Load(_soon[i].Value), payload: _entry.IsShown);
-        FetchTogether();
+        int count = PrefetchJobs(tree, until, maxJobs);
+        for (int i = 0; i < count; i++) AddBlobs(_jobs.Load(_upcoming[i].Value), payload: _entry.NeedsResult);
+        FetchBatch();
         return Math.Max(count, 1);
     }
 
@@ -151,11 +151,11 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         _promotionsAhead = PrefetchJobs(tree, _entry.Now, _entry.TimersLeft + 1) - 1;
     }
 
-    private int PrefetchJobs(DueTree tree, long until, int most)
+    private int PrefetchJobs(DueTree tree, long until, int maxJobs)
     {
-        int depth = Math.Min(_pages.PrefetchDepth, most);
+        int depth = Math.Min(_pages.PrefetchDepth, maxJobs);
         if (depth < 2) return 0;
-        int count = tree.Entries.CopyThrough(until, _soon.AsSpan(0, depth));
+        int count = tree.Entries.CopyThrough(until, _upcoming.AsSpan(0, depth));
         FetchRecords(count);
         return count;
     }
@@ -165,21 +165,21 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         if (_timersAhead-- > 0) return;
         int depth = Math.Min(_pages.PrefetchDepth, _entry.TimersLeft);
         if (depth < 2) return;
-        int due = _timers.CopyDue(_entry.Now, _soon.AsSpan(0, depth));
+        int due = _timers.CopyDue(_entry.Now, _upcoming.AsSpan(0, depth));
         _timersAhead = due - 1;
         int count = 0;
         for (int i = 0; i < due; i++)
         {
-            if (IsForJob(_soon[i])) _soon[count++] = _soon[i];
+            if (IsForJob(_upcoming[i])) _upcoming[count++] = _upcoming[i];
         }
 
         FetchRecords(count);
-        foreach (ref readonly TreeEntry timer in _soon.AsSpan(0, count))
+        foreach (ref readonly TreeEntry timer in _upcoming.AsSpan(0, count))
         {
             AddBlobs(_jobs.Load(timer.Value), payload: Timers.KindOf(timer) == TimerKind.Retention);
         }
 
-        FetchTogether();
+        FetchBatch();
     }
 
     /// <summary>
@@ -193,21 +193,21 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         int count = 0;
         if (operation.Stage.IsInTree())
         {
-            TreeEntry place = operation.Place;
-            while (count < depth && queue.TryNext(operation.Stage, place, out TreeEntry next)) _soon[count++] = place = next;
+            TreeEntry place = operation.Position;
+            while (count < depth && queue.TryNext(operation.Stage, place, out TreeEntry next)) _upcoming[count++] = place = next;
             FetchRecords(count);
         }
         else
         {
             // Adjacent jobs in a list usually share a page, so following the links rarely blocks.
-            for (long slot = operation.Cursor; slot != 0 && count < depth; slot = _jobs.Load(slot).Next) _soon[count++] = new TreeEntry(0, 0, slot);
+            for (long slot = operation.Cursor; slot != 0 && count < depth; slot = _jobs.Load(slot).Next) _upcoming[count++] = new TreeEntry(0, 0, slot);
         }
 
         _scanAhead = count - 1;
         bool deletes = operation.Type == CommandType.DeleteQueue;
-        if (!deletes && !filter.LooksInside) return;
-        for (int i = 0; i < count; i++) AddBlobs(_jobs.Load(_soon[i].Value), payload: deletes);
-        FetchTogether();
+        if (!deletes && !filter.NeedsContent) return;
+        for (int i = 0; i < count; i++) AddBlobs(_jobs.Load(_upcoming[i].Value), payload: deletes);
+        FetchBatch();
     }
 
     /// <summary>
@@ -221,21 +221,21 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         if (depth < 2) return;
         int count = 0;
         for (ulong after = 0; count < depth && operation.Selection.TryNext(after, out var next); after = next.Sequence)
-            _soon[count++] = new TreeEntry(0, (long)next.Sequence, next.Slot);
+            _upcoming[count++] = new TreeEntry(0, (long)next.Sequence, next.Slot);
 
         FetchRecords(count);
-        foreach (ref readonly TreeEntry selected in _soon.AsSpan(0, count))
+        foreach (ref readonly TreeEntry selected in _upcoming.AsSpan(0, count))
         {
             if (!_jobs.TryLoad(selected.Value, (ulong)selected.Sequence, out JobRecord job)) continue;
             AddBlobs(job, payload: operation.Record.Action is BulkAction.Delete or BulkAction.Move);
             if (job.State != JobState.Scheduled) continue;
             QueueState queue = _queues.At(job.Queue);
             DueTree tree = job.Has(JobFlags.Retrying) ? queue.Retries : queue.Scheduled;
-            _together.Add(tree.Entries.PageOf(job.RunAt));
-            _together.Add(tree.Entries.SettledPageOf(job.RunAt));
+            _batch.Add(tree.Entries.PageOf(job.RunAt));
+            _batch.Add(tree.Entries.MergedPageOf(job.RunAt));
         }
 
-        FetchTogether();
+        FetchBatch();
         _selectedAhead = count - 1;
     }
 
@@ -252,6 +252,6 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
 
     private void Add(BlobRef blob)
     {
-        if (!blob.IsNone) _together.Add(new PageNumber(blob.Page));
+        if (!blob.IsNone) _batch.Add(new PageNumber(blob.Page));
     }
 }

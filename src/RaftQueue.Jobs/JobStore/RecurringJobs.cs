@@ -18,7 +18,7 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
     /// Whether any schedule is running out of known times, so that the leader must add more
     /// (<see cref="CommandType.ScheduleTimes"/>).
     /// </summary>
-    public bool AwaitsTimes => _schedules.Awaiting.Count > 0;
+    public bool AwaitsTimes => _schedules.NeedingTimes.Count > 0;
 
     /// <summary>
     /// Writes a schedule as a <see cref="ScheduleView"/>. Returns false, and writes nothing, if there is none with this name.
@@ -56,7 +56,7 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
     public IEnumerable<ScheduleTiming> AwaitingTimes()
     {
         _pages.BeginStep();
-        return _schedules.Awaiting.Select(TimingOf);
+        return _schedules.NeedingTimes.Select(TimingOf);
     }
 
     public ResultCode Put(ReadOnlySpan<byte> body)
@@ -68,11 +68,11 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         if (created) slot = _schedules.Create(command.Name);
         ScheduleRecord schedule = _schedules.Load(slot);
         // Applications often put their schedules at every startup, which must not postpone the unchanged ones.
-        if (created || !SpecOf(schedule).IsDueAs(command.Spec)) _schedules.Restart(slot, ref schedule, ++_state.Root.LastSequence, _entry.Now);
+        if (created || !SpecOf(schedule).HasSameTiming(command.Spec)) _schedules.Restart(slot, ref schedule, ++_state.Root.LastSequence, _entry.Now);
         _schedules.SetSpec(ref schedule, command.EncodedSpec);
         _schedules.Save(slot, ref schedule);
-        _entry.Note(schedule.Number);
-        if (_entry.IsShown)
+        _entry.MixOutcome(schedule.Number);
+        if (_entry.NeedsResult)
         {
             var writer = new MessagePackWriter(_entry.Reply);
             writer.WriteArrayHeader(2);
@@ -98,7 +98,7 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
             default:
                 schedule.Paused = type == CommandType.PauseSchedule;
                 _schedules.Save(slot, ref schedule);
-                if (_entry.IsShown) WriteView(new MessagePackWriter(_entry.Reply), slot);
+                if (_entry.NeedsResult) WriteView(new MessagePackWriter(_entry.Reply), slot);
                 return ResultCode.Ok;
         }
     }
@@ -143,9 +143,9 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         bool isLastMissed = schedule.Times[0] >= _entry.Now - JobLimits.MissedScheduleMs;
         bool isDropped = time < _entry.Now - JobLimits.MissedScheduleMs && (spec.Missed == MissedChoice.Skip || (spec.Missed == MissedChoice.One && !isLastMissed));
         if (schedule.Paused || isDropped || (spec.SkipsOverlap && schedule.Unfinished > 0)) return;
-        _entry.IsShown = false;
+        _entry.NeedsResult = false;
         ResultCode code = EnqueueFor(slot, spec, time);
-        _entry.Note((ulong)code);
+        _entry.MixOutcome((ulong)code);
         _entry.Output.FireCodes.Add(code);
         if (code == ResultCode.Ok) return;
         schedule = _schedules.Load(slot);

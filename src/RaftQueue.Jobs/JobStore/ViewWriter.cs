@@ -14,10 +14,10 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
     public void TrimBuffers() => _payload.Trim();
 
     /// <summary>
-    /// Writes the selected <paramref name="parts"/> of a job. A payload or result longer than <paramref name="mostBytes"/> is
+    /// Writes the selected <paramref name="parts"/> of a job. A payload or result longer than <paramref name="maxBytes"/> is
     /// omitted.
     /// </summary>
-    public void WriteJob(in MessagePackWriter writer, long slot, in JobRecord job, JobParts parts, int mostBytes = int.MaxValue)
+    public void WriteJob(in MessagePackWriter writer, long slot, in JobRecord job, JobParts parts, int maxBytes = int.MaxValue)
     {
         RareFields rare = _jobs.Rare(job);
         _jobs.Run.Load(job.Run);
@@ -33,7 +33,7 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         writer.WriteString(_queues.At(job.Queue).Name);
         JobContent.Write(writer, rare.Content, withLists: parts.HasFlag(JobParts.TagsAndHeaders));
         writer.WriteInt64((byte)job.State);
-        writer.WriteInt64((byte)(job.AwaitsOthers ? JobReason.Dependency : !heldBackBy.IsEmpty ? JobReason.Limit : job.Reason));
+        writer.WriteInt64((byte)(job.AwaitsDependencies ? JobReason.Dependency : !heldBackBy.IsEmpty ? JobReason.Limit : job.Reason));
         writer.WriteInt64(job.Priority);
         writer.WriteInt64(job.Attempt);
         writer.WriteInt64(job.MaxAttempts);
@@ -44,9 +44,9 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         writer.WriteInt64OrNil(_jobs.Run.StartedAt == 0 ? null : _jobs.Run.StartedAt);
         writer.WriteInt64OrNil(_jobs.Run.FinishedAt == 0 ? null : _jobs.Run.FinishedAt);
         writer.WriteStringOrNil(rare.UniqueKey);
-        WritePayload(writer, job, parts, mostBytes);
+        WritePayload(writer, job, parts, maxBytes);
         writer.WriteStringOrNil(rare.ContentType);
-        WriteRun(writer, job, parts, mostBytes);
+        WriteRun(writer, job, parts, maxBytes);
         writer.WriteStringOrNil(rare.Schedule);
         writer.WriteInt64OrNil(rare.Schedule.IsEmpty ? null : rare.ScheduledForMs);
         if (!isMoved && !hasGroup && !depends && !showsLimits) return;
@@ -55,23 +55,23 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         if (!hasGroup && !depends && !showsLimits) return;
         writer.WriteString(rare.Group);
         if (!depends && !showsLimits) return;
-        WriteDependencies(writer, job, depends, rare.DependsOn, mostBytes);
+        WriteDependencies(writer, job, depends, rare.DependsOn, maxBytes);
         if (!showsLimits) return;
         writer.WriteRawOrNil(rare.Limits);
         writer.WriteStringOrNil(heldBackBy);
     }
 
     /// <summary>Writes the job's dependencies as <see cref="DependencyRow"/>s, followed by its first dependents.</summary>
-    private void WriteDependencies(in MessagePackWriter writer, in JobRecord job, bool areShown, ReadOnlySpan<byte> dependsOn, int mostBytes)
+    private void WriteDependencies(in MessagePackWriter writer, in JobRecord job, bool isIncluded, ReadOnlySpan<byte> dependsOn, int maxBytes)
     {
-        if (!areShown)
+        if (!isIncluded)
         {
             writer.WriteArrayHeader(0);
             writer.WriteArrayHeader(0);
             return;
         }
 
-        Dependencies.WriteAll(writer, job, new StoredDependencies(dependsOn), mostBytes);
+        Dependencies.WriteAll(writer, job, new StoredDependencies(dependsOn), maxBytes);
         Dependencies.WriteDependents(writer, job);
     }
 
@@ -80,7 +80,7 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
     /// is fully applied. Once an entry has captured too many bytes, further jobs are skipped, and their waiters read the job from
     /// the store if it is still retained.
     /// </summary>
-    public void ShowAwaited(long slot, in JobRecord job)
+    public void CaptureAwaited(long slot, in JobRecord job)
     {
         var id = new JobId(job.Sequence, _state.Shard, slot);
         if (_entry.Output.IsAwaited?.Invoke(id) != true || _entry.Output.AwaitedBytes > ApplyOutput.MaxAwaitedBytes) return;
@@ -90,25 +90,25 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         _entry.Output.Awaited[id] = shown.WrittenSpan.ToArray();
     }
 
-    private void WritePayload(in MessagePackWriter writer, in JobRecord job, JobParts parts, int mostBytes)
+    private void WritePayload(in MessagePackWriter writer, in JobRecord job, JobParts parts, int maxBytes)
     {
         writer.WriteInt64((byte)job.PayloadKind);
-        int most = parts.HasFlag(JobParts.Payload) ? int.MaxValue : parts.HasFlag(JobParts.PayloadStart) ? JobLimits.PayloadStartBytes : 0;
-        if (most == 0 || job.PayloadKind == PayloadKind.None || job.Payload.Length > mostBytes)
+        int maxLength = parts.HasFlag(JobParts.Payload) ? int.MaxValue : parts.HasFlag(JobParts.PayloadStart) ? JobLimits.PayloadPreviewBytes : 0;
+        if (maxLength == 0 || job.PayloadKind == PayloadKind.None || job.Payload.Length > maxBytes)
         {
             writer.WriteNil();
             return;
         }
 
-        Span<byte> payload = _payload.Take(Math.Min(job.Payload.Length, most));
+        Span<byte> payload = _payload.Take(Math.Min(job.Payload.Length, maxLength));
         _jobs.Blobs.Read(job.Payload, payload);
         writer.WriteBinary(payload);
     }
 
-    private void WriteRun(in MessagePackWriter writer, in JobRecord job, JobParts parts, int mostBytes)
+    private void WriteRun(in MessagePackWriter writer, in JobRecord job, JobParts parts, int maxBytes)
     {
         RunData run = _jobs.Run;
-        writer.WriteBinaryOrNil(parts.HasFlag(JobParts.Result) && run.Result.Length <= mostBytes ? run.Result : default);
+        writer.WriteBinaryOrNil(parts.HasFlag(JobParts.Result) && run.Result.Length <= maxBytes ? run.Result : default);
         writer.WriteBinaryOrNil(parts.HasFlag(JobParts.Progress) ? run.Progress : default);
         if (!parts.HasFlag(JobParts.Error)) writer.WriteNil();
         else writer.WriteStringOrNil(job.EndedByDependency ? Dependencies.ErrorOf(job) : run.LastError);
@@ -186,15 +186,15 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
     }
 
     /// <summary>Writes a changed job as the command's result.</summary>
-    public void ShowJob(long slot) => WriteJob(new MessagePackWriter(_entry.Reply), slot, _jobs.Load(slot), JobParts.All, JobLimits.ShownBytes);
+    public void WriteJobResult(long slot) => WriteJob(new MessagePackWriter(_entry.Reply), slot, _jobs.Load(slot), JobParts.All, JobLimits.MaxInlineBytes);
 
     /// <summary>
     /// Writes the result of a command that configured a queue: whether the queue was created, and the queue itself.
     /// </summary>
-    public ResultCode ShowQueue(QueueState queue, bool created)
+    public ResultCode WriteQueueResult(QueueState queue, bool created)
     {
-        _entry.Note(queue.Page.Value);
-        if (_entry.IsShown)
+        _entry.MixOutcome(queue.Page.Value);
+        if (_entry.NeedsResult)
         {
             var writer = new MessagePackWriter(_entry.Reply);
             writer.WriteArrayHeader(2);

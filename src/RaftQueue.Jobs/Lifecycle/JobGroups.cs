@@ -14,7 +14,7 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     /// <summary>
     /// The maximum number of jobs, held back by busy groups or exhausted limits, that a request skips when it pulls jobs ahead.
     /// </summary>
-    private const int MostPassedAhead = 100;
+    private const int MaxSkippedWhenPullingAhead = 100;
 
     /// <summary>
     /// Returns the number that identifies a group in the store. A purge visits groups in the order of these numbers.
@@ -28,11 +28,11 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     /// </summary>
     public bool TryEnterGroup(QueueState queue, long slot, ref JobRecord job)
     {
-        if (!job.Has(JobFlags.Grouped) || job.Has(JobFlags.HasPlace)) return true;
+        if (!job.Has(JobFlags.Grouped) || job.Has(JobFlags.HasGroupSlot)) return true;
         long group = GroupOf(job);
         if (IsOpen(queue, group))
         {
-            TakePlace(queue, group, slot, ref job);
+            AcquireGroupSlot(queue, group, slot, ref job);
             return true;
         }
 
@@ -47,12 +47,12 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
 
     /// <summary>Returns whether the group has a free slot and an empty wait list.</summary>
     public static bool IsOpen(QueueState queue, long group) =>
-        queue.Groups.HasRoom(group, queue.Settings.GroupConcurrency) && queue.Groups.FirstWaiting(group) == 0;
+        queue.Groups.HasCapacity(group, queue.Settings.GroupConcurrency) && queue.Groups.FirstWaiting(group) == 0;
 
-    public static void TakePlace(QueueState queue, long group, long slot, ref JobRecord job)
+    public static void AcquireGroupSlot(QueueState queue, long group, long slot, ref JobRecord job)
     {
-        queue.Groups.TakePlace(group, job.Sequence, slot);
-        job.Set(JobFlags.HasPlace);
+        queue.Groups.AcquireSlot(group, job.Sequence, slot);
+        job.Set(JobFlags.HasGroupSlot);
     }
 
     /// <summary>
@@ -61,65 +61,65 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     /// </summary>
     public void LeaveGroup(QueueState queue, long slot, ref JobRecord job)
     {
-        if (!job.Has(JobFlags.HasPlace)) return;
+        if (!job.Has(JobFlags.HasGroupSlot)) return;
         long group = GroupOf(job);
-        queue.Groups.LeavePlace(group, job.Sequence, slot);
-        job.Clear(JobFlags.HasPlace);
-        TryLetIn(queue, group);
+        queue.Groups.ReleaseSlot(group, job.Sequence, slot);
+        job.Clear(JobFlags.HasGroupSlot);
+        TryAdmitNext(queue, group);
     }
 
     /// <summary>Gives a group slot to the first waiting job. Returns false if no job is waiting or no slot is free.</summary>
-    public bool TryLetIn(QueueState queue, long group)
+    public bool TryAdmitNext(QueueState queue, long group)
     {
         long slot = queue.Groups.FirstWaiting(group);
-        if (slot == 0 || !queue.Groups.HasRoom(group, queue.Settings.GroupConcurrency)) return false;
+        if (slot == 0 || !queue.Groups.HasCapacity(group, queue.Settings.GroupConcurrency)) return false;
         JobRecord job = _jobs.Load(slot);
-        states.LetIn(queue, group, slot, ref job);
+        states.AdmitToGroup(queue, group, slot, ref job);
         return true;
     }
 
     /// <summary>Schedules the admission of waiting jobs if a settings change has raised the group concurrency.</summary>
-    public void LetInLater(QueueState queue, int placesBefore)
+    public void ScheduleAdmission(QueueState queue, int previousConcurrency)
     {
-        if (queue.Settings.GroupConcurrency <= placesBefore) return;
-        queue.Record.LetInThrough = 0;
-        if (queue.Record.LettingIn) return;
-        queue.Record.LettingIn = true;
+        if (queue.Settings.GroupConcurrency <= previousConcurrency) return;
+        queue.Record.AdmittedThrough = 0;
+        if (queue.Record.IsAdmitting) return;
+        queue.Record.IsAdmitting = true;
         _timers.Insert(TimerKind.Groups, _entry.Now, 0, queue.Page.Value);
     }
 
     /// <summary>Admits one job, or advances to the next group. The timer remains until all groups have been visited.</summary>
-    public void LetInNext(QueueState queue, in TreeEntry timer)
+    public void AdmitNext(QueueState queue, in TreeEntry timer)
     {
         _queues.MarkDirty(queue);
-        var last = new TreeEntry(queue.Record.LetInThrough, TreeEntry.MaxSequence, TreeEntry.MaxValue);
+        var last = new TreeEntry(queue.Record.AdmittedThrough, TreeEntry.MaxSequence, TreeEntry.MaxValue);
         if (queue.Groups.TryNext(last, out TreeEntry next))
         {
-            if (!TryLetIn(queue, next.Time)) queue.Record.LetInThrough = next.Time;
+            if (!TryAdmitNext(queue, next.Time)) queue.Record.AdmittedThrough = next.Time;
             return;
         }
 
         _timers.Remove(timer);
-        queue.Record.LettingIn = false;
+        queue.Record.IsAdmitting = false;
     }
 
     /// <summary>
     /// Finds the earliest job that is scheduled no later than <paramref name="until"/> and is not held back by its group or a
-    /// limit. <paramref name="passed"/> collects the group of each skipped job, and <paramref name="entry"/> is the last job
+    /// limit. <paramref name="skipped"/> collects the group of each skipped job, and <paramref name="entry"/> is the last job
     /// examined. Later jobs of those groups must not overtake the skipped ones.
     /// </summary>
-    public bool TryFirstAhead(QueueState queue, long until, ref TreeEntry entry, ref List<long?>? passed)
+    public bool TryFirstAhead(QueueState queue, long until, ref TreeEntry entry, ref List<long?>? skipped)
     {
-        while (passed is not { Count: >= MostPassedAhead })
+        while (skipped is not { Count: >= MaxSkippedWhenPullingAhead })
         {
             TreeEntry last = entry;
-            if (!(passed is null ? queue.Scheduled.Entries.TryFirst(out entry) : queue.Scheduled.Entries.TryNext(last, out entry))) return false;
+            if (!(skipped is null ? queue.Scheduled.Entries.TryFirst(out entry) : queue.Scheduled.Entries.TryNext(last, out entry))) return false;
             if (entry.Time > until) return false;
             JobRecord job = _jobs.Load(entry.Value);
             long? group = job.Has(JobFlags.Grouped) ? GroupOf(job) : null;
-            bool hasTurn = group is null || job.Has(JobFlags.HasPlace) || (IsOpen(queue, group.Value) && passed?.Contains(group) != true);
-            if (hasTurn && states.Limited.HasRoom(job)) return true;
-            (passed ??= []).Add(group);
+            bool hasTurn = group is null || job.Has(JobFlags.HasGroupSlot) || (IsOpen(queue, group.Value) && skipped?.Contains(group) != true);
+            if (hasTurn && states.Limited.HasCapacity(job)) return true;
+            (skipped ??= []).Add(group);
         }
 
         return false;
@@ -128,7 +128,7 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     public bool HasAhead(QueueState queue, long until)
     {
         TreeEntry first = default;
-        List<long?>? passed = null;
-        return queue.Scheduled.HasDue(until) && TryFirstAhead(queue, until, ref first, ref passed);
+        List<long?>? skipped = null;
+        return queue.Scheduled.HasDue(until) && TryFirstAhead(queue, until, ref first, ref skipped);
     }
 }

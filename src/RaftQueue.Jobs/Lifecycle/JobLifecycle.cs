@@ -28,11 +28,11 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     public void Grant(QueueState queue, long slot, ref JobRecord job, long leaseMs, ReadOnlySpan<byte> worker, long leaseKey)
     {
         // must happen before the job leaves its wait list, which evaluates the next job
-        _states.Limited.Take(job, starts: true);
+        _states.Limited.AcquirePermits(job, starts: true);
         _states.Leave(queue, slot, ref job);
         _states.DisarmExpiry(slot, ref job);
-        job.BorrowsPlace = job.Has(JobFlags.Grouped) && !job.Has(JobFlags.HasPlace);
-        if (job.BorrowsPlace) JobGroups.TakePlace(queue, _groups.GroupOf(job), slot, ref job);
+        job.BorrowsGroupSlot = job.Has(JobFlags.Grouped) && !job.Has(JobFlags.HasGroupSlot);
+        if (job.BorrowsGroupSlot) JobGroups.AcquireGroupSlot(queue, _groups.GroupOf(job), slot, ref job);
         job.State = JobState.Leased;
         job.Set(JobFlags.Started);
         if (job.Attempt < uint.MaxValue) job.Attempt++;
@@ -50,7 +50,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         limits.TakePermit(queue);
         _entry.Output.Waited.Add((queue.Name, Math.Max(0, _entry.Now - job.RunAt)));
         _jobs.Save(slot, job);
-        _entry.Note(job.Fence ^ (ulong)slot);
+        _entry.MixOutcome(job.Fence ^ (ulong)slot);
     }
 
     /// <summary>
@@ -116,7 +116,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _jobs.Save(slot, job);
         _entry.Output.Finished.Add(new JobId(job.Sequence, _state.Shard, slot));
         ended(queue, slot, ref job);
-        if (_finishedIn is { } other && other != queue) TrimLater(other);
+        if (_finishedIn is { } other && other != queue) ScheduleTrim(other);
         _finishedIn = queue;
     }
 
@@ -141,7 +141,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// <summary>
     /// Finishes the job as cancelled if that was requested during the attempt that has just ended. Returns whether it did.
     /// </summary>
-    public bool EndsCancelled(QueueState queue, long slot, ref JobRecord job)
+    public bool TryFinishCancelled(QueueState queue, long slot, ref JobRecord job)
     {
         if (!job.Has(JobFlags.CancelRequested)) return false;
         Finish(queue, slot, ref job, JobState.Cancelled, JobReason.None, runLoaded: true);
@@ -152,9 +152,9 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// Finishes the job after a failed attempt: as cancelled if that was requested, or as dead if <paramref name="dead"/> is set
     /// or no attempts remain. Returns false if the job should be retried.
     /// </summary>
-    public bool EndsWithFailure(QueueState queue, long slot, ref JobRecord job, bool dead)
+    public bool TryFinishFailed(QueueState queue, long slot, ref JobRecord job, bool dead)
     {
-        if (EndsCancelled(queue, slot, ref job)) return true;
+        if (TryFinishCancelled(queue, slot, ref job)) return true;
         if (dead) Finish(queue, slot, ref job, JobState.Dead, JobReason.Nacked, runLoaded: true);
         else if (job.Attempt >= job.MaxAttempts) Finish(queue, slot, ref job, JobState.Dead, JobReason.Attempts, runLoaded: true);
         else return false;
@@ -171,7 +171,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     }
 
     /// <summary>Returns the time at which the most recent attempt reaches the job's timeout.</summary>
-    public long LatestEnd(in JobRecord job)
+    public long AttemptDeadline(in JobRecord job)
     {
         if (_jobs.Rare(job).TimeoutMs is not { } timeoutMs) return long.MaxValue;
         _jobs.Run.Load(job.Run);
@@ -184,10 +184,10 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// </summary>
     public void ExpireLease(QueueState queue, long slot, ref JobRecord job)
     {
-        if (LatestEnd(job) <= job.Time) EndAttempt(queue, ref job, LeaseEnd.Timeout, AttemptOutcome.Failed, TimeoutText);
+        if (AttemptDeadline(job) <= job.Time) EndAttempt(queue, ref job, LeaseEnd.Timeout, AttemptOutcome.Failed, TimeoutText);
         else EndAttempt(queue, ref job, LeaseEnd.Expiry, AttemptOutcome.Expired, LeaseExpiredText);
         CountFailure(queue);
-        if (EndsWithFailure(queue, slot, ref job, dead: false)) return;
+        if (TryFinishFailed(queue, slot, ref job, dead: false)) return;
         _states.Leave(queue, slot, ref job);
         job.Time = job.RunAt;
         WaitForRetry(queue, slot, ref job, delayMs: null);
@@ -206,7 +206,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     public void UndoExpiry(QueueState queue, long slot, ref JobRecord job)
     {
         long runAt = job.State == JobState.Dead ? job.RunAt : job.Time;
-        _states.Limited.Take(job, starts: false);
+        _states.Limited.AcquirePermits(job, starts: false);
         _states.Leave(queue, slot, ref job);
         job.State = JobState.Leased;
         job.Reason = JobReason.None;
@@ -223,22 +223,22 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     }
 
     /// <summary>Invalidates the token of an expired lease, because the job has been changed or restarted.</summary>
-    public static void ForgetExpiry(ref JobRecord job)
+    public static void InvalidateExpiredToken(ref JobRecord job)
     {
         if (job.LastEnd == LeaseEnd.Expiry) job.LastEnd = LeaseEnd.None;
     }
 
     /// <summary>Marks the job as dead because it was not leased in time.</summary>
-    public void Kill(QueueState queue, long slot, ref JobRecord job) =>
+    public void ExpireJob(QueueState queue, long slot, ref JobRecord job) =>
         Finish(queue, slot, ref job, JobState.Dead, JobReason.Expired, runLoaded: false);
 
     /// <summary>Makes a finished job invisible to readers. Its record is kept for as long as it holds a unique key.</summary>
-    public void Forget(QueueState queue, long slot, ref JobRecord job)
+    public void Evict(QueueState queue, long slot, ref JobRecord job)
     {
         if (job.State == JobState.Leased) EndLease(job); // the job's queue has been deleted
         if (!_state.Dependencies.IsEmpty) Unlink(slot, job);
         _states.Leave(queue, slot, ref job);
-        _states.Gone(queue, slot, job);
+        _states.PublishRemoval(queue, slot, job);
         _groups.LeaveGroup(queue, slot, ref job);
         if (!job.Has(JobFlags.HoldsKey))
         {
@@ -276,7 +276,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         if (!job.State.IsFinished()) _entry.Output.Finished.Add(new JobId(job.Sequence, _state.Shard, slot));
         _states.DisarmExpiry(slot, ref job);
         if (job.Has(JobFlags.HoldsKey) && !job.Has(JobFlags.KeyUntilWindow)) ReleaseKey(slot, ref job);
-        Forget(queue, slot, ref job);
+        Evict(queue, slot, ref job);
     }
 
     /// <summary>Cancels a job that has moved to another queue. A dead job keeps its original retention time.</summary>
@@ -288,7 +288,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
             job = _jobs.Load(slot);
         }
 
-        Stay(queue, slot, ref job, JobState.Cancelled, job.Time, movedTo);
+        Retain(queue, slot, ref job, JobState.Cancelled, job.Time, movedTo);
         _finishedIn = queue;
     }
 
@@ -303,13 +303,13 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
 
     public void RememberKey(long slot, ref JobRecord job, ReadOnlySpan<byte> key)
     {
-        _keys.Remember(job.Queue, key, slot);
+        _keys.AddFormerHolder(job.Queue, key, slot);
         job.Set(JobFlags.HadKey);
     }
 
     public void Free(long slot, in JobRecord job)
     {
-        if (job.Has(JobFlags.HadKey)) _keys.Forget(job.Queue, _jobs.Rare(job).UniqueKey, slot);
+        if (job.Has(JobFlags.HadKey)) _keys.RemoveFormerHolder(job.Queue, _jobs.Rare(job).UniqueKey, slot);
         _jobs.Free(slot, job);
     }
 
@@ -345,20 +345,20 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
 
     public void TrimAfterFinishIn(QueueState queue)
     {
-        if (queue.KeptFinished > KeepFinished(queue)) ForgetOldest(queue);
-        TrimLater(queue);
+        if (queue.KeptFinished > KeepFinished(queue)) EvictOldest(queue);
+        ScheduleTrim(queue);
     }
 
     public long KeepFinished(QueueState queue) => queue.Settings.KeepFinished ?? _state.Settings.DefaultKeepFinished;
 
-    public void ForgetOldest(QueueState queue)
+    public void EvictOldest(QueueState queue)
     {
         long slot = queue.Record.Finished.Head;
         JobRecord job = _jobs.Load(slot);
-        Forget(queue, slot, ref job);
+        Evict(queue, slot, ref job);
     }
 
-    public void TrimLater(QueueState queue)
+    public void ScheduleTrim(QueueState queue)
     {
         if (queue.Record.Trimming || queue.KeptFinished <= KeepFinished(queue)) return;
         queue.Record.Trimming = true;
@@ -367,15 +367,15 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     }
 
     /// <summary>
-    /// Sets the state in which a finished job is retained until <paramref name="forgetAt"/>: cancelled if it has moved, otherwise
+    /// Sets the state in which a finished job is retained until <paramref name="retainUntil"/>: cancelled if it has moved, otherwise
     /// dead. While a move is in flight, <paramref name="movedTo"/> holds only the target queue's name, which later settings
     /// changes do not affect.
     /// </summary>
-    public void Stay(QueueState queue, long slot, ref JobRecord job, JobState state, long forgetAt, scoped in JobReference movedTo)
+    public void Retain(QueueState queue, long slot, ref JobRecord job, JobState state, long retainUntil, scoped in JobReference movedTo)
     {
         _states.Leave(queue, slot, ref job);
-        job.Time = forgetAt;
-        _timers.Insert(TimerKind.Retention, forgetAt, job.Sequence, slot);
+        job.Time = retainUntil;
+        _timers.Insert(TimerKind.Retention, retainUntil, job.Sequence, slot);
         job.State = state;
         job.Version++;
         _jobs.PushBack(ref state == JobState.Dead ? ref queue.Record.Dead : ref queue.Record.Finished, slot, ref job);

@@ -40,7 +40,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         if (hasFirst) queue.Limited.RemoveHead(first);
         bool wasOpen = hasFirst && Close(queue, first, job);
         OpenOrHold(queue, entry, job);
-        if (wasOpen) PassOn(queue, job);
+        if (wasOpen) OpenSuccessors(queue, job);
     }
 
     /// <summary>Removes a job that is no longer ready from its wait list.</summary>
@@ -56,7 +56,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         job.Previous = 0L;
         job.Clear(JobFlags.Returned);
         if (wasFirst && queue.Limited.TryFirst(entry.Time, out TreeEntry next)) OpenOrHold(queue, next, _jobs.Load(next.Value));
-        if (wasOpen) PassOn(queue, job);
+        if (wasOpen) OpenSuccessors(queue, job);
     }
 
     /// <summary>
@@ -76,13 +76,13 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         for (; steps > 0 && queue.Limited.TryFirstOpen(out TreeEntry open); steps--)
         {
             JobRecord job = _jobs.Load(open.Value);
-            byte[] full = FirstFullOfLine(job).ToArray();
+            byte[] full = FirstExhaustedLimit(job).ToArray();
             if (full.Length == 0) return open.Value;
             TreeEntry first = EntryOf(job, open.Value);
             Close(queue, first, job);
             Hold(queue, first, full);
             _uses.Request(full, Math.Min(wantedJobs, queue.Limited.Counts.Ready(_state.NumberOf(full))), _entry.Now);
-            PassOn(queue, job);
+            OpenSuccessors(queue, job);
         }
 
         return 0;
@@ -93,7 +93,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     /// list may be on hold.
     /// </summary>
     public long NextReserved(QueueState queue) =>
-        PermitReservations.OvertakenJob(queue) is not 0 and long slot && HasRoom(_jobs.Load(slot)) ? slot : 0;
+        PermitReservations.OvertakenJob(queue) is not 0 and long slot && HasCapacity(_jobs.Load(slot)) ? slot : 0;
 
     /// <summary>Estimates how many ready jobs the limits allow to start. The estimate may be too high, but not too low.</summary>
     public long Deliverable(QueueState queue) =>
@@ -103,7 +103,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     /// Returns whether each limit of the job and its queue has a free permit. Rates are ignored unless <paramref name="starts"/>
     /// is true.
     /// </summary>
-    public bool HasRoom(in JobRecord job, bool starts = true)
+    public bool HasCapacity(in JobRecord job, bool starts = true)
     {
         for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext();)
         {
@@ -167,7 +167,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
             && queue.Limited.HoldingLimits().Take(MaxLimitsExamined).Any(limit => _uses.AwaitsResponse(limit, now)));
 
     /// <summary>Acquires the job's permits when it is leased, or when its expired lease is restored.</summary>
-    public void Take(in JobRecord job, bool starts)
+    public void AcquirePermits(in JobRecord job, bool starts)
     {
         byte[] limits = _state.AllLimitsOf(job);
         if (limits.Length == 0) return;
@@ -183,7 +183,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>Releases the job's permits when its lease ends.</summary>
-    public void GiveBack(in JobRecord job)
+    public void ReleasePermits(in JobRecord job)
     {
         if (job.IsLimited) CountLeased(_queues.At(job.Queue), job, -1);
         for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext();)
@@ -191,9 +191,9 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>Re-evaluates the jobs held back by a limit that may have capacity again, one queue at a time.</summary>
-    public void LookAgain(in TreeEntry timer)
+    public void Reevaluate(in TreeEntry timer)
     {
-        LimitUses.Offer offer = _uses.LookAt(timer, _entry.Now);
+        LimitUses.Offer offer = _uses.OnTimer(timer, _entry.Now);
         if (offer.ReservedFor != 0) _entry.Wake(_queues.At(_jobs.Load(offer.ReservedFor).Queue));
         if (offer.Queue.Value == 0) return;
         QueueState queue = _queues.At(offer.Queue.Value);
@@ -203,9 +203,9 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>Applies another shard's message about permits of a cluster-wide limit.</summary>
-    public ResultCode ApplyPlace(ReadOnlySpan<byte> body)
+    public ResultCode ApplyPermitMessage(ReadOnlySpan<byte> body)
     {
-        if (!LimitPlaceCommand.TryRead(body, out LimitPlaceCommand message)) return ResultCode.InvalidCommand;
+        if (!LimitPermitCommand.TryRead(body, out LimitPermitCommand message)) return ResultCode.InvalidCommand;
         _uses.Receive(message, _entry.Now);
         return ResultCode.Ok;
     }
@@ -213,7 +213,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     /// <summary>
     /// Returns the first of the job's own limits that has no permit for its wait list, or an empty span if all have one.
     /// </summary>
-    private ReadOnlySpan<byte> FirstFullOfLine(in JobRecord job)
+    private ReadOnlySpan<byte> FirstExhaustedLimit(in JobRecord job)
     {
         for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext();)
         {
@@ -245,9 +245,9 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     private void OpenOrHold(QueueState queue, in TreeEntry first, in JobRecord job)
     {
         queue.Limited.AddHead(first, LimitNames.Count(_jobs.LimitsOf(job)) > 1);
-        ReadOnlySpan<byte> full = FirstFullOfLine(job);
+        ReadOnlySpan<byte> full = FirstExhaustedLimit(job);
         // A permit from another shard is requested only once a worker is available, so the list stays open until then.
-        if (full.IsEmpty || _uses.LivesElsewhere(full)) queue.Limited.Open(first);
+        if (full.IsEmpty || _uses.HasRemoteHome(full)) queue.Limited.Open(first);
         else Hold(queue, first, full);
     }
 
@@ -270,8 +270,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext();)
         {
             long limit = _state.NumberOf(names.Current);
-            if (!queue.Limited.LetGo(limit, first)) continue;
-            if (!queue.Limited.TryFirstHeld(limit, out _)) _uses.LetGo(limit, queue.Page, _entry.Now);
+            if (!queue.Limited.RemoveHold(limit, first)) continue;
+            if (!queue.Limited.TryFirstHeld(limit, out _)) _uses.RemoveHold(limit, queue.Page, _entry.Now);
             return false;
         }
 
@@ -283,7 +283,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     /// After an open wait list has been tried, opens the next list held by each of its limits, either now or when that limit has
     /// capacity.
     /// </summary>
-    private void PassOn(QueueState queue, in JobRecord job)
+    private void OpenSuccessors(QueueState queue, in JobRecord job)
     {
         for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext();)
         {
@@ -297,8 +297,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     private void OpenNext(QueueState queue, long limit)
     {
         if (!queue.Limited.TryFirstHeld(limit, out TreeEntry held)) return;
-        queue.Limited.LetGo(limit, held);
-        if (!queue.Limited.TryFirstHeld(limit, out _)) _uses.LetGo(limit, queue.Page, _entry.Now);
+        queue.Limited.RemoveHold(limit, held);
+        if (!queue.Limited.TryFirstHeld(limit, out _)) _uses.RemoveHold(limit, queue.Page, _entry.Now);
         queue.Limited.Open(held);
     }
 }

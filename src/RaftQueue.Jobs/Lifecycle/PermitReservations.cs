@@ -19,7 +19,7 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     private const long MaxRateWaitMs = 5_000;
 
     /// <summary>A lease request examines at most this many wait lists to find a nominee.</summary>
-    private const int MaxLinesExamined = 32;
+    private const int MaxWaitListsExamined = 32;
 
     private readonly LimitUses _uses = state.LimitUses;
 
@@ -148,7 +148,7 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
 
     private long FindNominee(QueueState queue)
     {
-        long found = queue.Limited.Heads(withSeveralLimits: !queue.HasLimits).Take(MaxLinesExamined).FirstOrDefault(IsEligible);
+        long found = queue.Limited.Heads(withSeveralLimits: !queue.HasLimits).Take(MaxWaitListsExamined).FirstOrDefault(IsEligible);
         long plain = queue.HasLimits ? queue.NextReady() : 0;
         if (plain == 0 || !IsEligible(plain)) return found;
         return found != 0 && Precedes(_jobs.Load(found), _jobs.Load(plain)) ? found : plain;

@@ -11,9 +11,9 @@ internal sealed class QueueLimits(ShardState state) : JobStorePart(state)
     /// <summary>Returns how many more jobs the queue's concurrency limit allows to be leased.</summary>
     public static long SlotsLeft(QueueState queue)
     {
-        if (queue.Settings.Concurrency is not { } most) return long.MaxValue;
+        if (queue.Settings.Concurrency is not { } max) return long.MaxValue;
         long taken = queue.Count(JobState.Leased);
-        return Math.Max(0, most - taken);
+        return Math.Max(0, max - taken);
     }
 
     public long PermitsLeft(QueueState queue)
@@ -31,7 +31,7 @@ internal sealed class QueueLimits(ShardState state) : JobStorePart(state)
 
     public void TakePermit(QueueState queue)
     {
-        queue.NoteStart(_entry.Now);
+        queue.RecordStart(_entry.Now);
         if (queue.Settings.Rate is { } rate) SetDebt(queue, Debt(queue, rate) + rate.PerMs);
     }
 

@@ -68,7 +68,7 @@ internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
 
     private void StopHolding(QueueState queue)
     {
-        if (queue.Limited.QueueHeldBy is not 0 and long limit) _uses.LetGo(limit, queue.Page, _entry.Now, isWholeQueue: true);
+        if (queue.Limited.QueueHeldBy is not 0 and long limit) _uses.RemoveHold(limit, queue.Page, _entry.Now, isWholeQueue: true);
         queue.Limited.QueueHeldBy = 0;
     }
 }

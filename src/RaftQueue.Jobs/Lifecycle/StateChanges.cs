@@ -8,7 +8,7 @@ namespace RaftQueue.Jobs;
 /// </summary>
 internal sealed class StateChanges : JobStorePart
 {
-    private JobState? _before; // the previous state of the job being changed; null for a new job
+    private JobState? _previousState; // the previous state of the job being changed; null for a new job
 
     public StateChanges(ShardState state)
         : base(state)
@@ -46,7 +46,7 @@ internal sealed class StateChanges : JobStorePart
             case JobState.Leased:
                 _timers.Remove(TimerKind.LeaseEnd, job.Time, job.Sequence, slot);
                 LeaveList(ref queue.Record.Leased, slot, ref job);
-                Limited.GiveBack(job);
+                Limited.ReleasePermits(job);
                 if (queue.Settings.Concurrency is not null) _entry.Wake(queue);
                 break;
             case JobState.Dead:
@@ -57,7 +57,7 @@ internal sealed class StateChanges : JobStorePart
                 _timers.Remove(TimerKind.Retention, job.Time, job.Sequence, slot);
                 LeaveList(ref queue.Record.Finished, slot, ref job);
                 break;
-            case JobState.Blocked when job.AwaitsOthers:
+            case JobState.Blocked when job.AwaitsDependencies:
                 LeaveList(ref queue.Record.Dependent, slot, ref job);
                 break;
             default:
@@ -67,7 +67,7 @@ internal sealed class StateChanges : JobStorePart
         }
 
         queue.Count(job.State)--;
-        _before = job.State;
+        _previousState = job.State;
         _queues.MarkDirty(queue);
     }
 
@@ -76,21 +76,21 @@ internal sealed class StateChanges : JobStorePart
     {
         queue.Count(job.State)++;
         _operations.CountArrival(job.Queue);
-        Tell(queue, slot, job, job.State);
+        PublishTransition(queue, slot, job, job.State);
     }
 
     /// <summary>Publishes the removal of a job that has already left its state.</summary>
-    public void Gone(QueueState queue, long slot, in JobRecord job)
+    public void PublishRemoval(QueueState queue, long slot, in JobRecord job)
     {
-        if (job.State.IsFinished()) _before = null;
-        Tell(queue, slot, job, null);
+        if (job.State.IsFinished()) _previousState = null;
+        PublishTransition(queue, slot, job, null);
     }
 
-    private void Tell(QueueState queue, long slot, in JobRecord job, JobState? state)
+    private void PublishTransition(QueueState queue, long slot, in JobRecord job, JobState? state)
     {
-        CountForSchedule(job, IsUnfinished(state) - IsUnfinished(_before));
-        if (_before != state && !queue.IsDeleted) _state.Events.Add(_entry.Index, new JobId(job.Sequence, _state.Shard, slot), queue.Name, _before, state, _entry.Now);
-        _before = null;
+        CountForSchedule(job, IsUnfinished(state) - IsUnfinished(_previousState));
+        if (_previousState != state && !queue.IsDeleted) _state.Events.Add(_entry.Index, new JobId(job.Sequence, _state.Shard, slot), queue.Name, _previousState, state, _entry.Now);
+        _previousState = null;
     }
 
     /// <summary>
@@ -99,7 +99,7 @@ internal sealed class StateChanges : JobStorePart
     /// </summary>
     public void Wait(QueueState queue, long slot, ref JobRecord job, bool retry)
     {
-        if (job.AwaitsOthers)
+        if (job.AwaitsDependencies)
         {
             Await(queue, slot, ref job);
             return;
@@ -128,7 +128,7 @@ internal sealed class StateChanges : JobStorePart
     public void Await(QueueState queue, long slot, ref JobRecord job)
     {
         job.State = JobState.Blocked;
-        job.Reason = JobReason.AwaitsOthers;
+        job.Reason = JobReason.AwaitsDependencies;
         _jobs.PushBack(ref queue.Record.Dependent, slot, ref job);
         Enter(queue, slot, job);
         _jobs.Save(slot, job);
@@ -136,7 +136,7 @@ internal sealed class StateChanges : JobStorePart
     }
 
     /// <summary>Unblocks a job whose dependencies are all met.</summary>
-    public void GoOn(QueueState queue, long slot, ref JobRecord job)
+    public void Unblock(QueueState queue, long slot, ref JobRecord job)
     {
         Leave(queue, slot, ref job);
         StopAwaiting(ref job);
@@ -148,7 +148,7 @@ internal sealed class StateChanges : JobStorePart
 
     public static void StopAwaiting(ref JobRecord job)
     {
-        if (job.AwaitsOthers) job.Reason = JobReason.None;
+        if (job.AwaitsDependencies) job.Reason = JobReason.None;
     }
 
     /// <summary>Appends the job to the ready jobs of its priority, or blocks it if its group is busy.</summary>
@@ -164,14 +164,14 @@ internal sealed class StateChanges : JobStorePart
     /// Gives a group slot to a blocked job. The job that freed the slot may have left its state without having entered a new one
     /// yet.
     /// </summary>
-    public void LetIn(QueueState queue, long group, long slot, ref JobRecord job)
+    public void AdmitToGroup(QueueState queue, long group, long slot, ref JobRecord job)
     {
-        JobState? left = _before;
+        JobState? left = _previousState;
         Leave(queue, slot, ref job);
-        JobGroups.TakePlace(queue, group, slot, ref job);
+        JobGroups.AcquireGroupSlot(queue, group, slot, ref job);
         job.Version++;
         MakeReady(queue, slot, ref job);
-        _before = left;
+        _previousState = left;
     }
 
     /// <summary>Returns a released job to its former position, ahead of ready jobs that were not leased.</summary>
@@ -216,9 +216,9 @@ internal sealed class StateChanges : JobStorePart
     }
 
     /// <summary>Adjusts the number of unfinished jobs of the job's schedule, if it has one.</summary>
-    public void CountForSchedule(in JobRecord job, int more)
+    public void CountForSchedule(in JobRecord job, int delta)
     {
-        if (more != 0 && job.Has(JobFlags.OfSchedule)) _schedules.CountUnfinished(_jobs.Rare(job).Schedule, job.Sequence, more);
+        if (delta != 0 && job.Has(JobFlags.FromSchedule)) _schedules.CountUnfinished(_jobs.Rare(job).Schedule, job.Sequence, delta);
     }
 
     private static int IsUnfinished(JobState? state) => state is { } known && !known.IsFinished() ? 1 : 0;

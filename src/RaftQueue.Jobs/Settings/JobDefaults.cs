@@ -68,14 +68,14 @@ public sealed class JobDefaults
     /// Fills in the options that the job does not specify. Afterwards the job's content may point into
     /// <paramref name="content"/>.
     /// </summary>
-    internal void Complete(ref JobSpec job, PooledBuffer content)
+    internal void ApplyTo(ref JobSpec job, PooledBuffer content)
     {
         job.ProducerSettings = (job.MaxAttempts is null ? ProducerSettings.None : ProducerSettings.MaxAttempts)
             | (job.Retry is null ? ProducerSettings.None : ProducerSettings.Retry)
             | (job.TimeoutMs is null ? ProducerSettings.None : ProducerSettings.Timeout)
             | (job.KeepMs is null ? ProducerSettings.None : ProducerSettings.Keep)
             | (job.KeepDeadMs is null ? ProducerSettings.None : ProducerSettings.KeepDead);
-        job.Content = JobContent.Join(job.Content, Content, content);
+        job.Content = JobContent.Merge(job.Content, Content, content);
         if (job.ContentType.IsEmpty && job.PayloadKind == PayloadKind.Bytes) job.ContentType = ContentType;
         if (job.RunAtMs is null) job.DelayMs ??= DelayMs;
         if (job.Group.IsEmpty) job.Group = Group;

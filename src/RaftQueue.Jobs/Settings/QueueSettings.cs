@@ -13,8 +13,8 @@ public sealed class QueueSettings
     /// <summary>The maximum length of a JSON pointer, in bytes.</summary>
     public const int MaxPointerBytes = 1024;
 
-    private const int OwnBytes = 416;     // includes the defaults and four array headers
-    private const int PointerBytes = 40;  // array header, reference and padding
+    private const int FixedOverheadBytes = 416;     // includes the defaults and four array headers
+    private const int PointerOverheadBytes = 40;  // array header, reference and padding
 
     private bool _waitsWhenFull;
 
@@ -47,7 +47,7 @@ public sealed class QueueSettings
     public long? MaxJobs { get; private set; }
 
     /// <summary>Whether an enqueue waits for capacity while the queue is full, instead of being rejected.</summary>
-    public bool LetsWait => MaxJobs is not null && _waitsWhenFull;
+    public bool WaitsWhenFull => MaxJobs is not null && _waitsWhenFull;
 
     /// <summary>The name of the queue to which dead jobs are moved, or null if there is none.</summary>
     public byte[]? DeadLetterQueue { get; private set; }
@@ -59,8 +59,8 @@ public sealed class QueueSettings
     {
         get
         {
-            int bytes = OwnBytes + Defaults.Content.Length + Defaults.ContentType.Length + Defaults.Group.Length + Defaults.Limits.Length + (DeadLetterQueue?.Length ?? 0);
-            foreach (byte[] pointer in UniqueBy) bytes += PointerBytes + pointer.Length;
+            int bytes = FixedOverheadBytes + Defaults.Content.Length + Defaults.ContentType.Length + Defaults.Group.Length + Defaults.Limits.Length + (DeadLetterQueue?.Length ?? 0);
+            foreach (byte[] pointer in UniqueBy) bytes += PointerOverheadBytes + pointer.Length;
             return bytes;
         }
     }
@@ -87,7 +87,7 @@ public sealed class QueueSettings
             case "defaults" when JobDefaults.TryRead(ref reader, out JobDefaults defaults): Defaults = defaults; break;
             case "keepFinished" when reader.TryReadInt64(out long keep) && keep >= 0: KeepFinished = keep; break;
             case "concurrency" when reader.TryReadInt64(out long jobs) && jobs > 0: Concurrency = jobs; break;
-            case "groupConcurrency" when reader.TryReadInt32(out int places) && places is > 0 and <= JobLimits.MaxGroupConcurrency: GroupConcurrency = places; break;
+            case "groupConcurrency" when reader.TryReadInt32(out int groupSlots) && groupSlots is > 0 and <= JobLimits.MaxGroupConcurrency: GroupConcurrency = groupSlots; break;
             case "rate" when RateLimit.TryRead(ref reader, out RateLimit? rate): Rate = rate; break;
             case "maxJobs" when reader.TryReadInt64(out long jobs) && jobs > 0: MaxJobs = jobs; break;
             case "onFull" when reader.TryReadText(out string? what) && what is "reject" or "wait": _waitsWhenFull = what == "wait"; break;

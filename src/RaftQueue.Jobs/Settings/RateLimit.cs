@@ -10,7 +10,7 @@ namespace RaftQueue.Jobs;
 /// <remarks>
 /// The bucket refills 25% faster than the nominal rate, so that a job that starts slightly late does not waste a permit. Its
 /// state is the debt, the amount consumed and not yet refilled: a job costs <see cref="PerMs"/>, and every millisecond repays
-/// <see cref="PaidPerMs"/>. A full bucket has no debt.
+/// <see cref="RefillPerMs"/>. A full bucket has no debt.
 /// </remarks>
 public sealed record RateLimit(long Permits, long PerMs, long Burst)
 {
@@ -60,10 +60,10 @@ public sealed record RateLimit(long Permits, long PerMs, long Burst)
         writer.WriteInt64(Burst);
     }
 
-    private long PaidPerMs => Permits + (Permits / 4);
+    private long RefillPerMs => Permits + (Permits / 4);
 
     /// <summary>Returns the debt that remains after <paramref name="elapsedMs"/>.</summary>
-    public long DebtAfter(long debt, long elapsedMs) => elapsedMs > debt / PaidPerMs ? 0 : debt - (elapsedMs * PaidPerMs);
+    public long DebtAfter(long debt, long elapsedMs) => elapsedMs > debt / RefillPerMs ? 0 : debt - (elapsedMs * RefillPerMs);
 
     /// <summary>Returns how many jobs may start immediately.</summary>
     public long Available(long debt) => ((Burst * PerMs) - debt) / PerMs;
@@ -71,7 +71,7 @@ public sealed record RateLimit(long Permits, long PerMs, long Burst)
     /// <summary>Returns the milliseconds until the next job may start, or 0 if one may start now.</summary>
     public long MsUntilNext(long debt)
     {
-        long tooMuch = debt - ((Burst - 1) * PerMs);
-        return tooMuch <= 0 ? 0 : (tooMuch + PaidPerMs - 1) / PaidPerMs;
+        long excess = debt - ((Burst - 1) * PerMs);
+        return excess <= 0 ? 0 : (excess + RefillPerMs - 1) / RefillPerMs;
     }
 }

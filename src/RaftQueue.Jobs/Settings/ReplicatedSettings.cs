@@ -85,7 +85,7 @@ public sealed record ReplicatedSettings
     ];
 
     /// <summary>The inverse of <see cref="ToArray"/>.</summary>
-    internal static ReplicatedSettings Of(ReadOnlySpan<long> values) => new()
+    internal static ReplicatedSettings FromArray(ReadOnlySpan<long> values) => new()
     {
         IdempotencyWindowMs = values[0],
         MaxIdempotencyKeys = values[1],

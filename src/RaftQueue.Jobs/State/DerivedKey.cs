@@ -16,13 +16,13 @@ namespace RaftQueue.Jobs.State;
 internal sealed class DerivedKey : IDisposable
 {
     private const int MaxDepth = 512;
-    private const int KeptBytes = 4096;
+    private const int RetainedBytes = 4096;
     private static readonly JsonReaderOptions ReaderOptions = new() { MaxDepth = MaxDepth };
     private readonly PooledBuffer _key = new();
     private readonly ScratchBuffer _token = new();
 
     /// <summary>Returns the key for a payload. The span is valid until the next call.</summary>
-    public ReadOnlySpan<byte> Of(IReadOnlyList<byte[]> pointers, PayloadKind kind, ReadOnlySpan<byte> payload)
+    public ReadOnlySpan<byte> Derive(IReadOnlyList<byte[]> pointers, PayloadKind kind, ReadOnlySpan<byte> payload)
     {
         _key.Clear();
         using JsonDocument? document = kind == PayloadKind.Json ? Parse(payload) : null;
@@ -43,7 +43,7 @@ internal sealed class DerivedKey : IDisposable
     /// <summary>Shrinks buffers that have grown for long values.</summary>
     public void Trim()
     {
-        _key.Clear(KeptBytes);
+        _key.Clear(RetainedBytes);
         _token.Trim();
     }
 
@@ -83,7 +83,7 @@ internal sealed class DerivedKey : IDisposable
     {
         try
         {
-            if (!TryFollow(Encoding.UTF8.GetString(pointer), ref value)) return false;
+            if (!TryResolvePointer(Encoding.UTF8.GetString(pointer), ref value)) return false;
             var reader = new Utf8JsonReader(JsonMarshal.GetRawUtf8Value(value), ReaderOptions);
             return reader.Read() && AppendValue(ref reader);
         }
@@ -96,7 +96,7 @@ internal sealed class DerivedKey : IDisposable
     /// <summary>
     /// Resolves a JSON pointer relative to <paramref name="value"/>. The last of duplicate property names wins.
     /// </summary>
-    private static bool TryFollow(string pointer, ref JsonElement value)
+    private static bool TryResolvePointer(string pointer, ref JsonElement value)
     {
         foreach (string part in pointer.Split('/').Skip(1))
         {

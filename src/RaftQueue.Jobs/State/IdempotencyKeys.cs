@@ -15,23 +15,23 @@ internal sealed class IdempotencyKeys
     /// <summary>
     /// Keys with the same expiry time are ordered by their top 52 bits, which is all that fits in a tree entry.
     /// </summary>
-    private const int KeyBitsBesideOrder = 128 - 52;
+    private const int SortKeyShift = 128 - 52;
 
     private readonly RecordSlab _slab;
     private readonly HashIndex _index;
     private readonly BlobStore _blobs;
-    private readonly OrderedTree _ends;
+    private readonly OrderedTree _expiries;
     private readonly Timers _timers;
     private readonly ScratchBuffer _result = new();
     private long _reserved;
 
-    public IdempotencyKeys(RecordSlab slab, HashIndex index, BlobStore blobs, OrderedTree ends, Timers timers)
+    public IdempotencyKeys(RecordSlab slab, HashIndex index, BlobStore blobs, OrderedTree expiries, Timers timers)
     {
         Invariant.That(Unsafe.SizeOf<IdempotencyRecord>() == IdempotencyRecord.RecordSize, "IdempotencyRecord has its declared size");
         _slab = slab;
         _index = index;
         _blobs = blobs;
-        _ends = ends;
+        _expiries = expiries;
         _timers = timers;
     }
 
@@ -44,7 +44,7 @@ internal sealed class IdempotencyKeys
     public long ClockOffsetMs { get; set; }
 
     /// <summary>The expiry time of the oldest key that expires by time, or <c>long.MaxValue</c> if there is none.</summary>
-    public long FirstEndMs => _ends.TryFirst(out TreeEntry first) ? first.Time + ClockOffsetMs : long.MaxValue;
+    public long FirstExpiryMs => _expiries.TryFirst(out TreeEntry first) ? first.Time + ClockOffsetMs : long.MaxValue;
 
     /// <summary>Looks up the envelope's key. Returns false if the key is unknown.</summary>
     public bool TryFind(in CommandEnvelope envelope, out long slot, out IdempotencyRecord record)
@@ -64,7 +64,7 @@ internal sealed class IdempotencyKeys
         return false;
     }
 
-    public static bool SameBody(in CommandEnvelope envelope, in IdempotencyRecord record) =>
+    public static bool HasSameBody(in CommandEnvelope envelope, in IdempotencyRecord record) =>
         BinaryPrimitives.ReadUInt128LittleEndian(envelope.BodyHash) == record.Body;
 
     /// <summary>Returns the stored result. The span is valid until the next call.</summary>
@@ -82,7 +82,7 @@ internal sealed class IdempotencyKeys
     /// </summary>
     public long Reserve() => _reserved = _slab.Allocate();
 
-    public void GiveBackReserved()
+    public void ReleaseReserved()
     {
         if (_reserved != 0) _slab.Free(_reserved);
         _reserved = 0;
@@ -92,7 +92,7 @@ internal sealed class IdempotencyKeys
     /// <param name="index">The log index at which the command was applied.</param>
     /// <param name="expiresAt">The expiry time in Unix milliseconds, or 0 for the key of a lease request.</param>
     /// <param name="leases">The number of leases that the request was granted.</param>
-    public void Remember(in CommandEnvelope envelope, CommandType type, LogIndex index, ReadOnlySpan<byte> result, long expiresAt, int leases)
+    public void Add(in CommandEnvelope envelope, CommandType type, LogIndex index, ReadOnlySpan<byte> result, long expiresAt, int leases)
     {
         long slot = _reserved != 0 ? _reserved : _slab.Allocate();
         _reserved = 0;
@@ -108,7 +108,7 @@ internal sealed class IdempotencyKeys
         };
         _slab.Write(slot, record);
         _index.Add((ulong)record.Key, slot);
-        if (expiresAt != 0) ChangeEnds(slot, record, isNew: true);
+        if (expiresAt != 0) UpdateExpiries(slot, record, isNew: true);
     }
 
     /// <summary>Records the end of one of the key's leases, and removes the key after the last one.</summary>
@@ -124,24 +124,24 @@ internal sealed class IdempotencyKeys
     /// <summary>Postpones the expiry of all keys, in constant time.</summary>
     public void SkipTime(long durationMs)
     {
-        bool hasTimer = _ends.TryFirst(out TreeEntry first);
+        bool hasTimer = _expiries.TryFirst(out TreeEntry first);
         if (hasTimer) RemoveTimer(first);
         ClockOffsetMs += durationMs;
         if (hasTimer) InsertTimer(first);
     }
 
     /// <summary>Evicts the key with the earliest expiry time.</summary>
-    public void ForgetFirst()
+    public void EvictOldest()
     {
-        Invariant.That(_ends.TryFirst(out TreeEntry first), "a key with an expiry time exists");
-        Forget(first.Value);
+        Invariant.That(_expiries.TryFirst(out TreeEntry first), "a key with an expiry time exists");
+        Remove(first.Value);
     }
 
     /// <summary>Removes a key that has an expiry time.</summary>
-    public void Forget(long slot)
+    public void Remove(long slot)
     {
         IdempotencyRecord record = _slab.Read<IdempotencyRecord>(slot);
-        ChangeEnds(slot, record, isNew: false);
+        UpdateExpiries(slot, record, isNew: false);
         Free(slot, record);
     }
 
@@ -152,12 +152,12 @@ internal sealed class IdempotencyKeys
         _slab.Free(slot);
     }
 
-    private void ChangeEnds(long slot, in IdempotencyRecord record, bool isNew)
+    private void UpdateExpiries(long slot, in IdempotencyRecord record, bool isNew)
     {
-        _ends.TryFirst(out TreeEntry before);
-        var entry = new TreeEntry(record.ExpiresAt, (long)(record.Key >> KeyBitsBesideOrder), slot);
-        Invariant.That(isNew ? _ends.Insert(entry) : _ends.Remove(entry), "an expiring key is in the expiry tree exactly once");
-        _ends.TryFirst(out TreeEntry now);
+        _expiries.TryFirst(out TreeEntry before);
+        var entry = new TreeEntry(record.ExpiresAt, (long)(record.Key >> SortKeyShift), slot);
+        Invariant.That(isNew ? _expiries.Insert(entry) : _expiries.Remove(entry), "an expiring key is in the expiry tree exactly once");
+        _expiries.TryFirst(out TreeEntry now);
         if (now == before) return;
         if (before != default) RemoveTimer(before);
         if (now != default) InsertTimer(now);

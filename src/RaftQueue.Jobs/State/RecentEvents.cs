@@ -11,7 +11,7 @@ namespace RaftQueue.Jobs.State;
 internal sealed class RecentEvents(LogIndex since)
 {
     /// <summary>Covers a few seconds under heavy load, which is longer than a watcher needs to reconnect.</summary>
-    public const int Kept = 32_768;
+    public const int Capacity = 32_768;
 
     private JobEvent[] _ring = new JobEvent[256]; // the length is a power of two, so that indexing needs no division
     private long _first; // like _end, counts events since startup
@@ -25,7 +25,7 @@ internal sealed class RecentEvents(LogIndex since)
         int number = _end > _first && At(_end - 1).Position is var last && last.Index == index ? last.Number + 1 : 0;
         if (_end - _first == _ring.Length)
         {
-            if (_ring.Length < Kept) Grow();
+            if (_ring.Length < Capacity) Grow();
             else KnownSince = At(_first++).Position;
         }
 

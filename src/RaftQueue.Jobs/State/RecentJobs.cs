@@ -10,14 +10,14 @@ namespace RaftQueue.Jobs.State;
 /// </summary>
 internal sealed class RecentJobs
 {
-    private const int Kept = 3_600_000 / JobCounts.StepMs;
+    private const int Capacity = 3_600_000 / JobCounts.StepMs;
 
-    private readonly (long Step, JobCounts Counts)[] _ring = new (long, JobCounts)[Kept];
+    private readonly (long Step, JobCounts Counts)[] _ring = new (long, JobCounts)[Capacity];
     private long _first;
     private long _step;
 
     /// <summary>The counts of the current interval.</summary>
-    public ref JobCounts Now => ref _ring[_step % Kept].Counts;
+    public ref JobCounts Now => ref _ring[_step % Capacity].Counts;
 
     /// <summary>Advances to the timestamp of an entry. Timestamps never decrease.</summary>
     public void Advance(long nowMs)
@@ -26,16 +26,16 @@ internal sealed class RecentJobs
         if (step == _step) return;
         if (_first == 0) _first = step;
         _step = step;
-        _ring[step % Kept] = (step, default);
+        _ring[step % Capacity] = (step, default);
     }
 
     /// <summary>Writes the known intervals, up to and including <paramref name="last"/>, as <see cref="JobCounts"/>.</summary>
     public void Write(long last, PooledBuffer into)
     {
         if (_first == 0) return;
-        for (long step = Math.Max(_first, last - Kept + 1); step <= last; step++)
+        for (long step = Math.Max(_first, last - Capacity + 1); step <= last; step++)
         {
-            (long known, JobCounts counts) = _ring[step % Kept];
+            (long known, JobCounts counts) = _ring[step % Capacity];
             if (known != step) counts = default; // no entries in this interval
             into.Write(MemoryMarshal.AsBytes(new ReadOnlySpan<JobCounts>(in counts)));
         }

@@ -17,7 +17,7 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
     public const int Window = 65_536;
 
     // A table row holds the origin, its highest number, the index of its last entry and the numbers of two bitmap pages.
-    private const int LineBytes = 32;
+    private const int RowBytes = 32;
     private const int HighestField = 8;
     private const int LastIndexField = 16;
     private const int BitsField = 24;
@@ -25,14 +25,14 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
 
     public bool IsApplied(Incarnation origin, ulong number)
     {
-        int line = Find(origin);
-        if (line < 0) return false;
+        int row = Find(origin);
+        if (row < 0) return false;
         ulong highest;
         uint bits;
         using (PageHandle handle = pages.Pin(table, PageIntent.Read))
         {
-            highest = handle.Read.GetUInt64(line + HighestField);
-            bits = handle.Read.GetUInt32(line + BitsField + PageOf(number));
+            highest = handle.Read.GetUInt64(row + HighestField);
+            bits = handle.Read.GetUInt32(row + BitsField + PageOf(number));
         }
 
         if (number > highest) return false;
@@ -46,43 +46,43 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
     /// </summary>
     public bool Covers(Incarnation origin, ulong number)
     {
-        int line = Find(origin);
-        if (line < 0) return true;
+        int row = Find(origin);
+        if (row < 0) return true;
         using PageHandle handle = pages.Pin(table, PageIntent.Read);
-        return number + Window > handle.Read.GetUInt64(line + HighestField);
+        return number + Window > handle.Read.GetUInt64(row + HighestField);
     }
 
     public void Mark(Incarnation origin, ulong number, LogIndex index)
     {
-        int line = Find(origin);
-        if (line < 0) line = Add(origin, number);
+        int row = Find(origin);
+        if (row < 0) row = Add(origin, number);
         ulong highest;
         using (PageHandle handle = pages.Pin(table, PageIntent.Write))
         {
             Span<byte> bytes = handle.Write;
-            highest = bytes.GetUInt64(line + HighestField);
-            bytes.SetUInt64(line + HighestField, Math.Max(highest, number));
-            bytes.SetInt64(line + LastIndexField, index.Value);
+            highest = bytes.GetUInt64(row + HighestField);
+            bytes.SetUInt64(row + HighestField, Math.Max(highest, number));
+            bytes.SetInt64(row + LastIndexField, index.Value);
         }
 
-        if (number > highest) Slide(line, highest, number);
-        using PageHandle page = pages.Pin(BitsPage(line, number), PageIntent.Write);
+        if (number > highest) Slide(row, highest, number);
+        using PageHandle page = pages.Pin(BitsPage(row, number), PageIntent.Write);
         page.Write[ByteOf(number)] |= MaskOf(number);
     }
 
     /// <summary>Clears the bits of the numbers that the window newly covers.</summary>
-    private void Slide(int line, ulong from, ulong to)
+    private void Slide(int row, ulong from, ulong to)
     {
         if (to - from >= Window)
         {
-            Clear(BitsPage(line, 0));
-            Clear(BitsPage(line, BitsPerPage));
+            Clear(BitsPage(row, 0));
+            Clear(BitsPage(row, BitsPerPage));
             return;
         }
 
         for (ulong number = from + 1; number <= to; number++)
         {
-            using PageHandle page = pages.Pin(BitsPage(line, number), PageIntent.Write);
+            using PageHandle page = pages.Pin(BitsPage(row, number), PageIntent.Write);
             page.Write[ByteOf(number)] &= (byte)~MaskOf(number);
         }
     }
@@ -93,19 +93,19 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
         page.Write.Clear();
     }
 
-    private PageNumber BitsPage(int line, ulong number)
+    private PageNumber BitsPage(int row, ulong number)
     {
         using PageHandle handle = pages.Pin(table, PageIntent.Read);
-        return new PageNumber(handle.Read.GetUInt32(line + BitsField + PageOf(number)));
+        return new PageNumber(handle.Read.GetUInt32(row + BitsField + PageOf(number)));
     }
 
     private int Find(Incarnation origin)
     {
         using PageHandle handle = pages.Pin(table, PageIntent.Read);
         ReadOnlySpan<byte> bytes = handle.Read;
-        for (int line = 0; line < MaxOrigins * LineBytes; line += LineBytes)
+        for (int row = 0; row < MaxOrigins * RowBytes; row += RowBytes)
         {
-            if (bytes.GetUInt64(line) == origin.Value) return line;
+            if (bytes.GetUInt64(row) == origin.Value) return row;
         }
 
         return -1;
@@ -116,20 +116,20 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
     /// </summary>
     private int Add(Incarnation origin, ulong number)
     {
-        int line;
+        int row;
         bool fresh;
         using (PageHandle handle = pages.Pin(table, PageIntent.Write))
         {
             Span<byte> bytes = handle.Write;
-            line = 0;
-            for (int other = LineBytes; other < MaxOrigins * LineBytes; other += LineBytes)
+            row = 0;
+            for (int other = RowBytes; other < MaxOrigins * RowBytes; other += RowBytes)
             {
-                if (bytes.GetInt64(other + LastIndexField) < bytes.GetInt64(line + LastIndexField)) line = other;
+                if (bytes.GetInt64(other + LastIndexField) < bytes.GetInt64(row + LastIndexField)) row = other;
             }
 
-            fresh = bytes.GetUInt64(line) == 0;
-            bytes.SetUInt64(line, origin.Value);
-            bytes.SetUInt64(line + HighestField, number);
+            fresh = bytes.GetUInt64(row) == 0;
+            bytes.SetUInt64(row, origin.Value);
+            bytes.SetUInt64(row + HighestField, number);
         }
 
         if (fresh)
@@ -137,16 +137,16 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
             uint low = pages.Allocate().Value;
             uint high = pages.Allocate().Value;
             using PageHandle handle = pages.Pin(table, PageIntent.Write);
-            handle.Write.SetUInt32(line + BitsField, low);
-            handle.Write.SetUInt32(line + BitsField + sizeof(uint), high);
+            handle.Write.SetUInt32(row + BitsField, low);
+            handle.Write.SetUInt32(row + BitsField + sizeof(uint), high);
         }
         else
         {
-            Clear(BitsPage(line, 0));
-            Clear(BitsPage(line, BitsPerPage));
+            Clear(BitsPage(row, 0));
+            Clear(BitsPage(row, BitsPerPage));
         }
 
-        return line;
+        return row;
     }
 
     private static int PageOf(ulong number) => (int)(number % Window / BitsPerPage) * sizeof(uint);

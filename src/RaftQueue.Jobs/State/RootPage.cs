@@ -44,7 +44,7 @@ internal struct RootPage
     /// <summary>The fence of the newest lease; 0 before the first.</summary>
     public ulong LastFence;
 
-    /// <summary>Added to the versions of all jobs: see <see cref="JobStore.SkipNumbersOfBackup"/>.</summary>
+    /// <summary>Added to the versions of all jobs: see <see cref="JobStore.SkipNumbersAfterRestore"/>.</summary>
     public long VersionsBefore;
 
     /// <summary>
@@ -92,7 +92,7 @@ internal struct RootPage
     public static ReplicatedSettings ReadSettings(PageStore pages)
     {
         using PageHandle handle = pages.Pin(PageNumber.Root, PageIntent.Read);
-        return ReplicatedSettings.Of(MemoryMarshal.Cast<byte, long>(handle.Read[SettingsField..]));
+        return ReplicatedSettings.FromArray(MemoryMarshal.Cast<byte, long>(handle.Read[SettingsField..]));
     }
 
     public static void WriteSettings(PageStore pages, ReplicatedSettings settings)

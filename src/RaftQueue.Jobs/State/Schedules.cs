@@ -12,12 +12,12 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
 {
     private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, Unsafe.SizeOf<ScheduleRecord>());
     private readonly SortedSet<(byte[] Name, long Slot)> _sorted = new(Comparer<(byte[] Name, long)>.Create((one, other) => one.Name.AsSpan().SequenceCompareTo(other.Name)));
-    private readonly SortedSet<long> _awaiting = [];
+    private readonly SortedSet<long> _needingTimes = [];
 
     public int Count => _sorted.Count;
 
     /// <summary>The slots of the schedules that are running low on precomputed fire times.</summary>
-    public IReadOnlyCollection<long> Awaiting => _awaiting;
+    public IReadOnlyCollection<long> NeedingTimes => _needingTimes;
 
     public void Open()
     {
@@ -25,7 +25,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         {
             ScheduleRecord schedule = Load(slot);
             _sorted.Add((schedule.NameText(), slot));
-            NoteAwaiting(slot, schedule);
+            UpdateNeedingTimes(slot, schedule);
         }
     }
 
@@ -61,16 +61,16 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     {
         SetTimer(slot, ref schedule, schedule.Count > 1 ? schedule.Times[0] : 0);
         _slab.Write(slot, schedule);
-        NoteAwaiting(slot, schedule);
+        UpdateNeedingTimes(slot, schedule);
     }
 
     /// <summary>Adjusts the named schedule's count of unfinished jobs, unless the job is older than the schedule.</summary>
-    public void CountUnfinished(ReadOnlySpan<byte> name, ulong job, int more)
+    public void CountUnfinished(ReadOnlySpan<byte> name, ulong job, int delta)
     {
         if (Find(name) is not (not 0 and var slot)) return;
         ScheduleRecord schedule = Load(slot);
         if (job < schedule.FirstNumber) return;
-        schedule.Unfinished += more;
+        schedule.Unfinished += delta;
         _slab.Write(slot, schedule);
     }
 
@@ -104,7 +104,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         SetTimer(slot, ref schedule, 0);
         blobs.Free(schedule.Spec);
         _sorted.Remove((schedule.NameText(), slot));
-        _awaiting.Remove(slot);
+        _needingTimes.Remove(slot);
         _slab.Free(slot);
     }
 
@@ -116,9 +116,9 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         if (time != 0) timers.Insert(TimerKind.Schedule, time, schedule.Number, slot);
     }
 
-    private void NoteAwaiting(long slot, in ScheduleRecord schedule)
+    private void UpdateNeedingTimes(long slot, in ScheduleRecord schedule)
     {
-        if (schedule.Count <= JobLimits.KnownScheduleTimes / 2) _awaiting.Add(slot);
-        else _awaiting.Remove(slot);
+        if (schedule.Count <= JobLimits.KnownScheduleTimes / 2) _needingTimes.Add(slot);
+        else _needingTimes.Remove(slot);
     }
 }

@@ -3,9 +3,9 @@ namespace RaftQueue.Jobs.State;
 /// <summary>A reusable byte array that grows on demand. Its content is lost when <see cref="Take"/> grows it.</summary>
 internal sealed class ScratchBuffer
 {
-    private const int FirstBytes = 4096;
-    private const int KeptBytes = 64 * 1024;
-    private byte[] _bytes = new byte[FirstBytes];
+    private const int InitialBytes = 4096;
+    private const int RetainedBytes = 64 * 1024;
+    private byte[] _bytes = new byte[InitialBytes];
 
     /// <summary>Returns exactly <paramref name="length"/> uninitialized bytes, valid until the next call.</summary>
     public Span<byte> Take(int length)
@@ -17,6 +17,6 @@ internal sealed class ScratchBuffer
     /// <summary>Shrinks the array if it has grown large.</summary>
     public void Trim()
     {
-        if (_bytes.Length > KeptBytes) _bytes = new byte[FirstBytes];
+        if (_bytes.Length > RetainedBytes) _bytes = new byte[InitialBytes];
     }
 }

@@ -78,7 +78,7 @@ internal sealed class ShardState
 
     public ReplicatedSettings Settings { get; set; } = new();
 
-    public EntryStep Entry { get; } = new();
+    public EntryContext Entry { get; } = new();
 
     /// <summary>
     /// Whether the state exceeds its high-water mark. New jobs are then rejected, so that existing ones can still finish.

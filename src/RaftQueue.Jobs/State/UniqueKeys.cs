@@ -10,11 +10,11 @@ namespace RaftQueue.Jobs.State;
 /// </summary>
 internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
 {
-    private const int MostFormer = 16;
+    private const int MaxFormerHolders = 16;
 
     // Flag bits in an index value, above the slot. For former holders, keys with equal hashes are treated as one key.
-    private const long Former = 1L << 46;
-    private const long Others = 1L << 47; // the value is a count, not a slot
+    private const long FormerHolderBit = 1L << 46;
+    private const long OverflowCountBit = 1L << 47; // the value is a count, not a slot
 
     private ulong _seed;
 
@@ -30,7 +30,7 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
     {
         foreach (long slot in index.Find(HashOf(queue, key)))
         {
-            if (slot >= Former) continue;
+            if (slot >= FormerHolderBit) continue;
             JobRecord job = jobs.Load(slot);
             if (job.Queue == queue && jobs.Rare(job).UniqueKey.SequenceEqual(key)) return slot;
         }
@@ -46,41 +46,41 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
     {
         foreach (long value in index.Find(HashOf(queue, key)))
         {
-            if (value >= Others) return false;
-            slots.Add(value & ~Former);
+            if (value >= OverflowCountBit) return false;
+            slots.Add(value & ~FormerHolderBit);
         }
 
         return true;
     }
 
-    public void Take(uint queue, ReadOnlySpan<byte> key, long slot) => index.Add(HashOf(queue, key), slot);
+    public void Acquire(uint queue, ReadOnlySpan<byte> key, long slot) => index.Add(HashOf(queue, key), slot);
 
     public void Release(uint queue, ReadOnlySpan<byte> key, long slot) =>
         Invariant.That(index.Remove(HashOf(queue, key), slot), "the holder of a unique key is in the index");
 
-    /// <summary>Records that the job has the key but does not hold it, until <see cref="Forget"/> is called.</summary>
-    public void Remember(uint queue, ReadOnlySpan<byte> key, long slot)
+    /// <summary>Records that the job has the key but does not hold it, until <see cref="RemoveFormerHolder"/> is called.</summary>
+    public void AddFormerHolder(uint queue, ReadOnlySpan<byte> key, long slot)
     {
         ulong hash = HashOf(queue, key);
         int former = 0;
-        foreach (long value in index.Find(hash)) former += value is >= Former and < Others ? 1 : 0;
-        if (former < MostFormer) index.Add(hash, slot | Former);
-        else CountOther(hash, 1);
+        foreach (long value in index.Find(hash)) former += value is >= FormerHolderBit and < OverflowCountBit ? 1 : 0;
+        if (former < MaxFormerHolders) index.Add(hash, slot | FormerHolderBit);
+        else AdjustOverflowCount(hash, 1);
     }
 
-    public void Forget(uint queue, ReadOnlySpan<byte> key, long slot)
+    public void RemoveFormerHolder(uint queue, ReadOnlySpan<byte> key, long slot)
     {
         ulong hash = HashOf(queue, key);
-        if (!index.Remove(hash, slot | Former)) CountOther(hash, -1);
+        if (!index.Remove(hash, slot | FormerHolderBit)) AdjustOverflowCount(hash, -1);
     }
 
-    private void CountOther(ulong hash, int change)
+    private void AdjustOverflowCount(ulong hash, int change)
     {
-        long others = Others;
+        long others = OverflowCountBit;
         foreach (long value in index.Find(hash)) others = Math.Max(others, value);
-        bool isCounted = others == Others || index.Remove(hash, others);
+        bool isCounted = others == OverflowCountBit || index.Remove(hash, others);
         others += change;
-        Invariant.That(isCounted && others >= Others, "a former holder of a unique key is either indexed or counted");
-        if (others > Others) index.Add(hash, others);
+        Invariant.That(isCounted && others >= OverflowCountBit, "a former holder of a unique key is either indexed or counted");
+        if (others > OverflowCountBit) index.Add(hash, others);
     }
 }

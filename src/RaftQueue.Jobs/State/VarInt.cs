@@ -9,24 +9,24 @@ internal static class VarInt
     /// <summary>The maximum length of an encoded number.</summary>
     public const int MaxBytes = 10;
 
-    private const ulong More = 0x80;
+    private const ulong ContinuationBit = 0x80;
 
-    /// <summary>Writes the number at offset <paramref name="at"/> and advances the offset.</summary>
-    public static void Write(Span<byte> bytes, ref int at, ulong value)
+    /// <summary>Writes the number at offset <paramref name="offset"/> and advances the offset.</summary>
+    public static void Write(Span<byte> bytes, ref int offset, ulong value)
     {
-        for (; value >= More; value >>= 7) bytes[at++] = (byte)(value | More);
-        bytes[at++] = (byte)value;
+        for (; value >= ContinuationBit; value >>= 7) bytes[offset++] = (byte)(value | ContinuationBit);
+        bytes[offset++] = (byte)value;
     }
 
-    /// <summary>Reads the number at offset <paramref name="at"/> and advances the offset.</summary>
-    public static ulong Read(ReadOnlySpan<byte> bytes, ref int at)
+    /// <summary>Reads the number at offset <paramref name="offset"/> and advances the offset.</summary>
+    public static ulong Read(ReadOnlySpan<byte> bytes, ref int offset)
     {
         ulong value = 0;
         for (int shift = 0; ; shift += 7)
         {
-            byte next = bytes[at++];
-            value |= (next & (More - 1)) << shift;
-            if (next < More) return value;
+            byte next = bytes[offset++];
+            value |= (next & (ContinuationBit - 1)) << shift;
+            if (next < ContinuationBit) return value;
         }
     }
 }

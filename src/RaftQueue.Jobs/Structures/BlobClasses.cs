@@ -8,8 +8,8 @@ internal static class BlobClasses
 
     private const int Step = 8;
 
-    private static readonly CellPage[] Layouts = MakeLayouts();
-    private static readonly byte[] OfSteps = MakeMap();
+    private static readonly CellPage[] Layouts = CreateLayouts();
+    private static readonly byte[] ClassByStep = CreateClassMap();
 
     /// <summary>The number of size classes.</summary>
     public static int Count => Layouts.Length;
@@ -17,11 +17,11 @@ internal static class BlobClasses
     /// <summary>
     /// Returns the smallest size class that fits <paramref name="length"/>, which must not exceed <see cref="MaxCell"/>.
     /// </summary>
-    public static int Of(int length) => OfSteps[(length + Step - 1) / Step];
+    public static int Of(int length) => ClassByStep[(length + Step - 1) / Step];
 
     public static CellPage Layout(int sizeClass) => Layouts[sizeClass];
 
-    private static CellPage[] MakeLayouts()
+    private static CellPage[] CreateLayouts()
     {
         int[] large = [288, 312, 336, 368, 400, 448, 504, 576, 672, 808, 1016, 1352, MaxCell];
         var layouts = new List<CellPage>();
@@ -30,7 +30,7 @@ internal static class BlobClasses
         return [.. layouts];
     }
 
-    private static byte[] MakeMap()
+    private static byte[] CreateClassMap()
     {
         var map = new byte[MaxCell / Step + 1];
         byte sizeClass = 0;

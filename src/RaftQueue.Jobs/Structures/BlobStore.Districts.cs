@@ -15,7 +15,7 @@ public sealed partial class BlobStore
 
     private const int ClassBits = 8; // the low bits of a page's tag; the district is stored above them
 
-    private const int LeastSparsePages = 16;
+    private const int MinSparsePages = 16;
     private const int SparseShare = 3;
 
     // the free-list page for each range of districts, or 0
@@ -60,7 +60,7 @@ public sealed partial class BlobStore
     /// <summary>
     /// Returns the location of the free list's head for a district and size class, allocating its page if necessary.
     /// </summary>
-    private PageHeader RoomsOf(uint classes, int district, int sizeClass)
+    private PageHeader FreeListOf(uint classes, int district, int sizeClass)
     {
         if (district == 0) return ListAt(classes, 0, sizeClass);
         (int index, int within) = Math.DivRem(district - 1, DistrictsPerPage);
@@ -87,14 +87,14 @@ public sealed partial class BlobStore
         using PageHandle page = _pages.Pin(new PageNumber(classes), PageIntent.Read);
         long pageCount = page.Read.GetInt64(CountsOf(sizeClass));
         long free = page.Read.GetInt64(CountsOf(sizeClass) + sizeof(long));
-        return pageCount >= LeastSparsePages && free > pageCount * BlobClasses.Layout(sizeClass).Cells / SparseShare;
+        return pageCount >= MinSparsePages && free > pageCount * BlobClasses.Layout(sizeClass).Cells / SparseShare;
     }
 
     /// <summary>
     /// Returns a page with free cells from the nearest preceding district, approximately and with few reads, or 0 if no district
     /// has one.
     /// </summary>
-    private uint RoomNearby(uint classes, int district, int sizeClass)
+    private uint FindFreePageNearby(uint classes, int district, int sizeClass)
     {
         uint groups = _districts.Length;
         (int own, int first) = Math.DivRem(Math.Max(district - 1, 0), DistrictsPerPage);
@@ -106,15 +106,15 @@ public sealed partial class BlobStore
             for (int before = 0; before < DistrictsPerPage; before++)
             {
                 int within = (first + DistrictsPerPage - before) % DistrictsPerPage;
-                uint room = page.Read.GetUInt32((within * DistrictBytes) + (sizeClass * sizeof(uint)));
-                if (room != 0) return room;
+                uint freePage = page.Read.GetUInt32((within * DistrictBytes) + (sizeClass * sizeof(uint)));
+                if (freePage != 0) return freePage;
             }
         }
 
-        return Room(ListAt(classes, 0, sizeClass));
+        return FreeListHead(ListAt(classes, 0, sizeClass));
     }
 
-    private void CountRoom(uint classes, int sizeClass, int pages, int cells)
+    private void UpdateClassCounts(uint classes, int sizeClass, int pages, int cells)
     {
         using PageHandle page = _pages.Pin(new PageNumber(classes), PageIntent.Write);
         Span<byte> counts = page.Write.Slice(CountsOf(sizeClass), 2 * sizeof(long));

@@ -45,7 +45,7 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
     {
         Invariant.That(data.Length <= MaxLength, "a blob has at most 16 MiB");
         Invariant.That((uint)district <= MaxDistrict, "the district is within range");
-        uint classes = Account(1);
+        uint classes = UpdateCount(1);
         return data.Length > BlobClasses.MaxCell ? WriteChain(data) : WriteCell(data, classes, district);
     }
 
@@ -82,7 +82,7 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
         int length = Length(blob);
         if (blob.IsChain) FreeChain(blob);
         else FreeCell(blob);
-        Account(-1);
+        UpdateCount(-1);
     }
 
     private static int ChainPages(int length) => (length + ChainBytes - 1) / ChainBytes;
@@ -98,31 +98,31 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
     {
         int sizeClass = BlobClasses.Of(data.Length);
         CellPage layout = BlobClasses.Layout(sizeClass);
-        PageHeader list = RoomsOf(classes, district, sizeClass);
-        uint room = Room(list);
-        if (room == 0 && IsSparse(classes, sizeClass)) room = RoomNearby(classes, district, sizeClass);
-        if (room == 0)
+        PageHeader list = FreeListOf(classes, district, sizeClass);
+        uint freePage = FreeListHead(list);
+        if (freePage == 0 && IsSparse(classes, sizeClass)) freePage = FindFreePageNearby(classes, district, sizeClass);
+        if (freePage == 0)
         {
             PageNumber fresh = _pages.Allocate();
             using (PageHandle handle = _pages.Pin(fresh, PageIntent.Write)) CellPage.SetTag(handle.Write, TagOf(district, sizeClass));
-            room = fresh.Value;
-            SetRoom(list, room);
-            CountRoom(classes, sizeClass, pages: 1, layout.Cells);
+            freePage = fresh.Value;
+            SetFreeListHead(list, freePage);
+            UpdateClassCounts(classes, sizeClass, pages: 1, layout.Cells);
         }
 
-        using PageHandle page = _pages.Pin(new PageNumber(room), PageIntent.Write);
+        using PageHandle page = _pages.Pin(new PageNumber(freePage), PageIntent.Write);
         Span<byte> bytes = page.Write;
         int cell = layout.Take(bytes);
         data.CopyTo(bytes[layout.OffsetOf(cell)..]);
-        CountRoom(classes, sizeClass, pages: 0, cells: -1);
+        UpdateClassCounts(classes, sizeClass, pages: 0, cells: -1);
         if (CellPage.Used(bytes) == layout.Cells)
         {
             int owner = DistrictOfTag(CellPage.Tag(bytes));
-            if (owner != district) list = RoomsOf(classes, owner, sizeClass);
-            SetRoom(list, CellPage.Unlink(_pages, bytes, room));
+            if (owner != district) list = FreeListOf(classes, owner, sizeClass);
+            SetFreeListHead(list, CellPage.Unlink(_pages, bytes, freePage));
         }
 
-        return BlobRef.InCell(room, cell, data.Length);
+        return BlobRef.InCell(freePage, cell, data.Length);
     }
 
     private void FreeCell(BlobRef blob)
@@ -139,23 +139,23 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
             used = layout.Release(bytes, blob.Cell);
             if (used == 0)
             {
-                PageHeader list = RoomsOf(classes, district, sizeClass);
-                uint head = Room(list);
+                PageHeader list = FreeListOf(classes, district, sizeClass);
+                uint head = FreeListHead(list);
                 uint left = CellPage.Unlink(_pages, bytes, head);
-                if (left != head) SetRoom(list, left);
+                if (left != head) SetFreeListHead(list, left);
             }
             else if (used == layout.Cells - 1)
             {
-                PageHeader list = RoomsOf(classes, district, sizeClass);
-                CellPage.Link(_pages, bytes, blob.Page, Room(list));
-                SetRoom(list, blob.Page);
+                PageHeader list = FreeListOf(classes, district, sizeClass);
+                CellPage.Link(_pages, bytes, blob.Page, FreeListHead(list));
+                SetFreeListHead(list, blob.Page);
             }
         }
 
-        CountRoom(classes, sizeClass, pages: 0, cells: 1);
+        UpdateClassCounts(classes, sizeClass, pages: 0, cells: 1);
         if (used > 0) return;
         _pages.Free(new PageNumber(blob.Page));
-        CountRoom(classes, sizeClass, pages: -1, -layout.Cells);
+        UpdateClassCounts(classes, sizeClass, pages: -1, -layout.Cells);
     }
 
     /// <summary>Writes the last page first, so that each page's successor is known and the page is written only once.</summary>
@@ -192,7 +192,7 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
     /// <summary>
     /// Updates the blob count and returns the class page, which is allocated with the first blob and freed with the last.
     /// </summary>
-    private uint Account(int count)
+    private uint UpdateCount(int count)
     {
         using PageHandle handle = _header.Pin(PageIntent.Write);
         Span<byte> header = _header.Write(handle);
@@ -215,7 +215,7 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
         return classes;
     }
 
-    private static uint Room(PageHeader list) => list.GetUInt32(0);
+    private static uint FreeListHead(PageHeader list) => list.GetUInt32(0);
 
-    private static void SetRoom(PageHeader list, uint page) => list.SetUInt32(0, page);
+    private static void SetFreeListHead(PageHeader list, uint page) => list.SetUInt32(0, page);
 }

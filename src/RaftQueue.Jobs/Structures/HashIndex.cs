@@ -39,7 +39,7 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
     public void Add(ulong hash, long value)
     {
         Invariant.That((ulong)value <= MaxValue, "an index value fits in 48 bits");
-        uint stored = Stored(hash);
+        uint stored = StoredHash(hash);
         HashShape shape = new(_buckets.Length);
         if (shape.Buckets == 0) shape = new HashShape(_buckets.Push(0) + 1);
         AddTo(shape.BucketOf(stored), stored, value);
@@ -52,7 +52,7 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
         Invariant.That((ulong)value <= MaxValue, "an index value fits in 48 bits");
         HashShape shape = new(_buckets.Length);
         if (shape.Buckets == 0) return false;
-        uint stored = Stored(hash);
+        uint stored = StoredHash(hash);
         uint bucket = shape.BucketOf(stored);
         uint head = _buckets.Get(bucket);
         uint page = head;
@@ -67,7 +67,7 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
         }
 
         if (page == 0) return false;
-        TakeOut(bucket, head, page, index);
+        RemoveAt(bucket, head, page, index);
         long count = _header.AddToInt64(CountField, -1);
         if (count == 0) _buckets.Clear();
         else if (count < shape.ContractBelow) Contract(shape);
@@ -80,7 +80,7 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
     /// </summary>
     public Enumerator Find(ulong hash)
     {
-        uint stored = Stored(hash);
+        uint stored = StoredHash(hash);
         HashShape shape = new(_buckets.Length);
         return new Enumerator(_pages, shape.Buckets == 0 ? 0 : _buckets.Get(shape.BucketOf(stored)), stored);
     }
@@ -128,7 +128,7 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
     }
 
     // The hash is remixed so that counters and multiples of a power of two are distributed evenly too.
-    private static uint Stored(ulong hash) => (uint)(SplitMix64.Mix(hash) >> 32);
+    private static uint StoredHash(ulong hash) => (uint)(SplitMix64.Mix(hash) >> 32);
 
     /// <summary>Adds to the bucket's newest page, which is the only one that may have space.</summary>
     private void AddTo(uint bucket, uint stored, long value)
@@ -157,7 +157,7 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
     }
 
     /// <summary>Removes an entry by overwriting it with the last entry of the bucket's newest page.</summary>
-    private void TakeOut(uint bucket, uint head, uint page, int index)
+    private void RemoveAt(uint bucket, uint head, uint page, int index)
     {
         uint next;
         using (PageHandle handle = _pages.Pin(new PageNumber(head), PageIntent.Write))
@@ -187,9 +187,9 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
     private void Expand(HashShape shape)
     {
         Span<uint> chains = stackalloc uint[HashShape.MaxGroup];
-        TakeGroup(shape, shape.GroupSize, chains);
+        DetachGroup(shape, shape.GroupSize, chains);
         _buckets.Push(0);
-        DealOut(chains[..shape.GroupSize], new HashShape(shape.Buckets + 1));
+        Redistribute(chains[..shape.GroupSize], new HashShape(shape.Buckets + 1));
     }
 
     /// <summary>Removes the last bucket from its group and redistributes the group's entries.</summary>
@@ -198,12 +198,12 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
         Span<uint> chains = stackalloc uint[HashShape.MaxGroup];
         HashShape smaller = new(shape.Buckets - 1);
         int size = smaller.GroupSize + 1;
-        TakeGroup(smaller, size, chains);
+        DetachGroup(smaller, size, chains);
         _buckets.Pop();
-        DealOut(chains[..size], smaller);
+        Redistribute(chains[..size], smaller);
     }
 
-    private void TakeGroup(HashShape shape, int size, Span<uint> chains)
+    private void DetachGroup(HashShape shape, int size, Span<uint> chains)
     {
         for (int column = 0; column < size; column++)
         {
@@ -214,7 +214,7 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
     }
 
     /// <summary>Reinserts every entry of the chains and frees their pages.</summary>
-    private void DealOut(ReadOnlySpan<uint> chains, HashShape shape)
+    private void Redistribute(ReadOnlySpan<uint> chains, HashShape shape)
     {
         Span<byte> copy = stackalloc byte[PageStore.PageSize];
         foreach (uint chain in chains)

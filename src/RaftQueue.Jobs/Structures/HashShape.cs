@@ -51,10 +51,10 @@ internal readonly struct HashShape
     {
         uint group = hash & ((1u << _groupBits) - 1);
         int size = group < Expanded ? GroupSize + 1 : GroupSize;
-        uint place = (uint)((ulong)ReverseBits(hash >> _groupBits) * (uint)size >> 32);
+        uint column = (uint)((ulong)ReverseBits(hash >> _groupBits) * (uint)size >> 32);
         // With four buckets, the columns alternate between the two halves that will become separate groups.
-        if (size == MaxGroup) place = ((place & 1) << 1) | (place >> 1);
-        return BucketIn(group, (int)place);
+        if (size == MaxGroup) column = ((column & 1) << 1) | (column >> 1);
+        return BucketIn(group, (int)column);
     }
 
     public uint BucketIn(uint group, int column) => ((uint)column << _groupBits) + group;

@@ -16,48 +16,48 @@ namespace RaftQueue.Jobs.Structures;
 public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOffset)
 {
     /// <summary>The size of the header in bytes. An all-zero header is an empty set.</summary>
-    public const int HeaderSize = PlaceField + (2 * sizeof(long));
+    public const int HeaderSize = CursorField + (2 * sizeof(long));
 
     /// <summary>Merging starts when the small tree exceeds the size of the large tree divided by this value.</summary>
     public const int RecentShare = 16;
 
-    private const int PlaceField = 2 * OrderedTree.HeaderSize;
-    private const int LeastRecent = 64;
-    private const int MostMoved = 128;
-    private const int MostCopied = PageStore.MostPrefetched;
+    private const int CursorField = 2 * OrderedTree.HeaderSize;
+    private const int MinRecent = 64;
+    private const int MaxMoved = 128;
+    private const int MaxCopied = PageStore.MaxPrefetchedPages;
     // a smaller step for a backlog: when a state has just become large, all entries are in the small tree
-    private const int MovedFromMany = 8;
+    private const int MaxMovedWhenBacklogged = 8;
 
     private readonly PageHeader _header = new(pages, headerPage, headerOffset, HeaderSize);
     private readonly OrderedTree _recent = new(pages, headerPage, headerOffset);
-    private readonly OrderedTree _settled = new(pages, headerPage, headerOffset + OrderedTree.HeaderSize);
+    private readonly OrderedTree _merged = new(pages, headerPage, headerOffset + OrderedTree.HeaderSize);
 
     /// <summary>The number of entries.</summary>
-    public long Count => _recent.Count + _settled.Count;
+    public long Count => _recent.Count + _merged.Count;
 
     /// <summary>Adds an entry that is not in the set.</summary>
-    /// <param name="settles">Whether entries may be merged into the large tree, which does not pay off in a small state.</param>
-    public void Insert(in TreeEntry entry, bool settles)
+    /// <param name="mayMerge">Whether entries may be merged into the large tree, which does not pay off in a small state.</param>
+    public void Insert(in TreeEntry entry, bool mayMerge)
     {
         Invariant.That(_recent.Insert(entry), "an entry is inserted only once");
-        if (!settles) return;
-        long share = Math.Max(LeastRecent, _settled.Count / RecentShare);
-        if (_recent.Count > share) Settle(_recent.Count > 2 * share ? MovedFromMany : MostMoved);
+        if (!mayMerge) return;
+        long share = Math.Max(MinRecent, _merged.Count / RecentShare);
+        if (_recent.Count > share) MergeNextLeaf(_recent.Count > 2 * share ? MaxMovedWhenBacklogged : MaxMoved);
     }
 
     /// <summary>Removes the entry. Returns false if it does not exist.</summary>
     public bool Remove(in TreeEntry entry)
     {
         // Fast path: the entry is usually the smallest one and was merged long ago.
-        if (_settled.TryFirst(out TreeEntry first) && first == entry) return _settled.Remove(entry);
-        return _recent.Remove(entry) || _settled.Remove(entry);
+        if (_merged.TryFirst(out TreeEntry first) && first == entry) return _merged.Remove(entry);
+        return _recent.Remove(entry) || _merged.Remove(entry);
     }
 
     /// <summary>Finds the smallest entry. Returns false if the set is empty.</summary>
     public bool TryFirst(out TreeEntry entry)
     {
         bool isRecent = _recent.TryFirst(out TreeEntry recent);
-        return _settled.TryFirst(out entry) ? TakeSmaller(isRecent, recent, ref entry) : TakeOnly(isRecent, recent, out entry);
+        return _merged.TryFirst(out entry) ? TakeSmaller(isRecent, recent, ref entry) : TakeOnly(isRecent, recent, out entry);
     }
 
     /// <summary>
@@ -66,7 +66,7 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     public bool TryNext(in TreeEntry after, out TreeEntry entry)
     {
         bool isRecent = _recent.TryNext(after, out TreeEntry recent);
-        return _settled.TryNext(after, out entry) ? TakeSmaller(isRecent, recent, ref entry) : TakeOnly(isRecent, recent, out entry);
+        return _merged.TryNext(after, out entry) ? TakeSmaller(isRecent, recent, ref entry) : TakeOnly(isRecent, recent, out entry);
     }
 
     /// <summary>
@@ -75,24 +75,24 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     /// </summary>
     public int CopyThrough(long time, Span<TreeEntry> into)
     {
-        into = into[..Math.Min(into.Length, MostCopied)];
+        into = into[..Math.Min(into.Length, MaxCopied)];
         // on the stack, because every queue has two of these trees and a buffer for each would waste memory
-        Span<TreeEntry> merging = stackalloc TreeEntry[MostCopied];
+        Span<TreeEntry> merging = stackalloc TreeEntry[MaxCopied];
         ReadOnlySpan<TreeEntry> recent = merging[.._recent.CopyThrough(time, merging[..into.Length])];
-        int settled = _settled.CopyThrough(time, into);
-        int count = Math.Min(into.Length, recent.Length + settled);
+        int merged = _merged.CopyThrough(time, into);
+        int count = Math.Min(into.Length, recent.Length + merged);
         // First count how many entries come from each tree. Then merge from the end, so that no unread entry is overwritten.
-        int ofRecent = 0;
-        for (int ofSettled = 0; ofRecent + ofSettled < count;)
+        int fromRecent = 0;
+        for (int fromMerged = 0; fromRecent + fromMerged < count;)
         {
-            bool takesRecent = ofSettled == settled || (ofRecent < recent.Length && recent[ofRecent].IsBefore(into[ofSettled]));
-            if (takesRecent) ofRecent++;
-            else ofSettled++;
+            bool takesRecent = fromMerged == merged || (fromRecent < recent.Length && recent[fromRecent].IsBefore(into[fromMerged]));
+            if (takesRecent) fromRecent++;
+            else fromMerged++;
         }
 
-        int left = count - ofRecent;
-        for (int at = count - 1; ofRecent > 0; at--)
-            into[at] = left > 0 && recent[ofRecent - 1].IsBefore(into[left - 1]) ? into[--left] : recent[--ofRecent];
+        int left = count - fromRecent;
+        for (int at = count - 1; fromRecent > 0; at--)
+            into[at] = left > 0 && recent[fromRecent - 1].IsBefore(into[left - 1]) ? into[--left] : recent[--fromRecent];
         return count;
     }
 
@@ -103,7 +103,7 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     public int CountThrough(long time, int max)
     {
         int recent = _recent.CountThrough(time, max);
-        return recent + _settled.CountThrough(time, max - recent);
+        return recent + _merged.CountThrough(time, max - recent);
     }
 
     /// <summary>
@@ -114,27 +114,27 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     /// <summary>
     /// Returns the page of the large tree that would hold an entry with this time, or the default value if that tree is empty.
     /// </summary>
-    public PageNumber SettledPageOf(long time) => _settled.PageOf(time);
+    public PageNumber MergedPageOf(long time) => _merged.PageOf(time);
 
-    private TreeEntry Place
+    private TreeEntry MergeCursor
     {
-        get => new(_header.GetInt64(PlaceField), _header.GetInt64(PlaceField + sizeof(long)), TreeEntry.MaxValue);
+        get => new(_header.GetInt64(CursorField), _header.GetInt64(CursorField + sizeof(long)), TreeEntry.MaxValue);
         set
         {
-            _header.SetInt64(PlaceField, value.Time);
-            _header.SetInt64(PlaceField + sizeof(long), value.Sequence);
+            _header.SetInt64(CursorField, value.Time);
+            _header.SetInt64(CursorField + sizeof(long), value.Sequence);
         }
     }
 
     /// <summary>Moves the next run of entries that belong to one leaf of the large tree into that leaf.</summary>
-    private void Settle(int most)
+    private void MergeNextLeaf(int maxEntries)
     {
-        if (!_recent.TryNext(Place, out TreeEntry next) && !_recent.TryFirst(out next)) return;
-        if (!_settled.TryEndOfLeaf(next, out TreeEntry end)) end = new TreeEntry(TreeEntry.MaxTime, TreeEntry.MaxSequence, TreeEntry.MaxValue);
-        Span<TreeEntry> moving = stackalloc TreeEntry[MostMoved];
-        moving = moving[.._recent.TakeRun(next, end, moving[..most])];
-        foreach (ref readonly TreeEntry entry in moving) Invariant.That(_settled.Insert(entry), "an entry is in only one of the two trees");
-        Place = moving[^1];
+        if (!_recent.TryNext(MergeCursor, out TreeEntry next) && !_recent.TryFirst(out next)) return;
+        if (!_merged.TryEndOfLeaf(next, out TreeEntry end)) end = new TreeEntry(TreeEntry.MaxTime, TreeEntry.MaxSequence, TreeEntry.MaxValue);
+        Span<TreeEntry> moving = stackalloc TreeEntry[MaxMoved];
+        moving = moving[.._recent.TakeRun(next, end, moving[..maxEntries])];
+        foreach (ref readonly TreeEntry entry in moving) Invariant.That(_merged.Insert(entry), "an entry is in only one of the two trees");
+        MergeCursor = moving[^1];
     }
 
     private static bool TakeSmaller(bool isRecent, in TreeEntry recent, ref TreeEntry entry)

@@ -15,7 +15,7 @@ public sealed partial class OrderedTree
         for (int depth = path.Length; ; depth--)
         {
             bool appends = IsAppend(page, index);
-            if (depth > 0 && !appends && TryGiveToNeighbour(path[depth - 1], key, child)) return;
+            if (depth > 0 && !appends && TryShiftToSibling(path[depth - 1], key, child)) return;
             PageNumber right = Split(page, index, key, child, appends, out TreeKey bound);
             if (depth == 0)
             {
@@ -48,24 +48,24 @@ public sealed partial class OrderedTree
         return node.Next == 0 && index == node.Count;
     }
 
-    private bool TryGiveToNeighbour(Step above, in TreeKey key, uint child)
+    private bool TryShiftToSibling(Step above, in TreeKey key, uint child)
     {
         using PageHandle handle = Pages.Pin(new PageNumber(above.Page), PageIntent.Write);
         TreeNode parent = new(handle);
-        if (above.Index + 1 < parent.Count && HasRoom(parent.Child(above.Index + 1)))
+        if (above.Index + 1 < parent.Count && HasSpace(parent.Child(above.Index + 1)))
             InsertIntoPair(parent, above.Index, key, child);
-        else if (above.Index > 0 && HasRoom(parent.Child(above.Index - 1)))
+        else if (above.Index > 0 && HasSpace(parent.Child(above.Index - 1)))
             InsertIntoPair(parent, above.Index - 1, key, child);
         else
             return false;
         return true;
     }
 
-    private bool HasRoom(uint page)
+    private bool HasSpace(uint page)
     {
         using PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read);
         TreeNode node = new(handle);
-        return node.Count <= node.RoomLimit;
+        return node.Count <= node.ShiftLimit;
     }
 
     /// <summary>Balances two siblings, one of which is full, and inserts the entry into the one where it then belongs.</summary>
@@ -75,7 +75,7 @@ public sealed partial class OrderedTree
         using PageHandle rightPage = Pages.Pin(new PageNumber(parent.Child(leftIndex + 1)), PageIntent.Write);
         TreeNode left = new(leftPage);
         TreeNode right = new(rightPage);
-        left.Even(right);
+        left.Balance(right);
         TreeKey bound = right.Key(0);
         parent.SetKey(leftIndex + 1, bound);
         TreeNode target = key.IsLessThan(bound) ? left : right;
@@ -120,20 +120,20 @@ public sealed partial class OrderedTree
 
     private void RemoveFromLeaf(ReadOnlySpan<Step> path, uint page, int index, int entries)
     {
-        bool fix;
+        bool isUnderfull;
         bool empty;
         using (PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Write))
         {
             TreeNode leaf = new(handle);
             leaf.Remove(index, entries);
-            fix = leaf.Count < leaf.Minimum;
+            isUnderfull = leaf.Count < leaf.Minimum;
             empty = leaf.Count == 0;
         }
 
         _header.AddToInt64(CountField, -entries);
         if (path.Length > 0)
         {
-            if (fix) FixUnderflow(path);
+            if (isUnderfull) FixUnderflow(path);
         }
         else if (empty)
         {
@@ -148,21 +148,21 @@ public sealed partial class OrderedTree
         for (int depth = path.Length - 1; depth >= 0; depth--)
         {
             Step above = path[depth];
-            uint gone;
-            bool parentToo;
+            uint emptiedPage;
+            bool isParentUnderfull;
             uint onlyChild = 0;
             using (PageHandle handle = Pages.Pin(new PageNumber(above.Page), PageIntent.Write))
             {
                 TreeNode parent = new(handle);
                 int leftIndex = above.Index + 1 < parent.Count ? above.Index : above.Index - 1;
                 Invariant.That(leftIndex >= 0, "every child node has a sibling");
-                gone = MergeOrEven(parent, leftIndex);
-                parentToo = parent.Count < parent.Minimum;
+                emptiedPage = MergeOrBalance(parent, leftIndex);
+                isParentUnderfull = parent.Count < parent.Minimum;
                 if (parent.Count == 1) onlyChild = parent.Child(0);
             }
 
-            if (gone == 0) return;
-            Pages.Free(new PageNumber(gone));
+            if (emptiedPage == 0) return;
+            Pages.Free(new PageNumber(emptiedPage));
             if (depth == 0 && onlyChild != 0)
             {
                 Root(out int height);
@@ -170,23 +170,23 @@ public sealed partial class OrderedTree
                 Pages.Free(new PageNumber(above.Page));
             }
 
-            if (!parentToo) return;
+            if (!isParentUnderfull) return;
         }
     }
 
     /// <summary>
     /// Merges or balances two siblings. Returns the right page if it was merged into the left one, otherwise 0.
     /// </summary>
-    private uint MergeOrEven(TreeNode parent, int leftIndex)
+    private uint MergeOrBalance(TreeNode parent, int leftIndex)
     {
-        uint gone = parent.Child(leftIndex + 1);
+        uint emptiedPage = parent.Child(leftIndex + 1);
         using PageHandle leftPage = Pages.Pin(new PageNumber(parent.Child(leftIndex)), PageIntent.Write);
-        using PageHandle rightPage = Pages.Pin(new PageNumber(gone), PageIntent.Write);
+        using PageHandle rightPage = Pages.Pin(new PageNumber(emptiedPage), PageIntent.Write);
         TreeNode left = new(leftPage);
         TreeNode right = new(rightPage);
         if (left.Count + right.Count > left.MergeLimit)
         {
-            left.Even(right);
+            left.Balance(right);
             parent.SetKey(leftIndex + 1, right.Key(0));
             return 0;
         }
@@ -194,6 +194,6 @@ public sealed partial class OrderedTree
         left.MoveLeft(right, right.Count);
         left.SetNext(right.Next);
         parent.Remove(leftIndex + 1, 1);
-        return gone;
+        return emptiedPage;
     }
 }

@@ -48,7 +48,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         uint page = Descend(key, path, out int depth);
         if (page == 0)
         {
-            Begin(key);
+            CreateRoot(key);
             return true;
         }
 
@@ -106,9 +106,9 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
                 Invariant.That(!first.IsSameAs(end.Value), "an entry is inserted only once");
             }
 
-            int most = Math.Min(entries.Length, leaf.Capacity - leaf.Count);
+            int maxCount = Math.Min(entries.Length, leaf.Capacity - leaf.Count);
             // A duplicate ends this run and is detected at the start of the next.
-            while (added < most && (end is null || TreeKey.From(entries[added]).IsLessThan(end.Value)) && (added == 0 || entries[added - 1].IsBefore(entries[added]))) added++;
+            while (added < maxCount && (end is null || TreeKey.From(entries[added]).IsLessThan(end.Value)) && (added == 0 || entries[added - 1].IsBefore(entries[added]))) added++;
             leaf.InsertAll(index, entries[..added]);
         }
 
@@ -145,8 +145,8 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         {
             TreeNode leaf = new(handle);
             index = leaf.CountBelow(first);
-            int most = Math.Min(entries.Length, leaf.Count - index);
-            while (count < most && leaf.Key(index + count).IsSameAs(TreeKey.From(entries[count]))) count++;
+            int maxCount = Math.Min(entries.Length, leaf.Count - index);
+            while (count < maxCount && leaf.Key(index + count).IsSameAs(TreeKey.From(entries[count]))) count++;
         }
 
         if (count > 0) RemoveFromLeaf(path[..depth], page, index, count);
@@ -364,7 +364,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         return page;
     }
 
-    private void Begin(in TreeKey key)
+    private void CreateRoot(in TreeKey key)
     {
         PageNumber root = Pages.Allocate();
         using (PageHandle handle = Pages.Pin(root, PageIntent.Write)) TreeNode.Create(handle, 0).Insert(0, key, 0);

@@ -53,11 +53,11 @@ internal readonly struct PageHeader
     }
 
     /// <summary>Adds to a field and returns its new value.</summary>
-    public long AddToInt64(int field, long more)
+    public long AddToInt64(int field, long delta)
     {
         using PageHandle page = Pin(PageIntent.Write);
         Span<byte> header = Write(page);
-        long sum = header.GetInt64(field) + more;
+        long sum = header.GetInt64(field) + delta;
         header.SetInt64(field, sum);
         return sum;
     }

@@ -26,7 +26,7 @@ public sealed class RecordSlab
     public const int MaxRecordSize = 1024;
 
     private const int CountField = 0;
-    private const int RoomField = 8;       // head of the list of pages with free cells
+    private const int FreeListField = 8;       // head of the list of pages with free cells
     private const int VacantField = 12;    // first directory index without a page, plus one
     private const int RecordSizeField = 16;
     private const int DirectoryField = 20;
@@ -39,7 +39,7 @@ public sealed class RecordSlab
     private readonly PageHeader _header;
     private readonly CellPage _layout;
     private readonly PagedArray _directory;
-    private readonly int _placeBits;
+    private readonly int _cellBits;
 
     /// <summary>Opens the slab whose header is at the given location.</summary>
     /// <param name="headerPage">The page that holds the header.</param>
@@ -52,7 +52,7 @@ public sealed class RecordSlab
         _header = new PageHeader(pages, headerPage, headerOffset, HeaderSize);
         _layout = new CellPage(recordSize);
         _directory = new PagedArray(pages, headerPage, headerOffset + DirectoryField);
-        _placeBits = BitOperations.Log2((uint)_layout.Cells - 1) + 1;
+        _cellBits = BitOperations.Log2((uint)_layout.Cells - 1) + 1;
     }
 
     /// <summary>The size of a record in bytes.</summary>
@@ -62,7 +62,7 @@ public sealed class RecordSlab
     public long Count => _header.GetInt64(CountField);
 
     /// <summary>No slot above this value is allocated. It decreases only when the slab becomes empty.</summary>
-    public long HighWater => (long)_directory.Length << _placeBits;
+    public long HighWater => (long)_directory.Length << _cellBits;
 
     /// <summary>
     /// Allocates a zeroed record and returns its slot, which is at least 1. It uses the lowest free cell of the page that joined
@@ -70,26 +70,26 @@ public sealed class RecordSlab
     /// </summary>
     public long Allocate()
     {
-        uint room;
+        uint freePage;
         using (PageHandle handle = _header.Pin(PageIntent.Write))
         {
             Span<byte> header = _header.Write(handle);
             header.SetInt64(CountField, header.GetInt64(CountField) + 1);
-            room = header.GetUInt32(RoomField);
+            freePage = header.GetUInt32(FreeListField);
         }
 
-        if (room == 0) room = AddPage();
-        using PageHandle page = _pages.Pin(new PageNumber(room), PageIntent.Write);
+        if (freePage == 0) freePage = AddPage();
+        using PageHandle page = _pages.Pin(new PageNumber(freePage), PageIntent.Write);
         Span<byte> bytes = page.Write;
-        int place = _layout.Take(bytes);
-        if (CellPage.Used(bytes) == _layout.Cells) _header.SetUInt32(RoomField, CellPage.Unlink(_pages, bytes, room));
-        return (((long)CellPage.Tag(bytes) << _placeBits) | (uint)place) + 1;
+        int cell = _layout.Take(bytes);
+        if (CellPage.Used(bytes) == _layout.Cells) _header.SetUInt32(FreeListField, CellPage.Unlink(_pages, bytes, freePage));
+        return (((long)CellPage.Tag(bytes) << _cellBits) | (uint)cell) + 1;
     }
 
     /// <summary>Zeroes and frees a record. The page is freed too if this was its last record.</summary>
     public void Free(long slot)
     {
-        uint number = PageOf(slot, out int place);
+        uint number = PageOf(slot, out int cell);
         Invariant.That(number != 0, "only an allocated slot is freed");
         int used;
         uint index;
@@ -97,21 +97,21 @@ public sealed class RecordSlab
         using (PageHandle page = _pages.Pin(new PageNumber(number), PageIntent.Write))
         {
             Span<byte> bytes = page.Write;
-            used = _layout.Release(bytes, place);
+            used = _layout.Release(bytes, cell);
             index = CellPage.Tag(bytes);
             using PageHandle handle = _header.Pin(PageIntent.Write);
             Span<byte> header = _header.Write(handle);
-            uint room = header.GetUInt32(RoomField);
+            uint freePage = header.GetUInt32(FreeListField);
             count = header.GetInt64(CountField) - 1;
             header.SetInt64(CountField, count);
             if (used == 0)
             {
-                header.SetUInt32(RoomField, CellPage.Unlink(_pages, bytes, room));
+                header.SetUInt32(FreeListField, CellPage.Unlink(_pages, bytes, freePage));
             }
             else if (used == _layout.Cells - 1)
             {
-                CellPage.Link(_pages, bytes, number, room);
-                header.SetUInt32(RoomField, number);
+                CellPage.Link(_pages, bytes, number, freePage);
+                header.SetUInt32(FreeListField, number);
             }
         }
 
@@ -123,12 +123,12 @@ public sealed class RecordSlab
     public bool TryPin(long slot, PageIntent intent, out RecordHandle record)
     {
         record = default;
-        uint number = PageOf(slot, out int place);
+        uint number = PageOf(slot, out int cell);
         if (number == 0) return false;
         PageHandle page = _pages.Pin(new PageNumber(number), intent);
-        if (_layout.IsUsed(page.Read, place))
+        if (_layout.IsUsed(page.Read, cell))
         {
-            record = new RecordHandle(page, _layout.OffsetOf(place), _layout.CellSize);
+            record = new RecordHandle(page, _layout.OffsetOf(cell), _layout.CellSize);
             return true;
         }
 
@@ -167,7 +167,7 @@ public sealed class RecordSlab
     public PageNumber PageOf(long slot) => new(PageOf(slot, out _));
 
     /// <summary>Returns the first slot of the next page.</summary>
-    public long EndOfPage(long slot) => ((((slot - 1) >> _placeBits) + 1) << _placeBits) + 1;
+    public long EndOfPage(long slot) => ((((slot - 1) >> _cellBits) + 1) << _cellBits) + 1;
 
     /// <summary>
     /// Returns the first allocated slot above <paramref name="after"/> (0 to start) and up to <paramref name="through"/>, or 0 if
@@ -176,16 +176,16 @@ public sealed class RecordSlab
     public long NextAllocated(long after, long through = long.MaxValue)
     {
         long end = Math.Min(HighWater, through);
-        long places = 1L << _placeBits;
-        for (long key = after; key < end; key = (key | (places - 1)) + 1)
+        long slotsPerPage = 1L << _cellBits;
+        for (long key = after; key < end; key = (key | (slotsPerPage - 1)) + 1)
         {
             uint number = PageOf(key + 1, out int first);
             if (number == 0) continue;
             using PageHandle page = _pages.Pin(new PageNumber(number), PageIntent.Read);
-            for (int place = first; place < _layout.Cells; place++)
+            for (int cell = first; cell < _layout.Cells; cell++)
             {
-                if (!_layout.IsUsed(page.Read, place)) continue;
-                long slot = (key & ~(places - 1)) + place + 1;
+                if (!_layout.IsUsed(page.Read, cell)) continue;
+                long slot = (key & ~(slotsPerPage - 1)) + cell + 1;
                 return slot <= through ? slot : 0;
             }
         }
@@ -195,12 +195,12 @@ public sealed class RecordSlab
 
     /// <summary>Returns the page that would hold the slot, or 0 if there is none.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private uint PageOf(long slot, out int place)
+    private uint PageOf(long slot, out int cell)
     {
         ulong key = (ulong)slot - 1;
-        place = (int)key & ((1 << _placeBits) - 1);
+        cell = (int)key & ((1 << _cellBits) - 1);
         if (key >= 1UL << SlotBits) return 0;
-        ulong index = key >> _placeBits;
+        ulong index = key >> _cellBits;
         if (index > uint.MaxValue) return 0;
         uint element = _directory.Get((uint)index);
         return (element & VacantBit) == 0 ? element : 0;
@@ -230,7 +230,7 @@ public sealed class RecordSlab
             Span<byte> header = _header.Write(handle);
             header.SetUInt32(VacantField, vacant);
             header.SetUInt32(RecordSizeField, (uint)RecordSize);
-            header.SetUInt32(RoomField, page.Value);
+            header.SetUInt32(FreeListField, page.Value);
         }
 
         using PageHandle fresh = _pages.Pin(page, PageIntent.Write);

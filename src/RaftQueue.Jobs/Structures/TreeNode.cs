@@ -53,7 +53,7 @@ internal readonly ref struct TreeNode
     public int MergeLimit => Capacity * 7 / 8;
 
     /// <summary>A sibling with at most this many entries accepts entries from a full node.</summary>
-    public int RoomLimit => Capacity - Capacity / 8;
+    public int ShiftLimit => Capacity - Capacity / 8;
 
     /// <summary>Initializes a zeroed page as a node of the given level.</summary>
     public static TreeNode Create(PageHandle page, int level)
@@ -168,7 +168,7 @@ internal readonly ref struct TreeNode
     }
 
     /// <summary>Distributes the entries evenly between this node and its right sibling.</summary>
-    public void Even(TreeNode right)
+    public void Balance(TreeNode right)
     {
         int count = Count;
         int half = (count + right.Count) / 2;
@@ -190,18 +190,18 @@ internal readonly ref struct TreeNode
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool IsBelow(ref byte entry, in TreeKey key)
     {
-        ulong high = Number(ref entry);
+        ulong high = ReadUInt64(ref entry);
         return high != key.High ? high < key.High : IsBelowSameHigh(ref entry, key);
     }
 
     private static bool IsBelowSameHigh(ref byte entry, in TreeKey key)
     {
-        ulong middle = Number(ref Unsafe.Add(ref entry, 8));
+        ulong middle = ReadUInt64(ref Unsafe.Add(ref entry, 8));
         if (middle != key.Middle) return middle < key.Middle;
         uint low = Unsafe.Add(ref entry, 16) | ((uint)Unsafe.Add(ref entry, 17) << 8) | ((uint)Unsafe.Add(ref entry, 18) << 16);
         return low < key.Low;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static ulong Number(ref byte at) => Unsafe.ReadUnaligned<ulong>(ref at);
+    private static ulong ReadUInt64(ref byte at) => Unsafe.ReadUnaligned<ulong>(ref at);
 }

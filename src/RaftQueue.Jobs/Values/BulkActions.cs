@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs;
 public static class BulkActions
 {
     /// <summary>Returns whether the action applies to jobs in this state.</summary>
-    public static bool Touches(this BulkAction action, JobState state) => action switch
+    public static bool AppliesTo(this BulkAction action, JobState state) => action switch
     {
         BulkAction.Cancel => !state.IsFinished(),
         BulkAction.Move => state == JobState.Dead || (!state.IsFinished() && state != JobState.Leased),

@@ -6,6 +6,6 @@ namespace RaftQueue.Jobs;
 /// </summary>
 public static class LimitName
 {
-    public static bool CanBeSet(ReadOnlySpan<byte> utf8) =>
+    public static bool IsValidSettingName(ReadOnlySpan<byte> utf8) =>
         QueueName.IsValid(utf8) || (utf8.Length <= QueueName.MaxLength && utf8.EndsWith("*"u8) && (utf8.Length == 1 || QueueName.IsValid(utf8[..^1])));
 }

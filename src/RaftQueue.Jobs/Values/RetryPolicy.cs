@@ -29,9 +29,9 @@ public readonly record struct RetryPolicy(BackoffKind Backoff, long BaseMs, long
             _ => UInt128.One,
         };
         UInt128 delay = UInt128.Min((UInt128)(ulong)BaseMs * factor, (UInt128)(ulong)MaxMs);
-        UInt128 most = delay * (UInt128)(uint)JitterPpm / 1_000_000;
-        ulong draw = SplitMix64.Mix(SplitMix64.Mix(sequence) ^ (ulong)attempt);
-        UInt128 longer = ((most + 1) * draw) >> 64;
-        return (long)UInt128.Min(delay + longer, JobLimits.MaxDurationMs);
+        UInt128 maxJitter = delay * (UInt128)(uint)JitterPpm / 1_000_000;
+        ulong random = SplitMix64.Mix(SplitMix64.Mix(sequence) ^ (ulong)attempt);
+        UInt128 jitter = ((maxJitter + 1) * random) >> 64;
+        return (long)UInt128.Min(delay + jitter, JobLimits.MaxDurationMs);
     }
 }

@@ -11,7 +11,7 @@ namespace RaftQueue.Jobs.Views;
 /// For a successful command, the body is a <see cref="SingleEnqueueView"/> (single enqueue), an array of <see cref="EnqueueRow"/>
 /// (batch enqueue), an array of <see cref="GrantView"/> (lease), an array of <see cref="TokenRow"/> (ack, nack, release and
 /// reschedule), an array of <see cref="ExtendRow"/> (extend), a <see cref="JobView"/> (cancel) or <c>[ created, QueueView ]</c>
-/// (PutQueue). For UniqueConflict it is an array of <see cref="RefusalRow"/>. Other commands define their own bodies, and a
+/// (PutQueue). For UniqueConflict it is an array of <see cref="RejectionRow"/>. Other commands define their own bodies, and a
 /// result without a body has nil.
 /// </remarks>
 public ref struct CommandResultReader

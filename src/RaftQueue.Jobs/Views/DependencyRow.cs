@@ -28,7 +28,7 @@ public ref struct DependencyRow
     public static bool TryRead(scoped ref MessagePackReader reader, out DependencyRow row)
     {
         row = default;
-        bool isWhole = reader.TryReadArray(FieldCount)
+        bool isValid = reader.TryReadArray(FieldCount)
             & reader.TryReadUInt64(out ulong sequence)
             & reader.TryReadInt64(out long slot)
             & reader.TryReadInt32(out int shard)
@@ -38,6 +38,6 @@ public ref struct DependencyRow
             & reader.TryReadBool(out row.IsResultOmitted);
         row.Id = new JobId(sequence, new ShardId((ushort)shard), slot);
         row.State = (JobState?)state;
-        return isWhole;
+        return isValid;
     }
 }

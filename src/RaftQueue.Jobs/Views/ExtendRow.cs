@@ -15,8 +15,8 @@ public readonly record struct ExtendRow(TokenStatus Status, long ExpiresAtMs, lo
         row = default;
         if (!reader.TryReadArray(FieldCount) || !reader.TryReadEnum(out TokenStatus status)) return false;
         if (!reader.TryReadInt64(out long expires) || !reader.TryReadInt64(out long remaining)) return false;
-        if (!reader.TryReadBool(out bool cancel)) return false;
-        row = new ExtendRow(status, expires, remaining, cancel);
+        if (!reader.TryReadBool(out bool cancelRequested)) return false;
+        row = new ExtendRow(status, expires, remaining, cancelRequested);
         return true;
     }
 }

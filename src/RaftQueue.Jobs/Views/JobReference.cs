@@ -37,12 +37,12 @@ public ref struct JobReference
     {
         job = default;
         if (reader.TryReadNil()) return true;
-        bool isWhole = reader.TryReadArray(FieldCount)
+        bool isValid = reader.TryReadArray(FieldCount)
             & reader.TryReadUInt64(out ulong sequence)
             & reader.TryReadInt32(out int shard)
             & reader.TryReadInt64(out long slot)
             & reader.TryReadString(out job.Queue);
         job.Id = new JobId(sequence, new ShardId((ushort)shard), slot);
-        return isWhole && shard is >= 0 and <= ushort.MaxValue && slot is >= 0 and <= JobId.MaxSlot;
+        return isValid && shard is >= 0 and <= ushort.MaxValue && slot is >= 0 and <= JobId.MaxSlot;
     }
 }

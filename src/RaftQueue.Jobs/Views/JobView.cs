@@ -105,17 +105,17 @@ public ref struct JobView
     public static bool TryRead(scoped ref MessagePackReader reader, out JobView view)
     {
         JobView read = default;
-        bool isWhole = reader.TryReadArrayHeader(out int count)
+        bool isValid = reader.TryReadArrayHeader(out int count)
             && count is FieldCount or MovedFieldCount or GroupedFieldCount or DependentFieldCount or LimitedFieldCount
             && read.TryReadFields(ref reader);
-        if (isWhole && count >= MovedFieldCount)
-            isWhole = JobReference.TryRead(ref reader, out read.Origin) && JobReference.TryRead(ref reader, out read.MovedTo);
-        if (isWhole && count >= GroupedFieldCount) isWhole = reader.TryReadString(out read.Group);
-        if (isWhole && count >= DependentFieldCount)
-            isWhole = TryReadRows(ref reader, out read.DependencyCount, out read.Dependencies) && TryReadRows(ref reader, out read.DependentCount, out read.Dependents);
-        if (isWhole && count == LimitedFieldCount) isWhole = LimitNames.TryRead(ref reader, out read.Limits) && reader.TryReadStringOrNil(out read.HeldBackBy);
+        if (isValid && count >= MovedFieldCount)
+            isValid = JobReference.TryRead(ref reader, out read.Origin) && JobReference.TryRead(ref reader, out read.MovedTo);
+        if (isValid && count >= GroupedFieldCount) isValid = reader.TryReadString(out read.Group);
+        if (isValid && count >= DependentFieldCount)
+            isValid = TryReadRows(ref reader, out read.DependencyCount, out read.Dependencies) && TryReadRows(ref reader, out read.DependentCount, out read.Dependents);
+        if (isValid && count == LimitedFieldCount) isValid = LimitNames.TryRead(ref reader, out read.Limits) && reader.TryReadStringOrNil(out read.HeldBackBy);
         view = read;
-        return isWhole;
+        return isValid;
     }
 
     private bool TryReadFields(scoped ref MessagePackReader reader) =>

@@ -8,6 +8,6 @@ namespace RaftQueue.Jobs.Views;
 /// <param name="EveryMs">The interval between fire times.</param>
 /// <param name="Missed">The policy for missed times. Unless all of them are fired, only the last one must be computed.</param>
 /// <param name="AfterMs">All fire times up to this time (Unix ms) are already known.</param>
-/// <param name="Room">How many more fire times the schedule can store.</param>
+/// <param name="FreeCapacity">How many more fire times the schedule can store.</param>
 public sealed record ScheduleTiming(
-    byte[] Name, ulong Number, string? Cron, string? TimeZone, long? EveryMs, MissedChoice Missed, long AfterMs, int Room);
+    byte[] Name, ulong Number, string? Cron, string? TimeZone, long? EveryMs, MissedChoice Missed, long AfterMs, int FreeCapacity);

@@ -26,7 +26,7 @@ public static class CheckpointCheck
         List<(Superblock Superblock, int Place)> superblocks = Superblock.ReadAll(file, report.Add);
         if (superblocks is [var first, var second] && first.Superblock.Sequence == second.Superblock.Sequence)
         {
-            report.Add(new CheckpointDamage(null, null, "both superblocks have the same sequence number"));
+            report.Add(new CheckpointCorruption(null, null, "both superblocks have the same sequence number"));
         }
 
         foreach ((Superblock superblock, _) in superblocks)
@@ -41,8 +41,8 @@ public static class CheckpointCheck
         }
 
         report.UsedSlots = used.Count();
-        report.FreeSlots = Math.Max(0, (file.Length / PageStore.PageSize) - Superblock.Places - report.UsedSlots);
-        progress($"{path}: {report.PagesRead} pages read, {report.DamageCount} corrupt");
+        report.FreeSlots = Math.Max(0, (file.Length / PageStore.PageSize) - Superblock.SlotCount - report.UsedSlots);
+        progress($"{path}: {report.PagesRead} pages read, {report.CorruptionCount} corrupt");
         return report;
     }
 
@@ -50,11 +50,11 @@ public static class CheckpointCheck
     {
         byte[] page = new byte[PageStore.PageSize];
         TableNode? leaf = root.Child(0)?.Child(0);
-        bool isThere = leaf is not null && !leaf[(int)PageNumber.Root.Value].IsEmpty;
+        bool exists = leaf is not null && !leaf[(int)PageNumber.Root.Value].IsEmpty;
         // the page is corrupt, which has already been reported
-        if (isThere && PageRun.Read(file, leaf!, (int)PageNumber.Root.Value, page) == 0) return;
-        if (isThere && isRoot(page, superblock.Info)) return;
-        report.Add(new CheckpointDamage(superblock.Info.Index.Value, PageNumber.Root, "the state does not match the superblock"));
+        if (exists && PageRun.Read(file, leaf!, (int)PageNumber.Root.Value, page) == 0) return;
+        if (exists && isRoot(page, superblock.Info)) return;
+        report.Add(new CheckpointCorruption(superblock.Info.Index.Value, PageNumber.Root, "the state does not match the superblock"));
     }
 
     private static void CheckPages(
@@ -67,12 +67,12 @@ public static class CheckpointCheck
         byte[] buffer = PageRun.NewBuffer();
         foreach ((TableNode leaf, uint firstPage) in root.Leaves())
         {
-            foreach ((int good, int? damaged) in PageRun.ReadAll(file, leaf, buffer))
+            foreach ((int intact, int? corrupt) in PageRun.ReadAll(file, leaf, buffer))
             {
-                report.PagesRead += good;
-                if (damaged is not { } index) continue;
+                report.PagesRead += intact;
+                if (corrupt is not { } index) continue;
                 report.PagesRead++;
-                report.Add(CheckpointDamage.OfPage(superblock.Info.Index.Value, firstPage + (uint)index, leaf[index]));
+                report.Add(CheckpointCorruption.ForPage(superblock.Info.Index.Value, firstPage + (uint)index, leaf[index]));
             }
 
             if (firstPage % (1 << 16) == 0 && firstPage > 0) progress($"page {firstPage}");

@@ -11,16 +11,16 @@ public sealed class CheckpointCheckReport
     /// <summary>The maximum number of listed problems. Further ones are only counted.</summary>
     public const int MaxListed = 1000;
 
-    private readonly List<CheckpointDamage> _damage = [];
+    private readonly List<CheckpointCorruption> _corruptions = [];
 
     /// <summary>The checkpoints with a readable superblock, newest first.</summary>
     public IList<CheckpointInfo> Checkpoints { get; } = [];
 
     /// <summary>The problems found, up to <see cref="MaxListed"/>.</summary>
-    public IReadOnlyList<CheckpointDamage> Damage => _damage;
+    public IReadOnlyList<CheckpointCorruption> Corruptions => _corruptions;
 
     /// <summary>The total number of problems found.</summary>
-    public long DamageCount { get; private set; }
+    public long CorruptionCount { get; private set; }
 
     /// <summary>The number of pages read. A page that both checkpoints share counts twice.</summary>
     public long PagesRead { get; internal set; }
@@ -35,11 +35,11 @@ public sealed class CheckpointCheckReport
     public long FreeSlots { get; internal set; }
 
     /// <summary>Whether no problem was found.</summary>
-    public bool IsClean => DamageCount == 0;
+    public bool IsClean => CorruptionCount == 0;
 
-    internal void Add(CheckpointDamage damage)
+    internal void Add(CheckpointCorruption corruption)
     {
-        DamageCount++;
-        if (_damage.Count < MaxListed) _damage.Add(damage);
+        CorruptionCount++;
+        if (_corruptions.Count < MaxListed) _corruptions.Add(corruption);
     }
 }

@@ -6,11 +6,11 @@ namespace RaftQueue.Pages;
 public sealed partial class CheckpointFile
 {
     // The salvageable part of a checkpoint whose table is corrupt. It is kept only while there is no other checkpoint.
-    private CheckpointState? _remains;
-    private TableNode? _remainsTable;
-    private bool _givesRemains;
-    private bool _adopting;
-    private readonly FetchingMark _mark;
+    private CheckpointState? _salvaged;
+    private TableNode? _salvagedTable;
+    private bool _servesSalvaged;
+    private bool _installing;
+    private readonly FetchMarker _marker;
     // the size of the checkpoint that is or was being fetched, until its leftover pages are discarded
     private long _fetchingPages;
 
@@ -22,43 +22,43 @@ public sealed partial class CheckpointFile
     /// Whether to verify every local page before reusing it, which is needed if the reason for the transfer is corruption.
     /// Salvaged pages are always verified.
     /// </param>
-    public CheckpointInstaller BeginAdopt(bool verifyOwn)
+    public CheckpointInstaller BeginInstall(bool verifyOwn)
     {
-        if (!_mark.Stands) _mark.Set(0);
+        if (!_marker.Exists) _marker.Set(0);
         lock (_lock)
         {
             Invariant.That(!_disposed && !_writing, "only one checkpoint is written at a time");
-            if (_newest is null) KeepRemains();
-            OwnPages own = _newest is { Superblock: var newest }
-                ? new OwnPages(_file, newest.Root, _newestTable, newest.Pages, verifyOwn)
-                : new OwnPages(_file, _remains?.Superblock.Root ?? default, _remainsTable, _remains?.Superblock.Pages ?? 0, verify: true);
-            _writing = _adopting = true;
-            IsWriting(0);
-            return new CheckpointInstaller(this, own, new LeftPages(_file, Slots), NewWriter());
+            if (_newest is null) KeepSalvaged();
+            LocalPages own = _newest is { Superblock: var newest }
+                ? new LocalPages(_file, newest.Root, _newestTable, newest.Pages, verifyOwn)
+                : new LocalPages(_file, _salvaged?.Superblock.Root ?? default, _salvagedTable, _salvaged?.Superblock.Pages ?? 0, verify: true);
+            _writing = _installing = true;
+            SetWritingPages(0);
+            return new CheckpointInstaller(this, own, new LeftoverPages(_file, Slots), NewWriter());
         }
     }
 
     /// <summary>
     /// Marks the local checkpoint as corrupt or as the wrong state for this shard, so that it is no longer loaded or offered as
-    /// valid. <see cref="BeginAdopt"/> can still reuse its pages until there is another checkpoint. Must be called before
+    /// valid. <see cref="BeginInstall"/> can still reuse its pages until there is another checkpoint. Must be called before
     /// anything is loaded.
     /// </summary>
-    /// <param name="isOnlyDamaged">
+    /// <param name="isOnlyCorrupt">
     /// Whether the state was correct but is corrupt. Its intact pages are then still served to peers that have corrupt pages too
     /// (see <see cref="OpenReader"/>).
     /// </param>
-    public void Disown(bool isOnlyDamaged)
+    public void Invalidate(bool isOnlyCorrupt)
     {
         lock (_lock)
         {
             Invariant.That(!_writing, "no checkpoint is being written when one is invalidated");
-            _givesRemains = isOnlyDamaged;
-            _remains = _newest;
-            _remainsTable = _newestTable;
+            _servesSalvaged = isOnlyCorrupt;
+            _salvaged = _newest;
+            _salvagedTable = _newestTable;
             _newest = null;
             _newestTable = null;
             _older = null;
-            KeepRemains();
+            KeepSalvaged();
         }
     }
 
@@ -66,7 +66,7 @@ public sealed partial class CheckpointFile
     {
         lock (_superblocks)
         {
-            int place = NextPlace;
+            int place = NextSuperblockSlot;
             var superblock = new Superblock(info, _lastSequence + 1, rootEntry, (uint)pages, map.End);
 
             // Erase the previous checkpoint, because it may be the reason for the transfer. If the new one turns out to be
@@ -82,7 +82,7 @@ public sealed partial class CheckpointFile
         }
 
         Slots.Sweep();
-        ForgetWhatIsLeft();
+        DiscardLeftovers();
     }
 
     /// <summary>
@@ -91,20 +91,20 @@ public sealed partial class CheckpointFile
     internal static string FetchingPath(string path) => path + ".fetching";
 
     /// <summary>Ends an aborted transfer. The pages fetched so far are kept for the next attempt.</summary>
-    internal void AdopterEnded()
+    internal void InstallerEnded()
     {
         Slots.HoldTaken();
         WriterEnded();
     }
 
     /// <summary>Records that a fetched page or node is stored in this slot. Only one thread may call this at a time.</summary>
-    internal void IsFetchedTo(uint slot) => _mark.Add(slot);
+    internal void RecordFetchedSlot(uint slot) => _marker.Add(slot);
 
     /// <summary>
     /// Records the page count of the checkpoint being fetched, so that after a restart its leftovers count as a state of that
     /// size. Called from the checkpoint loop or the network.
     /// </summary>
-    internal void IsFetching(long pages)
+    internal void SetFetchingPages(long pages)
     {
         lock (_lock)
         {
@@ -112,7 +112,7 @@ public sealed partial class CheckpointFile
             _fetchingPages = pages;
         }
 
-        if (_mark.Stands) _mark.Set(pages);
+        if (_marker.Exists) _marker.Set(pages);
     }
 
     /// <summary>
@@ -120,17 +120,17 @@ public sealed partial class CheckpointFile
     /// interrupted transfer; without a marker, free slots contain at most evicted pages, which are useless. If there is no valid
     /// checkpoint, any free slot may contain pages of a corrupt one.
     /// </summary>
-    private void HoldWhatIsLeft()
+    private void HoldLeftovers()
     {
-        bool isMarked = _mark.TryRead(out _fetchingPages, out SlotMap groups);
+        bool isMarked = _marker.TryRead(out _fetchingPages, out SlotMap groups);
         if (_newest is null) Slots.HoldFree(null);
         else if (isMarked) Slots.HoldFree(groups);
     }
 
     /// <summary>Releases the leftovers of a transfer because the space is needed. Returns false if there are none.</summary>
-    private bool GiveUpWhatIsLeft()
+    private bool ReleaseLeftovers()
     {
-        if (!Slots.GiveUpLeft()) return false;
+        if (!Slots.ReleaseLeftovers()) return false;
         lock (_lock)
         {
             if (!_writing) _fetchingPages = 0;
@@ -142,17 +142,17 @@ public sealed partial class CheckpointFile
     /// <summary>
     /// Discards the leftovers of a transfer, which a newer checkpoint has made obsolete. Runs on the checkpoint loop.
     /// </summary>
-    private void ForgetWhatIsLeft()
+    private void DiscardLeftovers()
     {
-        GiveUpWhatIsLeft();
+        ReleaseLeftovers();
         lock (_lock) _fetchingPages = 0;
-        _mark.Delete();
+        _marker.Delete();
     }
 
     /// <summary>
     /// The slot for the next superblock. It never overwrites the only valid superblock, because the write may be torn.
     /// </summary>
-    private int NextPlace => Locked(_ => (_newest ?? _remains) is { } kept ? 1 - kept.Place : 0);
+    private int NextSuperblockSlot => Locked(_ => (_newest ?? _salvaged) is { } kept ? 1 - kept.Place : 0);
 
     private void WriteSuperblock(Superblock superblock, int place, bool erasesOther)
     {
@@ -163,20 +163,20 @@ public sealed partial class CheckpointFile
         Slots.SyncFile();
     }
 
-    private void KeepRemains()
+    private void KeepSalvaged()
     {
-        if (_remains is null) FindRemains();
-        FreeWhatIsNotKept(); // protects the salvaged slots from reuse
+        if (_salvaged is null) Salvage();
+        FreeUnreferencedSlots(); // protects the salvaged slots from reuse
     }
 
-    private void FindRemains()
+    private void Salvage()
     {
         foreach ((Superblock superblock, int place) in Superblock.ReadAll(_file, _ => { }))
         {
             (TableNode? root, SlotMap map) = TableReader.Read(_file, superblock, _ => { });
             if (root is null) continue;
-            _remains = new CheckpointState(superblock, place, map);
-            _remainsTable = root;
+            _salvaged = new CheckpointState(superblock, place, map);
+            _salvagedTable = root;
             return;
         }
     }

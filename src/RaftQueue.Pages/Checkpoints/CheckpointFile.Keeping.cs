@@ -7,7 +7,7 @@ namespace RaftQueue.Pages;
 public sealed partial class CheckpointFile
 {
     private long _agreed = long.MaxValue;
-    private volatile bool _givesUpWriting;
+    private volatile bool _mustAbortWrite;
     // no longer retained, but the store reads through its table until it switches to the new one
     private CheckpointState? _replaced;
 
@@ -25,7 +25,7 @@ public sealed partial class CheckpointFile
     /// Drops the checkpoints after this index, also on disk, so that the previous one becomes the newest; index zero leaves an
     /// empty state. Nothing changes if there is no checkpoint to fall back to. Must be called before anything is loaded.
     /// </summary>
-    public void GoBackTo(LogIndex index)
+    public void RollBackTo(LogIndex index)
     {
         while (_newest is { } dropped && dropped.Superblock.Info.Index > index)
         {
@@ -39,7 +39,7 @@ public sealed partial class CheckpointFile
     /// <summary>
     /// Returns the checkpoint to retain alongside the next one, which is the newest confirmed one. The caller must hold the lock.
     /// </summary>
-    private CheckpointState? KeptBeside()
+    private CheckpointState? CheckpointToRetain()
     {
         if (IsAgreed(_newest)) return _newest;
         return IsAgreed(_older) ? _older : null;
@@ -49,12 +49,12 @@ public sealed partial class CheckpointFile
     /// Whether the older checkpoint must be retained during a write, because the newest is not confirmed yet. This does not apply
     /// while a peer's checkpoint is installed, because the node then cannot continue from either. The caller must hold the lock.
     /// </summary>
-    private bool NeedsOlder => !_adopting && _older is not null && !IsAgreed(_newest);
+    private bool NeedsOlder => !_installing && _older is not null && !IsAgreed(_newest);
 
     /// <summary>
     /// Whether the checkpoint in progress must be aborted, because the file would otherwise grow beyond its bound.
     /// </summary>
-    internal bool GivesUpWriting => _givesUpWriting;
+    internal bool MustAbortWrite => _mustAbortWrite;
 
     private bool IsAgreed(CheckpointState? state) => state is not null && state.Superblock.Info.Index <= Agreed;
 
@@ -62,7 +62,7 @@ public sealed partial class CheckpointFile
     /// Frees the slots of a replaced checkpoint once no store reads through its table. Returns false if there is nothing to free.
     /// No lock may be held.
     /// </summary>
-    private bool ForgetReplaced()
+    private bool ReleaseReplaced()
     {
         lock (_lock)
         {
@@ -70,7 +70,7 @@ public sealed partial class CheckpointFile
             _replaced = null;
         }
 
-        FreeWhatIsNotKept();
+        FreeUnreferencedSlots();
         return true;
     }
 }

@@ -8,15 +8,15 @@ public sealed partial class CheckpointFile
 {
     private const int Copies = 3; // the newest checkpoint, the one being written, and the pages evicted since
     private const int TableShare = 100; // a table has one leaf per 256 pages, plus a few inner nodes
-    private const int LeastTable = 4;
+    private const int MinTableSlots = 4;
     private const int SlackExtents = 8;
     private const long MaxReserveSlots = (256 << 20) / PageStore.PageSize;
-    private const int RoomyShare = 90;
+    private const int RunGrowthPercent = 90;
     private const int SparseExtents = 4; // a smaller gain does not justify moving pages
 
     private readonly Lock _superblocks = new(); // held while a superblock is written; acquired before _lock
     private long _writingSlots;
-    private volatile bool _isShort;
+    private volatile bool _isLowOnSpace;
     private long _growsBelow; // maintenance is needed again when the free slots fall below this number
     private volatile bool _readFromOlder; // a store has not switched to the newest checkpoint's table yet
 
@@ -32,7 +32,7 @@ public sealed partial class CheckpointFile
             {
                 long largest = Math.Max(_writing ? _writingSlots : 0, WithTable(Math.Max(Slots.LargestStore, _fetchingPages)));
                 foreach (CheckpointState state in Kept()) largest = Math.Max(largest, state.Slots);
-                return Superblock.Places + (Copies * largest);
+                return Superblock.SlotCount + (Copies * largest);
             }
         }
     }
@@ -41,13 +41,13 @@ public sealed partial class CheckpointFile
     /// The size up to which the file grows in order to write contiguous runs. It is far enough below the bound that the bound is
     /// rarely reached.
     /// </summary>
-    internal long RoomySlots => BoundSlots * RoomyShare / 100;
+    internal long RunGrowthLimit => BoundSlots * RunGrowthPercent / 100;
 
     /// <summary>
     /// Whether the disk has more free space than the log and one more checkpoint may need, so that the file can grow by an
     /// optional extent without having to release it immediately. This queries the file system, so do not call it per page.
     /// </summary>
-    internal bool HasRoomToSpare => MissingBytes + ((1 + SlotFile.TrimStepExtents) * (long)Options.ExtentBytes) <= 0;
+    internal bool HasSpareDiskSpace => MissingBytes + ((1 + SlotFile.TrimStepExtents) * (long)Options.ExtentBytes) <= 0;
 
     /// <summary>
     /// How many bytes the disk lacks for the log and one more checkpoint, after counting the file's free slots. It is negative if
@@ -57,27 +57,27 @@ public sealed partial class CheckpointFile
     {
         get
         {
-            long worth = ((BoundSlots - Superblock.Places) / Copies) - Slots.FreeSlots;
-            return Options.LogReserveBytes + (Math.Max(0, worth) * PageStore.PageSize) - _disk.FreeBytes(DirectoryOf(_path));
+            long neededSlots = ((BoundSlots - Superblock.SlotCount) / Copies) - Slots.FreeSlots;
+            return Options.LogReserveBytes + (Math.Max(0, neededSlots) * PageStore.PageSize) - _disk.FreeBytes(DirectoryOf(_path));
         }
     }
 
     /// <summary>
     /// Whether the file and the disk together have less free space than the reserve for modifying existing state, which is one
     /// checkpoint's worth and at most 256 MiB. If so, the state should not grow. Updated by each checkpoint and by
-    /// <see cref="Tend"/>. Safe to read from any thread.
+    /// <see cref="Maintain"/>. Safe to read from any thread.
     /// </summary>
-    public bool IsShort => _isShort;
+    public bool IsLowOnSpace => _isLowOnSpace;
 
     private bool HasReserve()
     {
         long reserve = ReserveSlots;
         // Hysteresis keeps the flag from flapping with every checkpoint.
-        long needed = _isShort ? reserve + (reserve / 8) : reserve;
-        _isShort = Slots.FreeSlots + (_disk.FreeBytes(DirectoryOf(_path)) / PageStore.PageSize / Options.Shards) < needed;
+        long needed = _isLowOnSpace ? reserve + (reserve / 8) : reserve;
+        _isLowOnSpace = Slots.FreeSlots + (_disk.FreeBytes(DirectoryOf(_path)) / PageStore.PageSize / Options.Shards) < needed;
         // If the file cannot grow, check again after another extent has been used.
-        _growsBelow = _isShort ? 0 : Math.Min(reserve, Slots.FreeSlots - ExtentSlots);
-        return !_isShort;
+        _growsBelow = _isLowOnSpace ? 0 : Math.Min(reserve, Slots.FreeSlots - ExtentSlots);
+        return !_isLowOnSpace;
     }
 
     /// <summary>
@@ -100,7 +100,7 @@ public sealed partial class CheckpointFile
     /// null if no truncation is needed. It is needed if the file is much larger than a state of <paramref name="live"/> slots, or
     /// if the disk is nearly full. Runs on the checkpoint loop.
     /// </summary>
-    internal uint? EndToGiveBack(long live)
+    internal uint? TruncationTarget(long live)
     {
         if (Slots.Slots > (Copies * live) + (SparseExtents * ExtentSlots)) return (uint)((Copies * live) + ExtentSlots);
         long missing = MissingBytes / PageStore.PageSize;
@@ -121,16 +121,16 @@ public sealed partial class CheckpointFile
 
     private long ExtentSlots => Options.ExtentBytes / PageStore.PageSize;
 
-    private static long WithTable(long pages) => pages == 0 ? 0 : pages + (pages / TableShare) + LeastTable;
+    private static long WithTable(long pages) => pages == 0 ? 0 : pages + (pages / TableShare) + MinTableSlots;
 
     /// <summary>
     /// Reclaims space. It first releases the leftovers of a transfer, which can be fetched again, and checkpoints that only
     /// readers retain. During a write, it then drops the older retained checkpoint or signals the writer to abort. Returns false
     /// if nothing can be reclaimed yet. Any thread may call this, but no lock may be held.
     /// </summary>
-    internal bool TryMakeSpace()
+    internal bool TryReclaimSpace()
     {
-        if (ForgetReplaced() || GiveUpWhatIsLeft() || TryRevokeReaders(ofOlderToo: false)) return true;
+        if (ReleaseReplaced() || ReleaseLeftovers() || TryRevokeReaders(includeOlder: false)) return true;
         lock (_superblocks)
         {
             CheckpointState? older;
@@ -139,7 +139,7 @@ public sealed partial class CheckpointFile
                 if (!_writing || _newest is null || _older is null || _disposed || _readFromOlder) return false;
                 if (NeedsOlder)
                 {
-                    _givesUpWriting = true;
+                    _mustAbortWrite = true;
                     return false;
                 }
 
@@ -152,13 +152,13 @@ public sealed partial class CheckpointFile
             lock (_lock) _older = null;
         }
 
-        TryRevokeReaders(ofOlderToo: true);
-        FreeWhatIsNotKept();
+        TryRevokeReaders(includeOlder: true);
+        FreeUnreferencedSlots();
         return true;
     }
 
     /// <summary>Records the size of the state being written or installed, which counts toward the bound from now on.</summary>
-    internal void IsWriting(long pages)
+    internal void SetWritingPages(long pages)
     {
         lock (_lock) _writingSlots = WithTable(pages);
     }
@@ -166,12 +166,12 @@ public sealed partial class CheckpointFile
     /// <summary>
     /// Records that the store from which the newest checkpoint was written has switched to its table, or has been closed.
     /// </summary>
-    internal void StoreSettled() => _readFromOlder = false;
+    internal void StoreSwitchedTable() => _readFromOlder = false;
 
-    private bool TryRevokeReaders(bool ofOlderToo)
+    private bool TryRevokeReaders(bool includeOlder)
     {
         List<CheckpointReader> revoked;
-        lock (_lock) revoked = [.. _readers.Where(reader => reader.State != _newest && (ofOlderToo || reader.State != _older))];
+        lock (_lock) revoked = [.. _readers.Where(reader => reader.State != _newest && (includeOlder || reader.State != _older))];
         if (revoked.Count == 0) return false;
 
         // A reader's slots stay protected until it is revoked, because it reads and repairs them.
@@ -181,13 +181,13 @@ public sealed partial class CheckpointFile
             foreach (CheckpointReader reader in revoked) _readers.Remove(reader);
         }
 
-        FreeWhatIsNotKept();
+        FreeUnreferencedSlots();
         return true;
     }
 
     private IEnumerable<CheckpointState> Kept()
     {
-        if (_remains is not null) yield return _remains;
+        if (_salvaged is not null) yield return _salvaged;
         if (_newest is not null) yield return _newest;
         if (_older is not null) yield return _older;
         if (_replaced is not null) yield return _replaced;

@@ -18,7 +18,7 @@ public sealed partial class CheckpointFile : IDisposable
     private readonly IDiskFile _file;
     private readonly Lock _lock = new();
     private readonly List<CheckpointReader> _readers = [];
-    private readonly List<CheckpointDamage> _damage = [];
+    private readonly List<CheckpointCorruption> _corruptions = [];
     private CheckpointState? _newest;
     private CheckpointState? _older;
     private TableNode? _newestTable; // the older checkpoint's table is read again on demand
@@ -35,7 +35,7 @@ public sealed partial class CheckpointFile : IDisposable
         _path = path;
         _file = file;
         Options = options;
-        _mark = new FetchingMark(disk, FetchingPath(path));
+        _marker = new FetchMarker(disk, FetchingPath(path));
         Slots = new SlotFile(this, file, options);
         // Disable read-ahead: cold pages are adjacent only by chance, and bulk readers request their pages explicitly.
         file.Advise(DiskAdvice.RandomReads, 0, 0);
@@ -68,16 +68,16 @@ public sealed partial class CheckpointFile : IDisposable
     /// The checkpoints that the superblocks listed when the file was opened, newest first. Each was valid once, even if its pages
     /// are now corrupt.
     /// </summary>
-    public IReadOnlyList<CheckpointInfo> Named { get; private set; } = [];
+    public IReadOnlyList<CheckpointInfo> ListedAtOpen { get; private set; } = [];
 
     /// <summary>A bounded list of the corruption found while opening and verifying the file.</summary>
-    public IReadOnlyList<CheckpointDamage> Damage => _damage;
+    public IReadOnlyList<CheckpointCorruption> Corruptions => _corruptions;
 
     /// <summary>
-    /// Whether the checkpoint loop should call <see cref="Tend"/>. Otherwise the apply loop, which writes evicted pages,
+    /// Whether the checkpoint loop should call <see cref="Maintain"/>. Otherwise the apply loop, which writes evicted pages,
     /// eventually has to sync and grow the file itself.
     /// </summary>
-    public bool WantsTending => Slots.UnsyncedBytes >= Options.SyncBytes / 2 || Slots.FreeSlots < Math.Max(LowSlots, Volatile.Read(ref _growsBelow)) || IsShort;
+    public bool NeedsMaintenance => Slots.UnsyncedBytes >= Options.SyncBytes / 2 || Slots.FreeSlots < Math.Max(LowSlots, Volatile.Read(ref _growsBelow)) || IsLowOnSpace;
 
     internal CheckpointOptions Options { get; }
 
@@ -90,7 +90,7 @@ public sealed partial class CheckpointFile : IDisposable
 
     /// <summary>
     /// Opens or creates the file, and reads both superblocks and their tables. A checkpoint with a corrupt superblock or table is
-    /// skipped and reported in <see cref="Damage"/>. Afterwards <see cref="Newest"/> is durable, even if the process that wrote
+    /// skipped and reported in <see cref="Corruptions"/>. Afterwards <see cref="Newest"/> is durable, even if the process that wrote
     /// it crashed before its fsync.
     /// </summary>
     public static CheckpointFile OpenOrCreate(IDisk disk, string path, CheckpointOptions options)
@@ -100,7 +100,7 @@ public sealed partial class CheckpointFile : IDisposable
         var opened = new CheckpointFile(disk, path, file, options);
         opened.ReadStates();
         opened.MakeDurable();
-        opened.HoldWhatIsLeft();
+        opened.HoldLeftovers();
         opened.HasReserve();
         return opened;
     }
@@ -117,21 +117,21 @@ public sealed partial class CheckpointFile : IDisposable
 
     /// <summary>
     /// Reads every page of the newest checkpoint. If a page is corrupt, the checkpoint is dropped and reported in
-    /// <see cref="Damage"/>, and the older one is verified instead. A checkpoint must exist, and nothing may have been loaded
+    /// <see cref="Corruptions"/>, and the older one is verified instead. A checkpoint must exist, and nothing may have been loaded
     /// yet.
     /// </summary>
-    /// <exception cref="CheckpointDamagedException">
+    /// <exception cref="CheckpointCorruptedException">
     /// No checkpoint is intact. The exception names the first corrupt page.
     /// </exception>
     public void Verify()
     {
         Invariant.That(_newest is not null, "there is a checkpoint to verify");
-        CheckpointDamagedException? first = null;
+        CheckpointCorruptedException? first = null;
         while (_newest is { } state)
         {
-            if (PageRun.FindDamage(_file, state.Superblock.Info, _newestTable!) is not { } damage) return;
-            first ??= new CheckpointDamagedException(_path, damage);
-            _damage.Add(damage);
+            if (PageRun.FindCorruption(_file, state.Superblock.Info, _newestTable!) is not { } corruption) return;
+            first ??= new CheckpointCorruptedException(_path, corruption);
+            _corruptions.Add(corruption);
             FallBack();
         }
 
@@ -142,31 +142,31 @@ public sealed partial class CheckpointFile : IDisposable
     public void Sync()
     {
         Slots.Sync();
-        _mark.Sync();
+        _marker.Sync();
     }
 
     /// <summary>
     /// Syncs the file if much is unsynced, and preallocates space if little is free. Returns false if no space, or too little, is
-    /// available (see <see cref="IsShort"/>). Safe to call from any thread.
+    /// available (see <see cref="IsLowOnSpace"/>). Safe to call from any thread.
     /// </summary>
-    public bool Tend() => TryTend() & HasReserve();
+    public bool Maintain() => TryMaintain() & HasReserve();
 
-    private bool TryTend()
+    private bool TryMaintain()
     {
-        ForgetReplaced();
+        ReleaseReplaced();
         if (Slots.UnsyncedBytes >= Options.SyncBytes / 2) Slots.Sync();
         while (Slots.FreeSlots < LowSlots)
         {
-            if (!MayGrowAhead)
+            if (!MayPreallocate)
             {
-                if (TryMakeSpace()) continue;
+                if (TryReclaimSpace()) continue;
                 break;
             }
 
             if (!Slots.TryGrow(Slots.Slots)) return false;
         }
 
-        while (TryGrowAhead())
+        while (TryPreallocateExtent())
         {
         }
 
@@ -174,9 +174,9 @@ public sealed partial class CheckpointFile : IDisposable
     }
 
     /// <summary>Grows the file by one extent, unless the reserve is already free.</summary>
-    private bool TryGrowAhead() => Slots.FreeSlots < ReserveSlots && MayGrowAhead && Slots.TryGrow(Slots.Slots);
+    private bool TryPreallocateExtent() => Slots.FreeSlots < ReserveSlots && MayPreallocate && Slots.TryGrow(Slots.Slots);
 
-    private bool MayGrowAhead => Slots.Slots + ExtentSlots <= SoftBoundSlots;
+    private bool MayPreallocate => Slots.Slots + ExtentSlots <= SoftBoundSlots;
 
     private int LowSlots => 2 * Options.ExtentBytes / PageStore.PageSize;
 
@@ -186,22 +186,22 @@ public sealed partial class CheckpointFile : IDisposable
     /// </summary>
     public CheckpointWriter BeginWrite(FrozenPages frozen)
     {
-        ForgetReplaced();
-        bool whole = frozen.BaseTable is null;
+        ReleaseReplaced();
+        bool isFull = frozen.BaseTable is null;
         CheckpointState? newest;
         lock (_lock)
         {
             Invariant.That(!_disposed && !_writing, "only one checkpoint is written at a time");
-            bool follows = whole || ReferenceEquals(frozen.BaseTable, _newestTable);
+            bool follows = isFull || ReferenceEquals(frozen.BaseTable, _newestTable);
             Invariant.That(follows, "changes are relative to the newest checkpoint");
             Invariant.That(frozen.File is null || frozen.File == this, "evicted pages are stored in the checkpoint's own file");
             _writing = true;
-            _givesUpWriting = false;
-            IsWriting(frozen.AllocatedPages);
-            newest = whole ? null : _newest;
+            _mustAbortWrite = false;
+            SetWritingPages(frozen.AllocatedPages);
+            newest = isFull ? null : _newest;
         }
 
-        Slots.KeepForWriter(frozen.PagesToWrite + TableNodesFor(frozen));
+        Slots.ReserveForWriter(frozen.PagesToWrite + TableNodesFor(frozen));
         return new CheckpointWriter(this, frozen, NewWriter(), newest?.Map.Clone() ?? new SlotMap(), newest?.Superblock.Root ?? default);
     }
 
@@ -210,28 +210,28 @@ public sealed partial class CheckpointFile : IDisposable
     /// Returns false if enough is free, the disk is full or the file would exceed its bound. Runs on the checkpoint loop between
     /// checkpoints.
     /// </summary>
-    public bool ReserveAhead()
+    public bool Preallocate()
     {
         lock (_lock) Invariant.That(!_disposed && !_writing, "space is preallocated only between checkpoints");
         HasReserve();
-        return TryGrowAhead();
+        return TryPreallocateExtent();
     }
 
     /// <summary>
-    /// Truncates one step of the file's free tail, keeping what <see cref="ReserveAhead"/> would allocate again. Returns true
+    /// Truncates one step of the file's free tail, keeping what <see cref="Preallocate"/> would allocate again. Returns true
     /// while more remains. Runs on the checkpoint loop between checkpoints.
     /// </summary>
     public bool Trim()
     {
         lock (_lock) Invariant.That(!_disposed && !_writing, "the file is truncated only between checkpoints");
-        ForgetReplaced();
+        ReleaseReplaced();
         // After a purge, readers must not keep the large old state alive for long.
-        while (Slots.Slots > SoftBoundSlots && TryMakeSpace())
+        while (Slots.Slots > SoftBoundSlots && TryReclaimSpace())
         {
         }
 
         // If pages are evicted continuously, released space would soon be allocated again.
-        if (Slots.Evicts && Slots.Slots <= RoomySlots && MissingBytes <= 0) return false;
+        if (Slots.Evicts && Slots.Slots <= RunGrowthLimit && MissingBytes <= 0) return false;
         return Slots.Trim(SlotsKeptFree);
     }
 
@@ -239,7 +239,7 @@ public sealed partial class CheckpointFile : IDisposable
     /// If pages are being evicted, drops some free slots from the OS page cache. Returns true while more remain. Runs on the
     /// checkpoint loop after a checkpoint.
     /// </summary>
-    public bool ForgetFree() => Slots.ForgetFree();
+    public bool DropFreeSlotsFromCache() => Slots.DropFreeSlotsFromCache();
 
     /// <summary>
     /// Opens a reader for the newest checkpoint, or for what was salvaged from a corrupt one. The checkpoint is retained until
@@ -249,7 +249,7 @@ public sealed partial class CheckpointFile : IDisposable
     {
         lock (_lock)
         {
-            (CheckpointState? state, TableNode? table) = _givesRemains && _newest is null ? (_remains, _remainsTable) : (_newest, _newestTable);
+            (CheckpointState? state, TableNode? table) = _servesSalvaged && _newest is null ? (_salvaged, _salvagedTable) : (_newest, _newestTable);
             if (_disposed || state is null) return null;
             var reader = new CheckpointReader(this, state, table!);
             _readers.Add(reader);
@@ -274,8 +274,8 @@ public sealed partial class CheckpointFile : IDisposable
     {
         lock (_superblocks)
         {
-            (CheckpointState? newest, CheckpointState? kept) = Locked(_ => (_newest, KeptBeside()));
-            int place = kept is null ? NextPlace : 1 - kept.Place;
+            (CheckpointState? newest, CheckpointState? kept) = Locked(_ => (_newest, CheckpointToRetain()));
+            int place = kept is null ? NextSuperblockSlot : 1 - kept.Place;
             var superblock = new Superblock(frozen.Info, _lastSequence + 1, rootEntry, (uint)frozen.AllocatedPages, map.End);
             WriteSuperblock(superblock, place, erasesOther: kept is null && _lastSequence > 0);
             lock (_lock)
@@ -287,16 +287,16 @@ public sealed partial class CheckpointFile : IDisposable
         }
 
         Slots.Sweep();
-        ForgetWhatIsLeft();
+        DiscardLeftovers();
     }
 
     /// <summary>Installs a checkpoint whose superblock is durable as the newest. The caller must hold the lock.</summary>
     private void SetNewest(CheckpointState state, TableNode table, CheckpointState? older, StoreSlots? committed)
     {
         (_newest, _newestTable, _older) = (state, table, older);
-        (_remains, _remainsTable) = (null, null);
+        (_salvaged, _salvagedTable) = (null, null);
         _lastSequence = state.Superblock.Sequence;
-        _writing = _adopting = false;
+        _writing = _installing = false;
         Slots.EndCheckpoint(KeptMaps(), committed);
     }
 
@@ -305,7 +305,7 @@ public sealed partial class CheckpointFile : IDisposable
         lock (_lock)
         {
             if (!_writing) return;
-            _writing = _adopting = false;
+            _writing = _installing = false;
             Slots.EndCheckpoint(KeptMaps(), committed: null);
         }
 
@@ -329,7 +329,7 @@ public sealed partial class CheckpointFile : IDisposable
         lock (_lock)
         {
             _stores--;
-            StoreSettled();
+            StoreSwitchedTable();
             Slots.Close(store);
             CloseWhenUnused();
         }
@@ -338,13 +338,13 @@ public sealed partial class CheckpointFile : IDisposable
     }
 
     /// <summary>Reads and verifies one page. Safe to call from any thread.</summary>
-    /// <exception cref="CheckpointDamagedException">The page is corrupt.</exception>
+    /// <exception cref="CheckpointCorruptedException">The page is corrupt.</exception>
     /// <exception cref="DiskException">The disk cannot read the page.</exception>
     internal void ReadPage(TableEntry place, uint page, Span<byte> destination)
     {
         int read = _file.ReadAt((long)place.Slot * PageStore.PageSize, destination);
         if (read == PageStore.PageSize && PageRun.Matches(place, destination)) return;
-        throw new CheckpointDamagedException(_path, CheckpointDamage.OfPage(Newest?.Index.Value, page, place));
+        throw new CheckpointCorruptedException(_path, CheckpointCorruption.ForPage(Newest?.Index.Value, page, place));
     }
 
     /// <summary>
@@ -373,7 +373,7 @@ public sealed partial class CheckpointFile : IDisposable
             CloseWhenUnused();
         }
 
-        FreeWhatIsNotKept();
+        FreeUnreferencedSlots();
     }
 
     private SlotWriter NewWriter() => new(Slots, Options.SliceBytes / PageStore.PageSize);
@@ -387,7 +387,7 @@ public sealed partial class CheckpointFile : IDisposable
     /// Frees unreferenced slots after the set of retained or open checkpoints has changed. Until then, the slots of both the old
     /// and the new set count as used.
     /// </summary>
-    private void FreeWhatIsNotKept()
+    private void FreeUnreferencedSlots()
     {
         lock (_lock) Slots.SetKept(KeptMaps());
         Slots.Sweep();
@@ -408,9 +408,9 @@ public sealed partial class CheckpointFile : IDisposable
 
     private void ReadStates()
     {
-        List<(Superblock Superblock, int Place)> found = Superblock.ReadAll(_file, _damage.Add);
+        List<(Superblock Superblock, int Place)> found = Superblock.ReadAll(_file, _corruptions.Add);
         if (found is [var newest, ..]) _lastSequence = newest.Superblock.Sequence;
-        Named = [.. found.Select(state => state.Superblock.Info)];
+        ListedAtOpen = [.. found.Select(state => state.Superblock.Info)];
         foreach ((Superblock superblock, int place) in found)
         {
             if (TryReadState(superblock, place) is not { } read) continue;
@@ -418,7 +418,7 @@ public sealed partial class CheckpointFile : IDisposable
             else _older = read.State;
         }
 
-        FreeWhatIsNotKept();
+        FreeUnreferencedSlots();
     }
 
     private void FallBack()
@@ -432,7 +432,7 @@ public sealed partial class CheckpointFile : IDisposable
             _older = null;
         }
 
-        FreeWhatIsNotKept();
+        FreeUnreferencedSlots();
     }
 
     // The superblock may have been read from the page cache without being on disk, even after a failed fsync, so it is written
@@ -451,14 +451,14 @@ public sealed partial class CheckpointFile : IDisposable
             (TableNode? root, SlotMap map) = TableReader.Read(
                 _file,
                 superblock,
-                damage => throw new CheckpointDamagedException(_path, damage),
+                corruption => throw new CheckpointCorruptedException(_path, corruption),
                 _newest?.Superblock.Root ?? default,
                 _newestTable);
             return (new CheckpointState(superblock, place, map), root!);
         }
-        catch (CheckpointDamagedException damaged)
+        catch (CheckpointCorruptedException corrupted)
         {
-            _damage.Add(damaged.Damage);
+            _corruptions.Add(corrupted.Corruption);
             return null;
         }
     }

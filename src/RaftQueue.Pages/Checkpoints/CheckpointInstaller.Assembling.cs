@@ -72,7 +72,7 @@ public sealed partial class CheckpointInstaller
     {
         if (Outcome is CheckpointOutcome.Committed or CheckpointOutcome.Aborted) return;
         Outcome = CheckpointOutcome.Aborted;
-        _file.AdopterEnded();
+        _file.InstallerEnded();
     }
 
     public void Dispose() => Abort();
@@ -87,7 +87,7 @@ public sealed partial class CheckpointInstaller
         }
 
         content.CopyTo(block);
-        _file.IsFetchedTo(slot);
+        _file.RecordFetchedSlot(slot);
         SyncWhenDue();
         return Outcome == CheckpointOutcome.Writing;
     }
@@ -95,7 +95,7 @@ public sealed partial class CheckpointInstaller
     /// <summary>
     /// Discards a previously fetched version of the page. Its slot is freed after pending writes have been flushed.
     /// </summary>
-    private bool TryLetGo(uint page)
+    private bool TryDiscardFetched(uint page)
     {
         if (_fetched.Remove(page) is not { IsEmpty: false } old) return true;
         if (!TryFlush()) return false;
@@ -119,23 +119,23 @@ public sealed partial class CheckpointInstaller
     }
 
     /// <summary>
-    /// Passes the node that the remote table has at this position to <paramref name="place"/>. This is the local node if it is
+    /// Passes the node that the remote table has at this position to <paramref name="attach"/>. This is the local node if it is
     /// identical, and otherwise a new node built from its children. Yields once per leaf.
     /// </summary>
     private IEnumerable<bool> Assemble(
-        int level, uint number, ulong hash, (TableEntry Entry, TableNode? Node) own, Action<TableEntry, TableNode> place)
+        int level, uint number, ulong hash, (TableEntry Entry, TableNode? Node) own, Action<TableEntry, TableNode> attach)
     {
         if (own.Node is not null && IsHeld(own.Entry, hash))
         {
             foreach (bool step in Keep(own.Entry, own.Node)) yield return step;
-            place(own.Entry, own.Node);
+            attach(own.Entry, own.Node);
             yield break;
         }
 
         if (level == 0)
         {
             TableNode leaf = AssembleLeaf(number, own.Node);
-            place(Put(leaf), leaf);
+            attach(Put(leaf), leaf);
             yield return true;
             yield break;
         }
@@ -152,7 +152,7 @@ public sealed partial class CheckpointInstaller
             foreach (bool step in steps) yield return step;
         }
 
-        place(Put(node), node);
+        attach(Put(node), node);
     }
 
     private TableNode AssembleLeaf(uint number, TableNode? own)

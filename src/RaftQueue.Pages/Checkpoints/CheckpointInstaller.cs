@@ -11,27 +11,27 @@ namespace RaftQueue.Pages;
 public sealed partial class CheckpointInstaller : IDisposable
 {
     private readonly CheckpointFile _file;
-    private readonly OwnPages _own;
-    private readonly LeftPages _left;
+    private readonly LocalPages _own;
+    private readonly LeftoverPages _leftovers;
     private readonly SlotWriter _out;
     private readonly Dictionary<(int Level, uint Number), RemoteNode> _nodes = [];
     private readonly Queue<PageName> _wantedNodes = new();
-    private readonly Dictionary<(int Level, uint Number), ulong> _askedNodes = [];
-    private readonly PagePlaces _fetched = new(); // the file locations of fetched pages
+    private readonly Dictionary<(int Level, uint Number), ulong> _requestedNodes = [];
+    private readonly PageLocations _fetched = new(); // the file locations of fetched pages
     private PageSet _wanted = new();
-    private PageSet _asked = new();
+    private PageSet _requested = new();
     private uint _cursor;
     private ulong _rootHash;
     private long _pages;
-    private long _pagesHere; // fetched pages that belong to the current target
+    private long _pagesFetched; // fetched pages that belong to the current target
     private long _bytesFetched;
     private bool _isCompared;
 
-    internal CheckpointInstaller(CheckpointFile file, OwnPages own, LeftPages left, SlotWriter output)
+    internal CheckpointInstaller(CheckpointFile file, LocalPages own, LeftoverPages leftovers, SlotWriter output)
     {
         _file = file;
         _own = own;
-        _left = left;
+        _leftovers = leftovers;
         _out = output;
     }
 
@@ -41,10 +41,10 @@ public sealed partial class CheckpointInstaller : IDisposable
     /// </summary>
     public CheckpointOutcome Outcome { get; private set; } = CheckpointOutcome.Writing;
 
-    /// <summary>The checkpoint being installed, or null before <see cref="Aim"/> is called.</summary>
+    /// <summary>The checkpoint being installed, or null before <see cref="SetTarget"/> is called.</summary>
     public CheckpointInfo? Info { get; private set; }
 
-    public InstallProgress Progress => new(_wanted.Count + _asked.Count + _pagesHere, _pagesHere, _bytesFetched);
+    public InstallProgress Progress => new(_wanted.Count + _requested.Count + _pagesFetched, _pagesFetched, _bytesFetched);
 
     /// <summary>
     /// Whether <see cref="VerifyNext"/> is still verifying local pages. After that, it scans the leftovers of an earlier
@@ -53,28 +53,28 @@ public sealed partial class CheckpointInstaller : IDisposable
     public bool IsVerifyingOwn => !_own.IsVerified;
 
     /// <summary>The progress of the current phase of <see cref="VerifyNext"/>, as pages to read and pages read.</summary>
-    public (long Needed, long Done) Verified => IsVerifyingOwn ? (_own.PagesToVerify, _own.PagesVerified) : (_left.SlotsHeld, _left.SlotsRead);
+    public (long Needed, long Done) Verified => IsVerifyingOwn ? (_own.PagesToVerify, _own.PagesVerified) : (_leftovers.SlotsHeld, _leftovers.SlotsRead);
 
     /// <summary>The number of local pages that <see cref="VerifyNext"/> found to be corrupt.</summary>
-    public int DamagedPages => _own.DamagedPages;
+    public int CorruptPages => _own.CorruptPages;
 
     /// <summary>Whether parts of the remote table are still unknown, so that the number of needed pages may grow.</summary>
-    public bool IsComparing => _wantedNodes.Count + _askedNodes.Count > 0;
+    public bool IsComparing => _wantedNodes.Count + _requestedNodes.Count > 0;
 
     /// <summary>Whether all needed pages and nodes have been fetched (see <see cref="AssembleNext"/>).</summary>
     public bool HasAll =>
         Info is not null && Outcome == CheckpointOutcome.Writing
-        && _wantedNodes.Count + _askedNodes.Count + _wanted.Count + _asked.Count == 0;
+        && _wantedNodes.Count + _requestedNodes.Count + _wanted.Count + _requested.Count == 0;
 
     /// <summary>
     /// Verifies a bounded number of local pages, if that was requested, so that no corrupt page is reused. It then scans the
-    /// leftovers of an earlier transfer. Returns true while more remains. Must be called before <see cref="Aim"/>.
+    /// leftovers of an earlier transfer. Returns true while more remains. Must be called before <see cref="SetTarget"/>.
     /// </summary>
     public bool VerifyNext()
     {
         Invariant.That(Info is null, "local pages are verified before they are compared");
         if (_own.VerifyNext()) return true;
-        bool isMore = _left.FindNext();
+        bool isMore = _leftovers.FindNext();
         SyncWhenDue();
         return isMore;
     }
@@ -83,7 +83,7 @@ public sealed partial class CheckpointInstaller : IDisposable
     /// <param name="info">The checkpoint's identity, as reported by the remote node.</param>
     /// <param name="rootHash">The root hash of its table.</param>
     /// <param name="pages">Its number of pages.</param>
-    public void Aim(CheckpointInfo info, ulong rootHash, long pages)
+    public void SetTarget(CheckpointInfo info, ulong rootHash, long pages)
     {
         Invariant.That(Outcome is CheckpointOutcome.Writing or CheckpointOutcome.Damaged && _steps is null, "the target changes only before the table is assembled");
         Invariant.That(!_own.VerifyNext(), "local pages are verified before they are compared");
@@ -92,19 +92,19 @@ public sealed partial class CheckpointInstaller : IDisposable
         _rootHash = rootHash;
         _pages = pages;
         _wantedNodes.Clear();
-        _askedNodes.Clear();
+        _requestedNodes.Clear();
         _wanted = new PageSet();
-        _asked = new PageSet();
+        _requested = new PageSet();
         _cursor = 0;
-        _pagesHere = 0;
+        _pagesFetched = 0;
         if (rootHash == 0 || pages is <= 0 or >= PageStore.MaxPages)
         {
             Outcome = CheckpointOutcome.Damaged;
             return;
         }
 
-        _file.IsWriting(pages + _fetched.Count);
-        _file.IsFetching(pages);
+        _file.SetWritingPages(pages + _fetched.Count);
+        _file.SetFetchingPages(pages);
         if (_own.RootEntry.IsEmpty || _own.RootEntry.Hash != rootHash) Visit(PageName.Root(rootHash), _own.Root);
     }
 
@@ -118,20 +118,20 @@ public sealed partial class CheckpointInstaller : IDisposable
         if (Outcome != CheckpointOutcome.Writing) return 0;
         while (count < into.Length && _wantedNodes.TryDequeue(out PageName name))
         {
-            _askedNodes[(name.Level, name.Number)] = name.Hash;
+            _requestedNodes[(name.Level, name.Number)] = name.Hash;
             into[count++] = name;
         }
 
         // Request no pages until the whole table is known, so that a table with too many pages is detected first.
-        if (count > 0 || _askedNodes.Count > 0) return count;
-        if (!_isCompared) Compared();
+        if (count > 0 || _requestedNodes.Count > 0) return count;
+        if (!_isCompared) OnComparisonComplete();
         if (Outcome != CheckpointOutcome.Writing) return 0;
         while (count < into.Length && _wanted.NextFrom(_cursor) is { } page)
         {
             ulong hash = HashOf(page);
             _wanted.Remove(page);
             _cursor = page + 1;
-            _asked.Add(page);
+            _requested.Add(page);
             into[count++] = new PageName(0, page, hash);
         }
 
@@ -142,23 +142,23 @@ public sealed partial class CheckpointInstaller : IDisposable
     /// Accepts a requested page or node, and ignores anything that was not requested. Returns false if the content does not match
     /// its name, in which case the sender must not be trusted. A failed fsync throws, and the process must stop.
     /// </summary>
-    public bool Give(in PageName name, ReadOnlySpan<byte> content)
+    public bool Accept(in PageName name, ReadOnlySpan<byte> content)
     {
         if (Outcome != CheckpointOutcome.Writing) return true;
-        if (name.Level > 0) return GiveNode(name, content);
-        if (!_asked.Contains(name.Number) || HashOf(name.Number) != name.Hash) return true;
+        if (name.Level > 0) return AcceptNode(name, content);
+        if (!_requested.Contains(name.Number) || HashOf(name.Number) != name.Hash) return true;
         if (content.Length != PageStore.PageSize || PageHash.OfPage(content) != name.Hash) return false;
         _bytesFetched += content.Length;
-        if (TryTake(name.Number, content, name.Hash)) _asked.Remove(name.Number);
+        if (TryStorePage(name.Number, content, name.Hash)) _requested.Remove(name.Number);
         return true;
     }
 
     /// <summary>Writes a page to a free slot. If the disk is full, sets the outcome and returns false.</summary>
-    private bool TryTake(uint page, ReadOnlySpan<byte> content, ulong hash)
+    private bool TryStorePage(uint page, ReadOnlySpan<byte> content, ulong hash)
     {
-        if (!TryLetGo(page) || !TryPut(content, out uint slot)) return false;
+        if (!TryDiscardFetched(page) || !TryPut(content, out uint slot)) return false;
         _fetched.Set(page, new TableEntry(slot, Crc32C.Compute(content), hash));
-        _pagesHere++;
+        _pagesFetched++;
         return true;
     }
 
@@ -166,28 +166,28 @@ public sealed partial class CheckpointInstaller : IDisposable
     /// Runs once, when all differences are first known. It reuses the needed pages that an earlier transfer left, and releases
     /// the other leftovers. Reads nothing from disk.
     /// </summary>
-    private void Compared()
+    private void OnComparisonComplete()
     {
         _isCompared = true;
         for (uint? next = _wanted.NextFrom(0); next is { } page; next = _wanted.NextFrom(page + 1))
         {
-            if (!_left.TryTake(HashOf(page), out TableEntry place)) continue;
-            if (!TryLetGo(page)) return;
-            _file.IsFetchedTo(place.Slot);
-            _fetched.Set(page, place);
+            if (!_leftovers.TryTake(HashOf(page), out TableEntry location)) continue;
+            if (!TryDiscardFetched(page)) return;
+            _file.RecordFetchedSlot(location.Slot);
+            _fetched.Set(page, location);
             _wanted.Remove(page);
-            _pagesHere++;
+            _pagesFetched++;
         }
 
-        _left.GiveUp();
+        _leftovers.ReleaseRemaining();
     }
 
-    private bool GiveNode(in PageName name, ReadOnlySpan<byte> content)
+    private bool AcceptNode(in PageName name, ReadOnlySpan<byte> content)
     {
-        if (!_askedNodes.TryGetValue((name.Level, name.Number), out ulong hash) || hash != name.Hash) return true;
+        if (!_requestedNodes.TryGetValue((name.Level, name.Number), out ulong hash) || hash != name.Hash) return true;
         if (RemoteNode.Read(name, content) is not { } node) return false;
         _bytesFetched += content.Length;
-        _askedNodes.Remove((name.Level, name.Number));
+        _requestedNodes.Remove((name.Level, name.Number));
         _nodes[(name.Level, name.Number)] = node;
         Expand(name, node, OwnNodeAt(name.Level, name.Number));
         return true;
@@ -222,11 +222,11 @@ public sealed partial class CheckpointInstaller : IDisposable
     {
         if (IsHeld(_fetched[page], hash))
         {
-            _pagesHere++;
+            _pagesFetched++;
             return;
         }
 
-        if (page == 0 || _wanted.Count + _asked.Count + _pagesHere >= _pages) Outcome = CheckpointOutcome.Damaged;
+        if (page == 0 || _wanted.Count + _requested.Count + _pagesFetched >= _pages) Outcome = CheckpointOutcome.Damaged;
         else _wanted.Add(page);
     }
 

@@ -9,12 +9,12 @@ namespace RaftQueue.Pages;
 public sealed class CheckpointReader : IDisposable
 {
     /// <summary>The maximum number of corrupt pages that the reader tracks.</summary>
-    public const int MostDamaged = 256;
+    public const int MaxCorruptPages = 256;
 
     private readonly CheckpointFile _file;
     private readonly TableNode _table;
     private readonly Lock _reading = new();
-    private readonly List<PageName> _damaged = [];
+    private readonly List<PageName> _corruptPages = [];
     private volatile bool _revoked;
     private bool _disposed;
 
@@ -34,23 +34,23 @@ public sealed class CheckpointReader : IDisposable
     public long Pages => State.Superblock.Pages;
 
     /// <summary>The first corrupt page that was found, or null.</summary>
-    public CheckpointDamage? Damage { get; private set; }
+    public CheckpointCorruption? Corruption { get; private set; }
 
     /// <summary>
-    /// Returns and clears the list of requested pages that were corrupt, which holds at most <see cref="MostDamaged"/>.
+    /// Returns and clears the list of requested pages that were corrupt, which holds at most <see cref="MaxCorruptPages"/>.
     /// </summary>
-    public PageName[] TakeDamaged()
+    public PageName[] TakeCorruptPages()
     {
-        PageName[] damaged = [.. _damaged];
-        _damaged.Clear();
-        return damaged;
+        PageName[] corrupt = [.. _corruptPages];
+        _corruptPages.Clear();
+        return corrupt;
     }
 
     /// <summary>
     /// Fills <paramref name="names"/> with the names of the pages from <paramref name="next"/> onward, and advances
     /// <paramref name="next"/> past them. Returns their number, which is less than the span's length only at the end.
     /// </summary>
-    public int NameNext(ref uint next, Span<PageName> names)
+    public int ListNext(ref uint next, Span<PageName> names)
     {
         int count = 0;
         while (count < names.Length && next < PageStore.MaxPages)
@@ -58,7 +58,7 @@ public sealed class CheckpointReader : IDisposable
             int index = (int)(next % TableNode.FanOut);
             if (NodeAt(1, next / TableNode.FanOut) is not { } leaf)
             {
-                next = FirstBehind(next);
+                next = FirstPageAfterGap(next);
                 continue;
             }
 
@@ -75,17 +75,17 @@ public sealed class CheckpointReader : IDisposable
 
     /// <summary>
     /// Repairs a page by overwriting it in place. Returns false if the content does not match this checkpoint's entry or the
-    /// reader has been revoked. The repair is durable once <see cref="SyncMended"/> has returned.
+    /// reader has been revoked. The repair is durable once <see cref="SyncRepairs"/> has returned.
     /// </summary>
-    public bool TryMend(in PageName name, ReadOnlySpan<byte> content)
+    public bool TryRepair(in PageName name, ReadOnlySpan<byte> content)
     {
         Invariant.That(!_disposed && name.Level == 0, "only pages are repaired, and only through a reader that is not disposed");
         lock (_reading)
         {
             TableNode? leaf = NodeAt(1, name.Number / TableNode.FanOut);
             TableEntry entry = leaf?[(int)(name.Number % TableNode.FanOut)] ?? default;
-            bool isIt = !entry.IsEmpty && content.Length == PageStore.PageSize && PageRun.Matches(entry, content);
-            if (_revoked || !isIt) return false;
+            bool matches = !entry.IsEmpty && content.Length == PageStore.PageSize && PageRun.Matches(entry, content);
+            if (_revoked || !matches) return false;
             // A concurrent read at worst still sees a corrupt page.
             _file.Disk.WriteAt((long)entry.Slot * PageStore.PageSize, content);
             return true;
@@ -93,10 +93,10 @@ public sealed class CheckpointReader : IDisposable
     }
 
     /// <summary>
-    /// Makes the writes of <see cref="TryMend"/> durable. If the reader was revoked in between, the slots' new owner syncs them
+    /// Makes the writes of <see cref="TryRepair"/> durable. If the reader was revoked in between, the slots' new owner syncs them
     /// too. A failure throws, and the process must stop.
     /// </summary>
-    public void SyncMended() => _file.Slots.SyncFile();
+    public void SyncRepairs() => _file.Slots.SyncFile();
 
     /// <summary>Whether the checkpoint's space was reclaimed, so that nothing can be read any more.</summary>
     public bool IsRevoked => _revoked;
@@ -181,20 +181,20 @@ public sealed class CheckpointReader : IDisposable
             count++;
         }
 
-        int good = PageRun.Read(_file.Disk, leaf, index, contents[..(count * PageStore.PageSize)]);
-        bytes = good * PageStore.PageSize;
-        found[..good].Fill(true);
-        if (good == count) return count;
-        found[good] = false;
-        if (_damaged.Count < MostDamaged) _damaged.Add(names[good]);
-        Damage ??= CheckpointDamage.OfPage(Info.Index.Value, first + (uint)good, leaf[index + good]);
-        return good + 1;
+        int intact = PageRun.Read(_file.Disk, leaf, index, contents[..(count * PageStore.PageSize)]);
+        bytes = intact * PageStore.PageSize;
+        found[..intact].Fill(true);
+        if (intact == count) return count;
+        found[intact] = false;
+        if (_corruptPages.Count < MaxCorruptPages) _corruptPages.Add(names[intact]);
+        Corruption ??= CheckpointCorruption.ForPage(Info.Index.Value, first + (uint)intact, leaf[index + intact]);
+        return intact + 1;
     }
 
     private static bool IsHeld(in TableEntry entry, in PageName name) => !entry.IsEmpty && entry.Hash == name.Hash;
 
     /// <summary>Returns the first page of the next leaf or, if the parent node is missing too, of the next middle node.</summary>
-    private uint FirstBehind(uint page)
+    private uint FirstPageAfterGap(uint page)
     {
         bool isWide = NodeAt(2, page / TableNode.FanOut / TableNode.FanOut) is null;
         uint span = (uint)(isWide ? TableNode.FanOut * TableNode.FanOut : TableNode.FanOut);

@@ -8,13 +8,13 @@ public sealed partial class CheckpointWriter
 {
     private Queue<uint>? _leavesToMove;
     private uint _highSlots; // data in this slot or above should be moved
-    private bool _isMoved;
+    private bool _isMoveFinished;
 
     /// <summary>Moves the pages of one leaf. Returns true if more may remain.</summary>
     private bool MoveSome()
     {
         _leavesToMove ??= PlanMoves();
-        if (_isMoved || !_leavesToMove.TryDequeue(out uint firstPage)) return false;
+        if (_isMoveFinished || !_leavesToMove.TryDequeue(out uint firstPage)) return false;
         // A moved page takes two slots until the earlier checkpoints are dropped, so moves must not use the space reserved for
         // changes.
         if (_file.Slots.FreeSlots <= _file.SlotsKeptFree) return false;
@@ -27,20 +27,20 @@ public sealed partial class CheckpointWriter
     private Queue<uint> PlanMoves()
     {
         var leaves = new Queue<uint>();
-        uint? end = _file.EndToGiveBack(_map.Count());
+        uint? end = _file.TruncationTarget(_map.Count());
         _file.Slots.PreferBelow(end ?? uint.MaxValue);
         if (_root is null || end is null) return leaves;
         _highSlots = end.Value;
         foreach ((TableNode leaf, uint firstPage) in _root.Leaves())
         {
             int middle = (int)(firstPage >> 16);
-            if (StandsHigh(_root[middle], _root.Child(middle)![(int)(firstPage >> 8) & 0xFF], leaf)) leaves.Enqueue(firstPage);
+            if (UsesHighSlots(_root[middle], _root.Child(middle)![(int)(firstPage >> 8) & 0xFF], leaf)) leaves.Enqueue(firstPage);
         }
 
         return leaves;
     }
 
-    private bool StandsHigh(TableEntry above, TableEntry own, TableNode leaf)
+    private bool UsesHighSlots(TableEntry above, TableEntry own, TableNode leaf)
     {
         bool high = above.Slot >= _highSlots || own.Slot >= _highSlots;
         for (int i = leaf.NextUsed(0); i < TableNode.FanOut && !high; i = leaf.NextUsed(i + 1)) high = leaf[i].Slot >= _highSlots;
@@ -62,8 +62,8 @@ public sealed partial class CheckpointWriter
             if (!_out.TryNext(out uint slot, out Span<byte> block)) return false;
             if (slot >= _highSlots)
             {
-                _out.TakeBack();
-                _isMoved = true; // no low slots are left
+                _out.DiscardLast();
+                _isMoveFinished = true; // no low slots are left
                 return true;
             }
 
@@ -74,7 +74,7 @@ public sealed partial class CheckpointWriter
             }
             else
             {
-                _out.TakeBack(); // the page is corrupt, which is reported when it is next needed
+                _out.DiscardLast(); // the page is corrupt, which is reported when it is next needed
             }
         }
 

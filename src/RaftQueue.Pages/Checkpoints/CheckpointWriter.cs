@@ -52,19 +52,19 @@ public sealed partial class CheckpointWriter : IDisposable
     public bool RunOnce()
     {
         Invariant.That(Outcome == CheckpointOutcome.Writing, "only an unfinished checkpoint is written to");
-        if (_file.GivesUpWriting) return EndFull();
+        if (_file.MustAbortWrite) return EndWithDiskFull();
         long until = _out.BlocksPut + (_file.Options.SliceBytes / PageStore.PageSize);
         int visited = 0;
         while (_frozen.NextFrom(_next, out bool isFreed) is { } page)
         {
-            if (_out.BlocksPut >= until || ++visited > MaxVisited) return TryEndSlice() || EndFull();
-            if (!TryPutPage(page, isFreed)) return EndFull();
+            if (_out.BlocksPut >= until || ++visited > MaxVisited) return TryEndSlice() || EndWithDiskFull();
+            if (!TryPutPage(page, isFreed)) return EndWithDiskFull();
             _next = page + 1;
         }
 
-        if (_leavesToMove is null && (!TryClose(TableNode.RootLevel) || !TryEndSlice())) return EndFull();
-        if (MoveSome()) return TryEndSlice() || EndFull();
-        if (!TryClose(TableNode.RootLevel) || !TryEndSlice()) return EndFull();
+        if (_leavesToMove is null && (!TryClose(TableNode.RootLevel) || !TryEndSlice())) return EndWithDiskFull();
+        if (MoveSome()) return TryEndSlice() || EndWithDiskFull();
+        if (!TryClose(TableNode.RootLevel) || !TryEndSlice()) return EndWithDiskFull();
         _file.Sync();
         Outcome = CheckpointOutcome.Ready;
         return false;
@@ -94,34 +94,34 @@ public sealed partial class CheckpointWriter : IDisposable
     private bool TryPutPage(uint page, bool isFreed)
     {
         if (!TryOpenPath(page)) return false;
-        TableEntry place = default;
-        if (isFreed) _frozen.Pass(page);
-        else if (!TryPlace(page, out place)) return false;
-        Replace(_open[0]!, (int)(page % TableNode.FanOut), place, null);
+        TableEntry location = default;
+        if (isFreed) _frozen.Skip(page);
+        else if (!TryStorePage(page, out location)) return false;
+        Replace(_open[0]!, (int)(page % TableNode.FanOut), location, null);
         return true;
     }
 
     /// <summary>
     /// Determines the page's file location, which is the slot to which it was evicted or else a newly written one.
     /// </summary>
-    private bool TryPlace(uint page, out TableEntry place)
+    private bool TryStorePage(uint page, out TableEntry location)
     {
-        place = _frozen.PlaceOf(page);
-        if (!place.IsEmpty)
+        location = _frozen.LocationOf(page);
+        if (!location.IsEmpty)
         {
-            _frozen.Pass(page);
+            _frozen.Skip(page);
             return true;
         }
 
         if (!_out.TryNext(out uint slot, out Span<byte> block)) return false;
-        if (_frozen.TryCopy(page, block, out place))
+        if (_frozen.TryCopy(page, block, out location))
         {
-            place = new TableEntry(slot, Crc32C.Compute(block), PageHash.OfPage(block));
-            _written.Add((page, place));
+            location = new TableEntry(slot, Crc32C.Compute(block), PageHash.OfPage(block));
+            _written.Add((page, location));
         }
         else
         {
-            _out.TakeBack();
+            _out.DiscardLast();
         }
 
         return true;
@@ -199,7 +199,7 @@ public sealed partial class CheckpointWriter : IDisposable
 
     private bool IsSyncDue => _file.Slots.UnsyncedBytes + (_file.Options.SliceBytes * 2L) > _file.Options.SyncBytes;
 
-    private bool EndFull()
+    private bool EndWithDiskFull()
     {
         End(CheckpointOutcome.DiskFull);
         return false;

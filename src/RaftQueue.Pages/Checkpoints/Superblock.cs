@@ -14,7 +14,7 @@ namespace RaftQueue.Pages;
 internal sealed record Superblock(CheckpointInfo Info, long Sequence, TableEntry Root, uint Pages, uint Slots)
 {
     /// <summary>The number of superblock slots. Data starts in the next slot.</summary>
-    public const uint Places = 2;
+    public const uint SlotCount = 2;
 
     private const ulong Magic = 0x3153_4547_4150_5152; // "RQPAGES1"
     private const uint Format = 1;
@@ -45,11 +45,11 @@ internal sealed record Superblock(CheckpointInfo Info, long Sequence, TableEntry
     }
 
     /// <summary>Returns the file's valid superblocks with their slots, newest first.</summary>
-    public static List<(Superblock Superblock, int Place)> ReadAll(IDiskFile file, Action<CheckpointDamage> onDamage)
+    public static List<(Superblock Superblock, int Place)> ReadAll(IDiskFile file, Action<CheckpointCorruption> onCorruption)
     {
         var found = new List<(Superblock Superblock, int Place)>();
         byte[] block = new byte[PageStore.PageSize];
-        for (int place = 0; place < Places; place++)
+        for (int place = 0; place < SlotCount; place++)
         {
             int read = SlotRead.TryReadAt(file, (long)place * PageStore.PageSize, block);
             if (TryDecode(block.AsSpan(0, read)) is { } superblock)
@@ -58,7 +58,7 @@ internal sealed record Superblock(CheckpointInfo Info, long Sequence, TableEntry
             }
             else if (block.AsSpan(0, read).IndexOfAnyExcept((byte)0) >= 0 || (read == 0 && file.Length > 0))
             {
-                onDamage(new CheckpointDamage(null, null, $"superblock {place} is torn or corrupt"));
+                onCorruption(new CheckpointCorruption(null, null, $"superblock {place} is torn or corrupt"));
             }
         }
 

@@ -7,7 +7,7 @@ namespace RaftQueue.Pages;
 /// the affected part is then treated as absent. The work is bounded for any input, because the tree has three levels and no slot
 /// is accepted twice.
 /// </summary>
-internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<CheckpointDamage> onDamage)
+internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<CheckpointCorruption> onCorruption)
 {
     private readonly uint _slots = (uint)Math.Min(superblock.Slots, file.Length / PageStore.PageSize);
     private uint _pages;
@@ -23,11 +23,11 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
     public static (TableNode? Root, SlotMap Map) Read(
         IDiskFile file,
         Superblock superblock,
-        Action<CheckpointDamage> onDamage,
+        Action<CheckpointCorruption> onCorruption,
         TableEntry twinEntry = default,
         TableNode? twin = null)
     {
-        var reader = new TableReader(file, superblock, onDamage);
+        var reader = new TableReader(file, superblock, onCorruption);
         TableNode? sameRoot = twinEntry == superblock.Root ? twin : null;
         TableNode? root = reader.ReadNode(superblock.Root, TableNode.RootLevel, 0, sameRoot, twin);
         if (root is not null)
@@ -53,7 +53,7 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
         TableNode? node = same ?? ReadAndVerify(entry, level, firstPage);
         if (node is null) return null;
         if (node.IsEmpty) Report(null, $"{Name(level, firstPage)} in slot {entry.Slot} is empty");
-        if (level > 0) AskForChildren(node, twin);
+        if (level > 0) PrefetchChildren(node, twin);
         uint pagesPerChild = 1u << (8 * level);
         for (int i = 0; i < TableNode.FanOut; i++)
         {
@@ -67,7 +67,7 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
     /// <summary>
     /// Prefetches a node's children. After a reboot none of them is in the page cache, and the disk can read many in parallel.
     /// </summary>
-    private void AskForChildren(TableNode node, TableNode? twin)
+    private void PrefetchChildren(TableNode node, TableNode? twin)
     {
         for (int i = node.NextUsed(0); i < TableNode.FanOut; i = node.NextUsed(i + 1))
         {
@@ -109,7 +109,7 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
     {
         PageNumber? page = level < 0 ? new PageNumber(firstPage) : null;
         string what = level < 0 ? "its" : Name(level, firstPage) + "'s";
-        if (entry.Slot < Superblock.Places || entry.Slot >= _slots)
+        if (entry.Slot < Superblock.SlotCount || entry.Slot >= _slots)
         {
             Report(page, $"{what} slot {entry.Slot} is outside the file");
             return false;
@@ -126,5 +126,5 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
             : $"the table {(level == 0 ? "leaf" : "node")} of pages {firstPage} to {firstPage + (1u << (8 * (level + 1))) - 1}";
 
     private void Report(PageNumber? page, string what) =>
-        onDamage(new CheckpointDamage(superblock.Info.Index.Value, page, what));
+        onCorruption(new CheckpointCorruption(superblock.Info.Index.Value, page, what));
 }

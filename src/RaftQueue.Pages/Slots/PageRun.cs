@@ -5,7 +5,7 @@ namespace RaftQueue.Pages;
 /// <summary>Reads pages in adjacent slots with one call, and verifies each against its table entry.</summary>
 internal static class PageRun
 {
-    private const int PagesAtOnce = 64;
+    private const int MaxPagesPerRead = 64;
 
     /// <summary>
     /// Returns how many pages, starting at the leaf's used entry <paramref name="index"/>, are consecutive in both page number
@@ -38,14 +38,14 @@ internal static class PageRun
     }
 
     /// <summary>Reads all pages of a checkpoint and returns the first corruption, or null if all are intact.</summary>
-    public static CheckpointDamage? FindDamage(IDiskFile file, CheckpointInfo info, TableNode root)
+    public static CheckpointCorruption? FindCorruption(IDiskFile file, CheckpointInfo info, TableNode root)
     {
         byte[] buffer = NewBuffer();
         foreach ((TableNode leaf, uint firstPage) in root.Leaves())
         {
-            foreach ((_, int? damaged) in ReadAll(file, leaf, buffer))
+            foreach ((_, int? corrupt) in ReadAll(file, leaf, buffer))
             {
-                if (damaged is { } index) return CheckpointDamage.OfPage(info.Index.Value, firstPage + (uint)index, leaf[index]);
+                if (corrupt is { } index) return CheckpointCorruption.ForPage(info.Index.Value, firstPage + (uint)index, leaf[index]);
             }
         }
 
@@ -53,7 +53,7 @@ internal static class PageRun
     }
 
     /// <summary>Allocates a buffer for <see cref="ReadAll"/>.</summary>
-    public static byte[] NewBuffer() => new byte[PagesAtOnce * PageStore.PageSize];
+    public static byte[] NewBuffer() => new byte[MaxPagesPerRead * PageStore.PageSize];
 
     /// <summary>
     /// Reads all pages of a leaf, with one call per run of adjacent pages. For each call, yields the number of intact pages and
@@ -63,10 +63,10 @@ internal static class PageRun
     {
         for (int index = leaf.NextUsed(0); index < TableNode.FanOut; index = leaf.NextUsed(index))
         {
-            int count = Length(leaf, index, PagesAtOnce);
-            int good = Read(file, leaf, index, buffer.AsSpan(0, count * PageStore.PageSize));
-            index += good;
-            yield return (good, good < count ? index++ : null);
+            int count = Length(leaf, index, MaxPagesPerRead);
+            int intact = Read(file, leaf, index, buffer.AsSpan(0, count * PageStore.PageSize));
+            index += intact;
+            yield return (intact, intact < count ? index++ : null);
         }
     }
 

@@ -8,37 +8,37 @@ namespace RaftQueue.Pages;
 // fit in it.
 internal sealed partial class SlotFile
 {
-    private const int RunsAStep = 256; // takes about 0.3 ms
-    private const int WordsAStep = 8 * SlotMap.BlockWords;
+    private const int RunsPerStep = 256; // takes about 0.3 ms
+    private const int WordsPerStep = 8 * SlotMap.BlockWords;
 
     private readonly List<(uint First, uint Count)> _runs = [];
     private readonly SlotMap _cached = new(); // slots that were used and have not been dropped from the cache since
-    private uint _forgotten;                  // the number of words of _cached examined in this round
+    private uint _dropCursor;                  // the number of words of _cached examined in this round
 
     /// <summary>
     /// Advises the OS that some free slots will not be read before they are overwritten. If a slot is taken concurrently, it is
     /// at worst written to disk slightly earlier. Returns true while this round has more to do. Runs on the checkpoint loop.
     /// </summary>
-    public bool ForgetFree()
+    public bool DropFreeSlotsFromCache()
     {
         if (!_evicts) return false;
         _runs.Clear();
         lock (_gate)
         {
             uint words = (uint)(_cached.Blocks * SlotMap.BlockWords);
-            for (int i = 0; i < WordsAStep && _forgotten < words && _runs.Count < RunsAStep; i++, _forgotten++)
+            for (int i = 0; i < WordsPerStep && _dropCursor < words && _runs.Count < RunsPerStep; i++, _dropCursor++)
             {
-                ulong free = _cached.WordAt(_forgotten) & ~Busy.WordAt(_forgotten);
-                _cached.RemoveFromWord(_forgotten, free);
-                AddRuns(_forgotten << 6, free);
+                ulong free = _cached.WordAt(_dropCursor) & ~Busy.WordAt(_dropCursor);
+                _cached.RemoveFromWord(_dropCursor, free);
+                AddRuns(_dropCursor << 6, free);
             }
 
-            if (_forgotten >= words) _forgotten = 0;
+            if (_dropCursor >= words) _dropCursor = 0;
         }
 
         foreach ((uint first, uint count) in _runs)
             _file.Advise(DiskAdvice.NotReadAgain, (long)first * PageStore.PageSize, (long)count * PageStore.PageSize);
-        return _forgotten != 0;
+        return _dropCursor != 0;
     }
 
     private void AddRuns(uint first, ulong slots)

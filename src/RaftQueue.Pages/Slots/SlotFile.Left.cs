@@ -6,14 +6,14 @@ namespace RaftQueue.Pages;
 // scanned them, the next checkpoint is committed, or their space is needed.
 internal sealed partial class SlotFile
 {
-    private SlotMap _left = new();
+    private SlotMap _leftovers = new();
 
     /// <summary>The number of held slots.</summary>
-    public long LeftCount
+    public long LeftoverCount
     {
         get
         {
-            lock (_gate) return _left.Count();
+            lock (_gate) return _leftovers.Count();
         }
     }
 
@@ -30,9 +30,9 @@ internal sealed partial class SlotFile
             {
                 if (groups is not null && !groups.Contains(word)) continue;
                 ulong free = ~Busy.WordAt(word);
-                if (word == 0) free &= ulong.MaxValue << (int)Superblock.Places;
+                if (word == 0) free &= ulong.MaxValue << (int)Superblock.SlotCount;
                 if (_slots - (word << 6) < 64) free &= (1UL << (int)(_slots & 63)) - 1;
-                _left.AddToWord(word, free);
+                _leftovers.AddToWord(word, free);
                 Busy.AddToWord(word, free);
                 _free -= BitOperations.PopCount(free);
             }
@@ -45,37 +45,37 @@ internal sealed partial class SlotFile
     /// <param name="next">The first slot to examine. It is advanced past the group.</param>
     /// <param name="first">The first slot of the group, whether it is held or not.</param>
     /// <param name="slots">A bitmap of the group's slots that were taken.</param>
-    public bool TryTakeLeft(ref uint next, out uint first, out ulong slots)
+    public bool TryTakeLeftovers(ref uint next, out uint first, out ulong slots)
     {
         lock (_gate)
         {
-            uint word = _left.NextPresent(next) >> 6;
-            (first, slots) = (word << 6, _left.WordAt(word));
+            uint word = _leftovers.NextPresent(next) >> 6;
+            (first, slots) = (word << 6, _leftovers.WordAt(word));
             if (slots == 0) return false;
             next = first + 64;
-            _left.RemoveFromWord(word, slots);
+            _leftovers.RemoveFromWord(word, slots);
             _checkpoint.AddToWord(word, slots);
             return true;
         }
     }
 
-    /// <summary>Returns the slots that <see cref="TryTakeLeft"/> took to the held set.</summary>
+    /// <summary>Returns the slots that <see cref="TryTakeLeftovers"/> took to the held set.</summary>
     public void HoldAgain(uint first, ulong slots)
     {
         lock (_gate)
         {
             _checkpoint.RemoveFromWord(first >> 6, slots);
-            _left.AddToWord(first >> 6, slots);
+            _leftovers.AddToWord(first >> 6, slots);
         }
     }
 
     /// <summary>Makes a held slot part of the checkpoint in progress. Returns false if the slot is no longer held.</summary>
-    public bool TryUseLeft(uint slot)
+    public bool TryUseLeftover(uint slot)
     {
         lock (_gate)
         {
-            if (!_left.Contains(slot)) return false;
-            _left.Remove(slot);
+            if (!_leftovers.Contains(slot)) return false;
+            _leftovers.Remove(slot);
             _checkpoint.Add(slot);
             return true;
         }
@@ -88,19 +88,19 @@ internal sealed partial class SlotFile
         lock (_gate) blocks = _checkpoint.Blocks;
         for (int block = 0; block < blocks; block++)
         {
-            lock (_gate) _left.AddBlock(block, _checkpoint.Block(block));
+            lock (_gate) _leftovers.AddBlock(block, _checkpoint.Block(block));
         }
     }
 
     /// <summary>
     /// Releases all held slots, because the space is needed or the transfer is over. Returns false if none were held.
     /// </summary>
-    public bool GiveUpLeft()
+    public bool ReleaseLeftovers()
     {
         lock (_gate)
         {
-            if (_left.End == 0) return false;
-            _left = new SlotMap();
+            if (_leftovers.End == 0) return false;
+            _leftovers = new SlotMap();
         }
 
         Sweep();

@@ -28,7 +28,7 @@ internal sealed partial class SlotFile
         {
             _kept = maps;
             _checkpoint = new SlotMap();
-            _writersShare = 0;
+            _reservedForWriter = 0;
             if (committed is not null) committed.Frozen = new SlotMap();
         }
     }
@@ -67,20 +67,20 @@ internal sealed partial class SlotFile
         Span<ulong> used = stackalloc ulong[SlotMap.BlockWords];
         used.Clear();
         foreach (SlotMap map in _kept) SlotMap.Join(used, map.Block(block));
-        _left.RemoveBlock(block, used);
-        SlotMap.Join(used, _left.Block(block));
+        _leftovers.RemoveBlock(block, used);
+        SlotMap.Join(used, _leftovers.Block(block));
         SlotMap.Join(used, _checkpoint.Block(block));
         foreach (StoreSlots store in _stores)
         {
             SlotMap.Join(used, store.Evicted.Block(block));
             SlotMap.Join(used, store.Frozen.Block(block));
-            SlotMap.Join(used, store.Ahead.Block(block));
+            SlotMap.Join(used, store.WriteBehind.Block(block));
             foreach (SlotMap held in store.Held) SlotMap.Join(used, held.Block(block));
         }
 
         _free += SlotMap.CountIn(Busy.Block(block)) - SlotMap.CountIn(used);
         Busy.SetBlock(block, used);
         _cached.AddBlock(block, used);
-        _cursor = Math.Min(_cursor, Math.Max(Superblock.Places, (uint)block * SlotMap.BlockWords * 64));
+        _cursor = Math.Min(_cursor, Math.Max(Superblock.SlotCount, (uint)block * SlotMap.BlockWords * 64));
     }
 }

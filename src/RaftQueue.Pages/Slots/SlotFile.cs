@@ -22,16 +22,16 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     private readonly Lock _syncing = new();
     private readonly List<StoreSlots> _stores = [];
     private SlotMap _checkpoint = new();
-    private uint _cursor = Superblock.Places; // every lower slot is in use
-    private uint _runCursor = Superblock.Places; // where the search for the next run starts
+    private uint _cursor = Superblock.SlotCount; // every lower slot is in use
+    private uint _runCursor = Superblock.SlotCount; // where the search for the next run starts
     private uint _runsBelow = uint.MaxValue; // the file is to be truncated at this slot
     // the longest run worth searching for: a full search found no longer one, and no space has been freed since
     private int _run = RunSlots;
     private volatile bool _evicts;
     private uint _slots = (uint)(file.Length / PageStore.PageSize);
-    private long _free = Math.Max(0, (file.Length / PageStore.PageSize) - Superblock.Places);
+    private long _free = Math.Max(0, (file.Length / PageStore.PageSize) - Superblock.SlotCount);
     private long _unsynced;
-    private long _writersShare; // free slots reserved for the checkpoint in progress
+    private long _reservedForWriter; // free slots reserved for the checkpoint in progress
 
     /// <summary>The number of bytes written but not yet synced.</summary>
     public long UnsyncedBytes => Interlocked.Read(ref _unsynced);
@@ -47,7 +47,7 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     {
         get
         {
-            lock (_gate) return _stores.Sum(store => store.Evicted.Count() + store.Frozen.Count() + store.Ahead.Count());
+            lock (_gate) return _stores.Sum(store => store.Evicted.Count() + store.Frozen.Count() + store.WriteBehind.Count());
         }
     }
 
@@ -76,25 +76,25 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     }
 
     /// <summary>
-    /// Takes up to <paramref name="most"/> adjacent slots. If none is free, the file grows, or space is reclaimed if it would
+    /// Takes up to <paramref name="maxSlots"/> adjacent slots. If none is free, the file grows, or space is reclaimed if it would
     /// become too large. Returns false if no space is available.
     /// </summary>
     /// <remarks>
     /// If pages are being evicted, the whole file is searched for runs of free slots, because a disk writes a run as fast as a
-    /// single slot. The file may grow up to <see cref="CheckpointFile.RoomySlots"/> to provide runs if the disk has spare space.
+    /// single slot. The file may grow up to <see cref="CheckpointFile.RunGrowthLimit"/> to provide runs if the disk has spare space.
     /// Otherwise, and in a larger file, the lowest free slots are used.
     /// </remarks>
-    public bool TryTake(StoreSlots? store, SlotUse use, int most, out uint first, out int count)
+    public bool TryTake(StoreSlots? store, SlotUse use, int maxSlots, out uint first, out int count)
     {
         if (use != SlotUse.Checkpoint) _evicts = true;
-        if (_evicts && TryTakeRun(store, use, most, out first, out count)) return true;
+        if (_evicts && TryTakeRun(store, use, maxSlots, out first, out count)) return true;
         while (true)
         {
             uint slots;
             lock (_gate)
             {
                 first = Busy.NextAbsent(_cursor);
-                count = TakeFrom(first, store, use, most);
+                count = TakeFrom(first, store, use, maxSlots);
                 _cursor = first + (uint)count;
                 if (count > 0) return true;
                 slots = _slots;
@@ -102,23 +102,23 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
 
             long bound = use == SlotUse.Checkpoint ? _owner.SoftBoundSlots : _owner.HardBoundSlots;
             bool isLarge = slots + (_options.ExtentBytes / PageStore.PageSize) > bound;
-            if (isLarge && _owner.TryMakeSpace()) continue;
+            if (isLarge && _owner.TryReclaimSpace()) continue;
             if (TryGrow(slots)) continue;
             // The disk is full. A checkpoint must still complete, so that the older one's slots become free for later changes.
-            if (use == SlotUse.Checkpoint ? !_owner.TryMakeSpace() : !GiveUpLeft()) return false;
+            if (use == SlotUse.Checkpoint ? !_owner.TryReclaimSpace() : !ReleaseLeftovers()) return false;
         }
     }
 
-    private bool TryTakeRun(StoreSlots? store, SlotUse use, int most, out uint first, out int count)
+    private bool TryTakeRun(StoreSlots? store, SlotUse use, int maxSlots, out uint first, out int count)
     {
-        if (use == SlotUse.Evicted) return TryTakeRunNear(store, use, most, out first, out count);
-        long roomy = _owner.RoomySlots;
+        if (use == SlotUse.Evicted) return TryTakeRunNear(store, use, maxSlots, out first, out count);
+        long growthLimit = _owner.RunGrowthLimit;
         int extent = _options.ExtentBytes / PageStore.PageSize;
         (uint slots, int run) = RunToFind();
-        while (slots <= roomy && run > 1)
+        while (slots <= growthLimit && run > 1)
         {
-            if (TryTakeFreeRun(store, use, (Math.Min(most, run), most), slots, out first, out count)) return true;
-            if (slots + extent > roomy || _runsBelow < slots || !_owner.HasRoomToSpare || !TryGrow(slots))
+            if (TryTakeFreeRun(store, use, (Math.Min(maxSlots, run), maxSlots), slots, out first, out count)) return true;
+            if (slots + extent > growthLimit || _runsBelow < slots || !_owner.HasSpareDiskSpace || !TryGrow(slots))
             {
                 // Fall back to shorter runs, and remember that so as not to repeat the search and the disk query for every page.
                 lock (_gate) _run = Math.Max(1, Math.Min(_run, run / 2));
@@ -140,14 +140,14 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     /// Searches for a run in only two segments of the file. This is for the apply loop, which must neither scan a large file nor
     /// wait for it to grow.
     /// </summary>
-    private bool TryTakeRunNear(StoreSlots? store, SlotUse use, int most, out uint first, out int count)
+    private bool TryTakeRunNear(StoreSlots? store, SlotUse use, int maxSlots, out uint first, out int count)
     {
         uint near = _runCursor;
-        uint next = EndOfPart(near) < Slots ? EndOfPart(near) : Superblock.Places;
-        int longest = Slots <= _owner.RoomySlots ? Math.Min(most, RunSlots) : 1;
+        uint next = EndOfSegment(near) < Slots ? EndOfSegment(near) : Superblock.SlotCount;
+        int longest = Slots <= _owner.RunGrowthLimit ? Math.Min(maxSlots, RunSlots) : 1;
         for (int run = longest; run > 1; run /= 2)
         {
-            if (TryTakeRunIn(near, (run, most), store, use, out first, out count) || TryTakeRunIn(next, (run, most), store, use, out first, out count)) return true;
+            if (TryTakeRunIn(near, (run, maxSlots), store, use, out first, out count) || TryTakeRunIn(next, (run, maxSlots), store, use, out first, out count)) return true;
         }
 
         (first, count) = (0, 0);
@@ -161,7 +161,7 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         uint begin = _runCursor;
         for (int round = 0; round < 2; round++)
         {
-            for (uint from = round == 0 ? begin : Superblock.Places; from < slots; from = EndOfPart(from))
+            for (uint from = round == 0 ? begin : Superblock.SlotCount; from < slots; from = EndOfSegment(from))
             {
                 if (TryTakeRunIn(from, length, store, use, out first, out count)) return true;
             }
@@ -180,20 +180,20 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         {
             count = 0;
             uint end = Math.Min(_slots, _runsBelow);
-            if (!Busy.TryFindAbsent(from, Math.Min(end, EndOfPart(from) + (uint)length.Least - 1), length.Least, out first)) return false;
+            if (!Busy.TryFindAbsent(from, Math.Min(end, EndOfSegment(from) + (uint)length.Least - 1), length.Least, out first)) return false;
             count = TakeFrom(first, store, use, (int)Math.Min((uint)length.Most, end - first));
             _runCursor = first + (uint)count;
             return count > 0;
         }
     }
 
-    private static uint EndOfPart(uint slot) => (slot | (SearchSlots - 1)) + 1;
+    private static uint EndOfSegment(uint slot) => (slot | (SearchSlots - 1)) + 1;
 
-    private int TakeFrom(uint first, StoreSlots? store, SlotUse use, int most)
+    private int TakeFrom(uint first, StoreSlots? store, SlotUse use, int maxSlots)
     {
         int count = 0;
-        if (use != SlotUse.Checkpoint) most = (int)Math.Clamp(_free - _writersShare, 0, most);
-        while (count < most && first + (uint)count < _slots && Busy.Add(first + (uint)count))
+        if (use != SlotUse.Checkpoint) maxSlots = (int)Math.Clamp(_free - _reservedForWriter, 0, maxSlots);
+        while (count < maxSlots && first + (uint)count < _slots && Busy.Add(first + (uint)count))
         {
             MapOf(store, use).Add(first + (uint)count);
             _cached.Add(first + (uint)count);
@@ -201,14 +201,14 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         }
 
         _free -= count;
-        if (use == SlotUse.Checkpoint) _writersShare = Math.Max(0, _writersShare - count);
+        if (use == SlotUse.Checkpoint) _reservedForWriter = Math.Max(0, _reservedForWriter - count);
         return count;
     }
 
     /// <summary>Reserves slots for the checkpoint that is starting, so that evictions cannot take the last free ones.</summary>
-    public void KeepForWriter(long slots)
+    public void ReserveForWriter(long slots)
     {
-        lock (_gate) _writersShare = slots;
+        lock (_gate) _reservedForWriter = slots;
     }
 
     /// <summary>
@@ -240,7 +240,7 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
             Invariant.That(MapOf(store, from).Contains(slot), "a reassigned slot currently has the source use");
             MapOf(store, from).Remove(slot);
             MapOf(store, to).Add(slot);
-            if (to == SlotUse.Frozen && from != SlotUse.Checkpoint) _writersShare = Math.Max(0, _writersShare - 1);
+            if (to == SlotUse.Frozen && from != SlotUse.Checkpoint) _reservedForWriter = Math.Max(0, _reservedForWriter - 1);
         }
     }
 
@@ -343,7 +343,7 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
             lock (_gate)
             {
                 uint grown = (uint)(_file.Length / PageStore.PageSize);
-                _free += grown - Math.Max(_slots, Superblock.Places);
+                _free += grown - Math.Max(_slots, Superblock.SlotCount);
                 _run = RunSlots;
                 _slots = grown;
             }
@@ -366,8 +366,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
             bool more;
             lock (_gate)
             {
-                long end = Math.Max(Busy.End, Superblock.Places);
-                long freeBelow = end - Superblock.Places - Busy.Count();
+                long end = Math.Max(Busy.End, Superblock.SlotCount);
+                long freeBelow = end - Superblock.SlotCount - Busy.Count();
                 slots = end + Math.Max(0, keepFree - freeBelow);
                 slots = (slots + extent - 1) / extent * extent;
                 if (_slots - slots < TrimExtents * extent) return false;
@@ -396,7 +396,7 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     {
         SlotUse.Checkpoint => _checkpoint,
         SlotUse.Evicted => store!.Evicted,
-        SlotUse.Ahead => store!.Ahead,
+        SlotUse.WriteBehind => store!.WriteBehind,
         _ => store!.Frozen,
     };
 }

@@ -10,7 +10,7 @@ internal enum SlotUse
     Evicted,
 
     /// <summary>A write-behind copy of a page, which is not read from the file yet.</summary>
-    Ahead,
+    WriteBehind,
 
     /// <summary>A frozen page that is already in the file and will become part of the checkpoint in progress.</summary>
     Frozen,

@@ -8,8 +8,8 @@ namespace RaftQueue.Pages;
 /// thread-safe.
 /// </summary>
 /// <param name="slots">The file's slot allocator.</param>
-/// <param name="mostBlocks">The maximum length of a run.</param>
-internal sealed class SlotWriter(SlotFile slots, int mostBlocks)
+/// <param name="maxBlocks">The maximum length of a run.</param>
+internal sealed class SlotWriter(SlotFile slots, int maxBlocks)
 {
     private byte[] _buffer = []; // sized for the longest run so far
     private uint _runStart;
@@ -35,8 +35,8 @@ internal sealed class SlotWriter(SlotFile slots, int mostBlocks)
         {
             if (!TryFlush()) return false;
             _runLength = _filled = _flushed = 0;
-            if (!slots.TryTake(null, SlotUse.Checkpoint, Math.Clamp(wanted, 1, mostBlocks), out _runStart, out _runLength)) return false;
-            int blocks = Math.Min(mostBlocks, (int)BitOperations.RoundUpToPowerOf2((uint)_runLength));
+            if (!slots.TryTake(null, SlotUse.Checkpoint, Math.Clamp(wanted, 1, maxBlocks), out _runStart, out _runLength)) return false;
+            int blocks = Math.Min(maxBlocks, (int)BitOperations.RoundUpToPowerOf2((uint)_runLength));
             if (_buffer.Length < _runLength * PageStore.PageSize) _buffer = GC.AllocateUninitializedArray<byte>(blocks * PageStore.PageSize);
         }
 
@@ -48,7 +48,7 @@ internal sealed class SlotWriter(SlotFile slots, int mostBlocks)
     }
 
     /// <summary>Undoes the last <see cref="TryNext"/>, so that its slot is used for the next block.</summary>
-    public void TakeBack()
+    public void DiscardLast()
     {
         Invariant.That(_filled > _flushed, "a block is discarded before it is written");
         _filled--;

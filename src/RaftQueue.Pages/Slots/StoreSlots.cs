@@ -10,7 +10,7 @@ internal sealed class StoreSlots
     public SlotMap Evicted { get; set; } = new();
 
     /// <summary>Write-behind copies of pages.</summary>
-    public SlotMap Ahead { get; } = new();
+    public SlotMap WriteBehind { get; } = new();
 
     /// <summary>Frozen pages that are already in the file.</summary>
     public SlotMap Frozen { get; set; } = new();

@@ -8,14 +8,14 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class ApplyLoop(NodeShared node) : ILoopBody
 {
-    private const long SpaceMicroseconds = 200_000;
+    private const long SpaceRetryMicroseconds = 200_000;
     private const long InputMicroseconds = 5_000;
 
     private readonly Inbox<Action> _inbox = new();
     private List<Action> _inputs = [];
     private int _nextInput;
     private ShardApply[] _shards = [];
-    private bool _rehearsed = !node.WarmsUpJit;
+    private bool _isWarmedUp = !node.WarmsUpJit;
 
     public ILoopHandle? Handle { get; set; }
 
@@ -36,9 +36,9 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
 
     public long RunOnce()
     {
-        if (!_rehearsed) Rehearse();
+        if (!_isWarmedUp) WarmUp();
         node.ApplyBusySinceMicroseconds = node.Clock.MonotonicMicroseconds;
-        bool more = TakeInputs();
+        bool more = ProcessInputs();
         bool shortOfSpace = false;
         bool outOfSpace = false;
         long next = ILoopBody.Never;
@@ -47,7 +47,7 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
             node.ApplyBusySinceMicroseconds = node.Clock.MonotonicMicroseconds;
             more |= shard.ApplySlice();
             next = Math.Min(next, shard.Serve(node.Clock.MonotonicMicroseconds));
-            shortOfSpace |= shard.TendPages(node.Clock.MonotonicMicroseconds);
+            shortOfSpace |= shard.MaintainPages(node.Clock.MonotonicMicroseconds);
             outOfSpace |= shard.IsOutOfSpace;
             more |= shard.HasMore;
         }
@@ -55,7 +55,7 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
         node.ApplyBusySinceMicroseconds = 0;
         node.StateShortOfSpace = shortOfSpace;
         SetOutOfSpace(outOfSpace);
-        if (shortOfSpace) next = Math.Min(next, node.Clock.MonotonicMicroseconds + SpaceMicroseconds);
+        if (shortOfSpace) next = Math.Min(next, node.Clock.MonotonicMicroseconds + SpaceRetryMicroseconds);
         return more ? 0 : next;
     }
 
@@ -63,7 +63,7 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
     /// Runs posted actions for at most a few milliseconds, because thousands of lease requests may arrive together. Returns true
     /// if more are queued.
     /// </summary>
-    private bool TakeInputs()
+    private bool ProcessInputs()
     {
         if (_nextInput == _inputs.Count) (_inputs, _nextInput) = (_inbox.TakeAll(), 0);
         long begin = node.Clock.MonotonicMicroseconds;
@@ -85,9 +85,9 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
     }
 
     /// <summary>Runs before any request is waiting, and does not count as a stalled slice.</summary>
-    private void Rehearse()
+    private void WarmUp()
     {
-        _rehearsed = true;
+        _isWarmedUp = true;
         JitWarmup.Run();
     }
 }

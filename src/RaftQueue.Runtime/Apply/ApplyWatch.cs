@@ -6,11 +6,11 @@ namespace RaftQueue.Runtime;
 internal sealed class ApplyWatch(NodeShared node)
 {
     /// <summary>An upper bound on the interval between two sweeps while the replica loop runs normally.</summary>
-    private const long LongestBetweenMicroseconds = 100_000;
+    private const long MaxSweepIntervalMicroseconds = 100_000;
 
     private (long Slice, long Headway) _seen;
     private long _seenAt;
-    private long _lookedAt;
+    private long _sweptAt;
 
     /// <summary>
     /// The time since which the apply loop has been in the same slice, of any shard, without advancing to another job, or 0 while
@@ -22,13 +22,13 @@ internal sealed class ApplyWatch(NodeShared node)
     /// <summary>Called every few dozen milliseconds.</summary>
     public void Sweep(IReadOnlyList<ShardReplica> shards, long nowMicroseconds)
     {
-        long headway = 0;
-        foreach (ShardReplica shard in shards) headway += shard.Apply.Headway;
-        (long Slice, long Headway) seen = (node.ApplyBusySinceMicroseconds, headway);
+        long progress = 0;
+        foreach (ShardReplica shard in shards) progress += shard.Apply.Progress;
+        (long Slice, long Headway) seen = (node.ApplyBusySinceMicroseconds, progress);
         // Discount time in which the replica loop itself did not run, as in a suspended process. The apply loop may not have run
         // either.
-        _seenAt += Math.Max(0, nowMicroseconds - _lookedAt - LongestBetweenMicroseconds);
-        _lookedAt = nowMicroseconds;
+        _seenAt += Math.Max(0, nowMicroseconds - _sweptAt - MaxSweepIntervalMicroseconds);
+        _sweptAt = nowMicroseconds;
         if (seen != _seen) _seenAt = nowMicroseconds;
         _seen = seen;
         StuckSinceMicroseconds = seen.Slice == 0 ? 0 : _seenAt;

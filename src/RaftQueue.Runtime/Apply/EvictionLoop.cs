@@ -24,7 +24,7 @@ internal sealed class EvictionLoop : ILoopBody
     public long RunOnce()
     {
         foreach (PageStore pages in _inbox.TakeAll()) _waiting.Enqueue(pages);
-        if (_waiting.TryDequeue(out PageStore? next)) next.WriteNextAhead();
+        if (_waiting.TryDequeue(out PageStore? next)) next.WriteNextBatch();
         return _waiting.Count > 0 ? 0 : ILoopBody.Never;
     }
 }

@@ -25,13 +25,13 @@ internal static class JobTimes
     private static void Record(Histogram<double> histogram, List<(byte[] Queue, long Milliseconds)> times)
     {
         if (!histogram.Enabled) return;
-        byte[]? named = null;
+        byte[]? labeledQueue = null;
         KeyValuePair<string, object?> label = default;
         foreach ((byte[] queue, long milliseconds) in times)
         {
             // The jobs of an entry usually belong to the same queue.
-            if (queue != named) label = new("queue", Encoding.UTF8.GetString(queue));
-            named = queue;
+            if (queue != labeledQueue) label = new("queue", Encoding.UTF8.GetString(queue));
+            labeledQueue = queue;
             histogram.Record(milliseconds / 1000.0, label);
         }
     }

@@ -13,7 +13,7 @@ namespace RaftQueue.Runtime;
 internal sealed class ShardApply
 {
     private const long SliceMicroseconds = 5_000;
-    private const int LeastToldEntries = 100;
+    private const int MinLoggedReplayEntries = 100;
     private const long FullDiskMicroseconds = 1_000_000;
     private const long FarBehindEntries = 256;
     private const long NotKnown = -1;
@@ -26,18 +26,18 @@ internal sealed class ShardApply
     private readonly CheckpointLoop _checkpoints;
     private readonly PageLoops _loops;
     private readonly ApplyOutput _output;
-    private readonly EntriesAhead _entries;
+    private readonly EntryReadAhead _entries;
     private readonly WaitingReads _reads;
     private LogIndex _holdBelow = NoHold;
     private long _committed;
-    private long _tendNotBefore;
-    private int _tending;
-    private long _oldThrough = NotKnown;
+    private long _maintainNotBefore;
+    private int _maintaining;
+    private long _committedAtStart = NotKnown;
     private (LogIndex Index, long At)? _replayFrom;
     private bool _waitsForSpace;
     private LogIndex _checkpointIndex;
     private LogIndex _startedCheckpointIndex;
-    private bool _toldOfKeys;
+    private bool _warnedAboutKeys;
     private long _longestPause;
 
     public ShardApply(NodeShared node, ApplyLoop loop, PageLoops loops, ShardId shard, ShardState state)
@@ -45,7 +45,7 @@ internal sealed class ShardApply
         _node = node;
         _loop = loop;
         _log = node.Wal.Log(shard);
-        _entries = new EntriesAhead(_log);
+        _entries = new EntryReadAhead(_log);
         _loops = loops;
         _checkpoints = loops.Checkpoints;
         loops.Evictions.Serve(state.Pages);
@@ -57,7 +57,7 @@ internal sealed class ShardApply
         Leases = new LeaseWaiters(this, loop, node);
         Enqueues = new WaitingEnqueues(this);
         Watches = new JobWatches(this, node);
-        Hashes = new StateHashAnswers(this, node);
+        Hashes = new StateHashResponder(this, node);
         Publish();
     }
 
@@ -69,8 +69,8 @@ internal sealed class ShardApply
 
     public JobStore Store => State.Store;
 
-    /// <summary>See <see cref="JobStore.Headway"/>. May be read from any thread.</summary>
-    public long Headway => State.Store.Headway;
+    /// <summary>See <see cref="JobStore.ProgressCounter"/>. May be read from any thread.</summary>
+    public long Progress => State.Store.ProgressCounter;
 
     public LeaseWaiters Leases { get; }
 
@@ -78,7 +78,7 @@ internal sealed class ShardApply
 
     public JobWatches Watches { get; }
 
-    public StateHashAnswers Hashes { get; }
+    public StateHashResponder Hashes { get; }
 
     /// <summary>
     /// If nonzero, the state started empty although this node previously had one, and this is where its log ended. The state must
@@ -104,7 +104,7 @@ internal sealed class ShardApply
     /// <summary>Allows entries up to this index to be applied. Called on the replica loop.</summary>
     public void Committed(LogIndex index)
     {
-        Interlocked.CompareExchange(ref _oldThrough, index.Value, NotKnown);
+        Interlocked.CompareExchange(ref _committedAtStart, index.Value, NotKnown);
         Volatile.Write(ref _committed, index.Value);
         _loop.Handle?.Wake();
     }
@@ -130,15 +130,15 @@ internal sealed class ShardApply
     /// Keeps the applied index below <paramref name="index"/> until the state at that index is installed. The callback runs on
     /// the apply loop and receives false if the index has already been applied. Called on the checkpoint loop.
     /// </summary>
-    public void HoldBelow(LogIndex index, Action<bool> answer) => _loop.Post(() =>
+    public void HoldBelow(LogIndex index, Action<bool> callback) => _loop.Post(() =>
     {
         bool holds = Store.AppliedIndex < index;
         if (holds) _holdBelow = index;
-        answer(holds);
+        callback(holds);
     });
 
     /// <summary>Releases the hold because the installation was canceled. Called on the checkpoint loop.</summary>
-    public void Unhold() => _loop.Post(() => _holdBelow = NoHold);
+    public void ReleaseHold() => _loop.Post(() => _holdBelow = NoHold);
 
     /// <summary>
     /// Installs a state that was fetched from a peer, is durable locally and has been reported to Raft. Called on the replica
@@ -172,19 +172,19 @@ internal sealed class ShardApply
         Link.AppliedMicroseconds += _node.Clock.MonotonicMicroseconds - begin;
         Publish();
         if (committed > Store.AppliedIndex) return true;
-        if (_replayFrom is { } from) TellReplay(from);
+        if (_replayFrom is { } from) LogReplay(from);
         return false;
     }
 
     /// <summary>Logs how long it took after startup to apply the committed entries, unless there were only a few.</summary>
-    private void TellReplay((LogIndex Index, long At) from)
+    private void LogReplay((LogIndex Index, long At) from)
     {
         _replayFrom = null;
-        if (Store.AppliedIndex.Value - from.Index.Value < LeastToldEntries) return;
-        long took = _node.Clock.MonotonicMicroseconds - from.At;
+        if (Store.AppliedIndex.Value - from.Index.Value < MinLoggedReplayEntries) return;
+        long elapsed = _node.Clock.MonotonicMicroseconds - from.At;
         PageCounters pages = State.Pages.Counters;
         _node.Log.Info(
-            $"shard {Shard}: caught up by applying {Store.AppliedIndex.Value - from.Index.Value} entries, {took / 1000} ms after the state was opened;"
+            $"shard {Shard}: caught up by applying {Store.AppliedIndex.Value - from.Index.Value} entries, {elapsed / 1000} ms after the state was opened;"
             + $" {pages.ColdReads} pages read, {pages.EvictionWaits} waits for eviction");
     }
 
@@ -207,32 +207,32 @@ internal sealed class ShardApply
     }
 
     /// <summary>
-    /// Whether a finished checkpoint left work that the last <see cref="TendPages"/> did not complete, or applying can resume
+    /// Whether a finished checkpoint left work that the last <see cref="MaintainPages"/> did not complete, or applying can resume
     /// because space is available again.
     /// </summary>
-    public bool HasMore => State.Pages.IsUnsettled || (_waitsForSpace && !IsOutOfSpace);
+    public bool HasMore => State.Pages.NeedsCleanup || (_waitsForSpace && !IsOutOfSpace);
 
     /// <summary>Whether applying is paused until there is disk space for the pages that must be evicted.</summary>
     public bool IsOutOfSpace => State.Pages.IsOutOfSpace;
 
     /// <summary>Performs memory maintenance on the state's pages. Returns whether the state is short of disk space.</summary>
-    public bool TendPages(long nowMicroseconds)
+    public bool MaintainPages(long nowMicroseconds)
     {
         PageStore pages = State.Pages;
-        bool due = pages.WantsTending && nowMicroseconds >= Volatile.Read(ref _tendNotBefore);
-        if (due && Interlocked.CompareExchange(ref _tending, 1, 0) == 0) _checkpoints.Tend(State, Tended);
-        pages.CollectAhead();
+        bool due = pages.NeedsMaintenance && nowMicroseconds >= Volatile.Read(ref _maintainNotBefore);
+        if (due && Interlocked.CompareExchange(ref _maintaining, 1, 0) == 0) _checkpoints.MaintainPages(State, OnPagesMaintained);
+        pages.CollectWrittenBatches();
         // Retry here, because nothing else may trigger an allocation while new work is rejected.
-        if (pages.IsShortOfSpace) pages.MakeRoomAgain();
-        if (pages.IsUnsettled) Settle(pages);
+        if (pages.IsShortOfSpace) pages.RetryEviction();
+        if (pages.NeedsCleanup) Settle(pages);
         return pages.IsShortOfSpace || pages.HasNoReserve;
     }
 
     /// <summary>Called on the checkpoint loop. If the disk is full, maintenance is retried after a delay.</summary>
-    private void Tended(bool hasRoom)
+    private void OnPagesMaintained(bool hasSpace)
     {
-        if (!hasRoom) Volatile.Write(ref _tendNotBefore, _node.Clock.MonotonicMicroseconds + FullDiskMicroseconds);
-        Volatile.Write(ref _tending, 0);
+        if (!hasSpace) Volatile.Write(ref _maintainNotBefore, _node.Clock.MonotonicMicroseconds + FullDiskMicroseconds);
+        Volatile.Write(ref _maintaining, 0);
     }
 
     /// <summary>Abandons the reads that wait for the state, because the node is stopping or its state is in doubt.</summary>
@@ -247,13 +247,13 @@ internal sealed class ShardApply
         Invariant.That(entry.Index == Store.AppliedIndex.Next, "entries are applied in order and only once");
         Store.Apply(entry.Header, entry.Bytes.Span, _output);
         if (entry.Membership is { } membership) State.Membership = membership;
-        foreach (CommandResult result in _output.Results) Answer(result);
+        foreach (CommandResult result in _output.Results) CompleteRequest(result);
         // Every node applies the entry, but only the leader of its term records metrics, so a replay after a restart does not
         // count twice.
         if (Link.View is { Role: Role.Leader } view && view.Term == entry.Term) JobTimes.Record(_output);
         Leases.Applied(_output);
         Watches.Applied(_output);
-        if (_output.CheckpointStarted) NameCheckpoint(entry);
+        if (_output.CheckpointStarted) BeginCheckpoint(entry);
         _output.Clear();
         TrimBuffers();
     }
@@ -261,11 +261,11 @@ internal sealed class ShardApply
     /// <summary>Releases large buffers, because the shard's next entry or read may be a long time away.</summary>
     public void TrimBuffers()
     {
-        ReadBuffer.Clear(ApplyOutput.KeptBytes);
+        ReadBuffer.Clear(ApplyOutput.MaxRetainedBytes);
         Store.TrimBuffers();
     }
 
-    private void Answer(in CommandResult result)
+    private void CompleteRequest(in CommandResult result)
     {
         // A lease request that found nothing keeps waiting. The leader responds when its wait expires.
         if (result.Code == ResultCode.Empty) return;
@@ -276,11 +276,11 @@ internal sealed class ShardApply
                 : CommandOutcome.Applied(Shard, result.Index, result.Code, _output.Take(result)));
             // Another copy may still wait at the leader. Copies belongs to the replica loop; a stale value only delays this
             // cleanup.
-            if (request.IsLease && request.Copies > 1) Replica.Loop.Post(_ => Replica.Router.GiveUpPlace(request));
+            if (request.IsLease && request.Copies > 1) Replica.Loop.Post(_ => Replica.Router.CancelAtLeader(request));
         }
-        else if (result is { Type: CommandType.Lease, Code: ResultCode.Ok, Keyed: false } && _node.IsOfThisBoot(result.RequestNumber))
+        else if (result is { Type: CommandType.Lease, Code: ResultCode.Ok, Keyed: false } && _node.IsFromCurrentBoot(result.RequestNumber))
         {
-            GiveBack(_output.Take(result));
+            RevokeGrants(_output.Take(result));
         }
     }
 
@@ -289,15 +289,15 @@ internal sealed class ShardApply
     /// leader change. Not used for grants from before this start of the node, which may be in use, or for requests with an
     /// idempotency key, which can be repeated.
     /// </summary>
-    private void GiveBack(ReadOnlyMemory<byte> grants) => Replica.Loop.Post(_ => Replica.Router.Revoke(grants.Span));
+    private void RevokeGrants(ReadOnlyMemory<byte> grants) => Replica.Loop.Post(_ => Replica.Router.Revoke(grants.Span));
 
     /// <summary>
     /// Returns whether a position is far behind what was already committed at startup. A checkpoint there would prolong a slow
     /// start for little benefit, because a later checkpoint position follows soon.
     /// </summary>
-    private bool IsOld(LogIndex position) => Volatile.Read(ref _oldThrough) - position.Value > FarBehindEntries;
+    private bool IsOld(LogIndex position) => Volatile.Read(ref _committedAtStart) - position.Value > FarBehindEntries;
 
-    private void NameCheckpoint(LogEntry entry)
+    private void BeginCheckpoint(LogEntry entry)
     {
         _checkpointIndex = entry.Index;
         // The pages of an abandoned checkpoint may still be frozen. If this checkpoint is skipped, the counters are not reset,
@@ -318,18 +318,18 @@ internal sealed class ShardApply
             Membership = State.Membership?.Encode() ?? [],
         };
         FrozenPages frozen = State.Pages.Freeze(info);
-        NotePause(begin);
+        RecordPause(begin);
         _checkpoints.Write(frozen);
     }
 
     private void Settle(PageStore pages)
     {
         long begin = _node.Clock.MonotonicMicroseconds;
-        pages.Settle();
-        NotePause(begin);
+        pages.CleanUpStep();
+        RecordPause(begin);
     }
 
-    private void NotePause(long beginMicroseconds) =>
+    private void RecordPause(long beginMicroseconds) =>
         _longestPause = Math.Max(_longestPause, _node.Clock.MonotonicMicroseconds - beginMicroseconds);
 
     private void InstallNow(ShardState state)
@@ -351,12 +351,12 @@ internal sealed class ShardApply
     /// <summary>
     /// Warns before the limit on idempotency keys is reached, because new work may then be rejected until keys expire.
     /// </summary>
-    private void TellOfKeys((long Count, long Most) keys)
+    private void WarnIfNearKeyLimit((long Count, long Most) keys)
     {
-        bool areMany = keys.Count > keys.Most / 5 * 4;
-        if (areMany && !_toldOfKeys)
+        bool isNearLimit = keys.Count > keys.Most / 5 * 4;
+        if (isNearLimit && !_warnedAboutKeys)
             _node.Log.Warning($"shard {Shard}: {keys.Count} of at most {keys.Most} idempotency keys are stored. At the limit, the oldest keys are evicted, and new work is rejected if they are less than five minutes old");
-        if (areMany || keys.Count < keys.Most / 2) _toldOfKeys = areMany;
+        if (isNearLimit || keys.Count < keys.Most / 2) _warnedAboutKeys = isNearLimit;
     }
 
     private void Publish()
@@ -378,7 +378,7 @@ internal sealed class ShardApply
             DeliveryPausedUntilMs = Store.DeliveryPausedUntilMs,
             StartedCheckpointIndex = _startedCheckpointIndex,
         };
-        TellOfKeys(Link.Applied.IdempotencyKeys);
+        WarnIfNearKeyLimit(Link.Applied.IdempotencyKeys);
         // The replica loop sleeps until the last due time it saw, so wake it if that time changed or work is already due.
         if (Store.NextDueMs != publishedDueMs || Store.HasDueWork || Store.AwaitsScheduleTimes || Link.Applied.HasMessages) Replica?.Loop.Handle?.Wake();
     }

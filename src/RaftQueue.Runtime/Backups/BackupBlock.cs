@@ -9,7 +9,7 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal readonly record struct BackupBlock(BackupBlock.Kinds Kind, ShardId Shard, int Length)
 {
-    public const int HeadBytes = 16;
+    public const int HeaderBytes = 16;
 
     /// <summary>The maximum payload length.</summary>
     public const int MaxBytes = 1 << 20;
@@ -17,7 +17,7 @@ internal readonly record struct BackupBlock(BackupBlock.Kinds Kind, ShardId Shar
     /// <summary>
     /// The size of the prefix of each page and table node: level i32 and number u32, as in <see cref="PageName"/>.
     /// </summary>
-    public const int PlaceBytes = 8;
+    public const int PagePrefixBytes = 8;
 
     private const uint Magic = 0x4B42_5152; // "RQBK"
     private const int CrcOffset = 12;
@@ -54,15 +54,15 @@ internal readonly record struct BackupBlock(BackupBlock.Kinds Kind, ShardId Shar
     }
 
     /// <summary>Parses a header. Returns false if the bytes are not the start of a block.</summary>
-    public static bool TryRead(ReadOnlySpan<byte> head, out BackupBlock block)
+    public static bool TryRead(ReadOnlySpan<byte> header, out BackupBlock block)
     {
         block = new BackupBlock(
-            (Kinds)head[4], new ShardId(BinaryPrimitives.ReadUInt16LittleEndian(head[6..])), BinaryPrimitives.ReadInt32LittleEndian(head[8..]));
-        return BinaryPrimitives.ReadUInt32LittleEndian(head) == Magic && block.Length is >= 0 and <= MaxBytes;
+            (Kinds)header[4], new ShardId(BinaryPrimitives.ReadUInt16LittleEndian(header[6..])), BinaryPrimitives.ReadInt32LittleEndian(header[8..]));
+        return BinaryPrimitives.ReadUInt32LittleEndian(header) == Magic && block.Length is >= 0 and <= MaxBytes;
     }
 
     /// <summary>Returns whether the checksum matches the header and the payload.</summary>
-    public bool IsWhole(ReadOnlySpan<byte> block) => BinaryPrimitives.ReadUInt32LittleEndian(block[CrcOffset..]) == Checksum(block);
+    public bool IsIntact(ReadOnlySpan<byte> block) => BinaryPrimitives.ReadUInt32LittleEndian(block[CrcOffset..]) == Checksum(block);
 
-    private uint Checksum(ReadOnlySpan<byte> block) => Crc32C.Append(Crc32C.Compute(block[..CrcOffset]), block.Slice(HeadBytes, Length));
+    private uint Checksum(ReadOnlySpan<byte> block) => Crc32C.Append(Crc32C.Compute(block[..CrcOffset]), block.Slice(HeaderBytes, Length));
 }

@@ -9,11 +9,11 @@ public sealed class BackupFile : IDisposable
 {
     private readonly Stream _stream;
     private readonly string _name;
-    private readonly byte[] _block = new byte[BackupBlock.HeadBytes + BackupBlock.MaxBytes];
+    private readonly byte[] _block = new byte[BackupBlock.HeaderBytes + BackupBlock.MaxBytes];
     private readonly List<StoredShard> _shards = [];
 
     /// <summary>
-    /// Reads and verifies the backup. Throws <see cref="BackupDamagedException"/> if it is incomplete or corrupt.
+    /// Reads and verifies the backup. Throws <see cref="BackupCorruptException"/> if it is incomplete or corrupt.
     /// </summary>
     /// <param name="stream">A seekable stream, which is closed with this instance.</param>
     /// <param name="name">The name to use in error messages.</param>
@@ -22,10 +22,10 @@ public sealed class BackupFile : IDisposable
         _stream = stream;
         _name = name;
         _stream.Position = 0;
-        if (!TryReadHead(out string clusterId, out int shards)) throw new BackupDamagedException($"'{name}' is not a backup that this version of raftqueue can read.");
+        if (!TryReadHeader(out string clusterId, out int shards)) throw new BackupCorruptException($"'{name}' is not a backup that this version of raftqueue can read.");
         ClusterId = clusterId;
         ReadShards(shards);
-        if (Next().Kind != BackupBlock.Kinds.End || _stream.Position != _stream.Length) throw Damaged(_stream.Position);
+        if (Next().Kind != BackupBlock.Kinds.End || _stream.Position != _stream.Length) throw Corrupt(_stream.Position);
     }
 
     /// <summary>The id of the cluster that was backed up.</summary>
@@ -65,35 +65,35 @@ public sealed class BackupFile : IDisposable
     /// Reads a shard's pages again and passes each with the name it has in the checkpoint. If a page number occurs several times,
     /// only the last occurrence matches that name.
     /// </summary>
-    internal void ReadPages(ShardId shard, PageTaker take)
+    internal void ReadPages(ShardId shard, PageHandler handler)
     {
-        const uint InLeaf = PageName.NodeBytes / sizeof(ulong);
+        const uint PagesPerLeaf = PageName.NodeBytes / sizeof(ulong);
         foreach (long position in _shards[shard.Value].Blocks)
         {
             _stream.Position = position;
-            ReadPart(Next(), (place, content) =>
+            ReadRecords(Next(), (place, content) =>
             {
-                if (place.Level > 0 || NodeOf(shard, 1, place.Number / InLeaf) is not { Length: > 0 } leaf) return;
-                ulong hash = BinaryPrimitives.ReadUInt64LittleEndian(leaf.AsSpan((int)(place.Number % InLeaf) * sizeof(ulong)));
-                take(new PageName(0, place.Number, hash), content);
+                if (place.Level > 0 || NodeOf(shard, 1, place.Number / PagesPerLeaf) is not { Length: > 0 } leaf) return;
+                ulong hash = BinaryPrimitives.ReadUInt64LittleEndian(leaf.AsSpan((int)(place.Number % PagesPerLeaf) * sizeof(ulong)));
+                handler(new PageName(0, place.Number, hash), content);
             });
         }
     }
 
     /// <summary>Creates the exception for a backup that has valid checksums but does not contain a valid state.</summary>
-    internal BackupDamagedException Wrong() => new($"'{_name}' does not contain a state that this version of raftqueue can read.");
+    internal BackupCorruptException InvalidState() => new($"'{_name}' does not contain a state that this version of raftqueue can read.");
 
-    private BackupDamagedException Damaged(long position) => new($"'{_name}' is corrupt at byte {position}. Use another backup.");
+    private BackupCorruptException Corrupt(long position) => new($"'{_name}' is corrupt at byte {position}. Use another backup.");
 
-    private bool TryReadHead(out string clusterId, out int shards)
+    private bool TryReadHeader(out string clusterId, out int shards)
     {
         clusterId = "";
         shards = 0;
-        if (_stream.ReadAtLeast(_block.AsSpan(0, BackupBlock.HeadBytes), BackupBlock.HeadBytes, throwOnEndOfStream: false) < BackupBlock.HeadBytes) return false;
+        if (_stream.ReadAtLeast(_block.AsSpan(0, BackupBlock.HeaderBytes), BackupBlock.HeaderBytes, throwOnEndOfStream: false) < BackupBlock.HeaderBytes) return false;
         if (!BackupBlock.TryRead(_block, out BackupBlock block) || block.Kind != BackupBlock.Kinds.Head) return false;
         _stream.Position = 0;
         Next();
-        var reader = new MessagePackReader(PartOf(block));
+        var reader = new MessagePackReader(PayloadOf(block));
         bool isRead = reader.TryReadArrayHeader(out int fields) & fields >= 3 & reader.TryReadInt32(out int format)
             & reader.TryReadText(out string? text) & reader.TryReadInt32(out shards);
         clusterId = text ?? "";
@@ -107,60 +107,60 @@ public sealed class BackupFile : IDisposable
         {
             long position = _stream.Position;
             BackupBlock block = Next();
-            if (block.Shard.Value >= count) throw Damaged(position);
+            if (block.Shard.Value >= count) throw Corrupt(position);
             StoredShard shard = _shards[block.Shard.Value];
             if (block.Kind == BackupBlock.Kinds.Checkpoint)
             {
-                shard.Checkpoint = CheckpointInfoCodec.Decode(PartOf(block)) ?? throw Damaged(position);
-                if (block.Shard.Value != checkpoints++ || shard.Checkpoint.Info.Shard != block.Shard) throw Damaged(position);
+                shard.Checkpoint = CheckpointInfoCodec.Decode(PayloadOf(block)) ?? throw Corrupt(position);
+                if (block.Shard.Value != checkpoints++ || shard.Checkpoint.Info.Shard != block.Shard) throw Corrupt(position);
                 continue;
             }
 
-            if (block.Kind != BackupBlock.Kinds.Pages || checkpoints > 0) throw Damaged(position);
+            if (block.Kind != BackupBlock.Kinds.Pages || checkpoints > 0) throw Corrupt(position);
             shard.Blocks.Add(position);
-            ReadPart(block, (place, content) =>
+            ReadRecords(block, (place, content) =>
             {
                 if (place.Level > 0) shard.Nodes[place] = content.ToArray();
             });
         }
     }
 
-    private void ReadPart(BackupBlock block, PartTaker take)
+    private void ReadRecords(BackupBlock block, RecordHandler handler)
     {
-        ReadOnlySpan<byte> part = PartOf(block);
-        while (!part.IsEmpty)
+        ReadOnlySpan<byte> payload = PayloadOf(block);
+        while (!payload.IsEmpty)
         {
-            if (part.Length < BackupBlock.PlaceBytes) throw Damaged(_stream.Position);
-            var place = (Level: BinaryPrimitives.ReadInt32LittleEndian(part), Number: BinaryPrimitives.ReadUInt32LittleEndian(part[sizeof(int)..]));
+            if (payload.Length < BackupBlock.PagePrefixBytes) throw Corrupt(_stream.Position);
+            var place = (Level: BinaryPrimitives.ReadInt32LittleEndian(payload), Number: BinaryPrimitives.ReadUInt32LittleEndian(payload[sizeof(int)..]));
             int length = new PageName(place.Level, place.Number, 0).ContentBytes;
-            part = part[BackupBlock.PlaceBytes..];
-            if (part.Length < length) throw Damaged(_stream.Position);
-            take(place, part[..length]);
-            part = part[length..];
+            payload = payload[BackupBlock.PagePrefixBytes..];
+            if (payload.Length < length) throw Corrupt(_stream.Position);
+            handler(place, payload[..length]);
+            payload = payload[length..];
         }
     }
 
-    private ReadOnlySpan<byte> PartOf(BackupBlock block) => _block.AsSpan(BackupBlock.HeadBytes, block.Length);
+    private ReadOnlySpan<byte> PayloadOf(BackupBlock block) => _block.AsSpan(BackupBlock.HeaderBytes, block.Length);
 
     /// <summary>Reads the next block and verifies its checksum.</summary>
     private BackupBlock Next()
     {
         long position = _stream.Position;
-        Read(0, BackupBlock.HeadBytes);
-        if (!BackupBlock.TryRead(_block, out BackupBlock block)) throw Damaged(position);
-        Read(BackupBlock.HeadBytes, block.Length);
-        return block.IsWhole(_block) ? block : throw Damaged(position);
+        Read(0, BackupBlock.HeaderBytes);
+        if (!BackupBlock.TryRead(_block, out BackupBlock block)) throw Corrupt(position);
+        Read(BackupBlock.HeaderBytes, block.Length);
+        return block.IsIntact(_block) ? block : throw Corrupt(position);
     }
 
     private void Read(int at, int count)
     {
         if (_stream.ReadAtLeast(_block.AsSpan(at, count), count, throwOnEndOfStream: false) == count) return;
-        throw new BackupDamagedException($"'{_name}' is incomplete: it ends after {_stream.Length} bytes. Use another backup.");
+        throw new BackupCorruptException($"'{_name}' is incomplete: it ends after {_stream.Length} bytes. Use another backup.");
     }
 
-    internal delegate void PageTaker(PageName page, ReadOnlySpan<byte> content);
+    internal delegate void PageHandler(PageName page, ReadOnlySpan<byte> content);
 
-    private delegate void PartTaker((int Level, uint Number) place, ReadOnlySpan<byte> content);
+    private delegate void RecordHandler((int Level, uint Number) place, ReadOnlySpan<byte> content);
 
     private sealed class StoredShard
     {

@@ -10,11 +10,11 @@ namespace RaftQueue.Runtime;
 /// </summary>
 public static class BackupRestore
 {
-    private const string Unfinished = "restoring"; // marker file that exists during a restore
+    private const string MarkerFileName = "restoring"; // marker file that exists during a restore
 
     /// <summary>Restores a backup into an empty directory and returns the number of jobs.</summary>
     /// <exception cref="NodeStartException">The backup does not match the node's settings.</exception>
-    /// <exception cref="BackupDamagedException">The backup's contents are invalid.</exception>
+    /// <exception cref="BackupCorruptException">The backup's contents are invalid.</exception>
     public static long Run(BackupFile backup, NodeOptions options, IDisk disk, IClock clock, IRandomSource random)
     {
         ArgumentNullException.ThrowIfNull(backup);
@@ -29,12 +29,12 @@ public static class BackupRestore
         string directory = options.DataDirectory;
         disk.CreateDirectory(directory);
         using IDisposable? directoryLock = (disk as SystemDisk)?.LockDirectory(directory);
-        if (!StateMark.TryCreate(disk, directory, Unfinished)) throw new IOException($"the disk that holds '{directory}' is full.");
+        if (!StateMark.TryCreate(disk, directory, MarkerFileName)) throw new IOException($"the disk that holds '{directory}' is full.");
         OpenedDirectory.OpenIdentity(options, disk, random);
         OpenedDirectory.OpenLog(options, disk, clock).Dispose();
         long jobs = 0;
         for (int shard = 0; shard < options.Shards; shard++) jobs += RestoreShard(backup, new ShardId((ushort)shard), directory, disk);
-        disk.Delete(Path.Combine(directory, Unfinished));
+        disk.Delete(Path.Combine(directory, MarkerFileName));
         disk.SyncDirectory(directory);
         return jobs;
     }
@@ -42,7 +42,7 @@ public static class BackupRestore
     /// <summary>Throws <see cref="NodeStartException"/> if <see cref="Run"/> was interrupted in this directory.</summary>
     internal static void RequireFinished(IDisk disk, string directory)
     {
-        if (!disk.FileExists(Path.Combine(directory, Unfinished))) return;
+        if (!disk.FileExists(Path.Combine(directory, MarkerFileName))) return;
         throw new NodeStartException($"DataDirectory '{directory}' contains a partial backup because 'raftqueue restore' was interrupted. Empty the directory and run the command again.");
     }
 
@@ -51,7 +51,7 @@ public static class BackupRestore
         string shardDirectory = Path.Combine(directory, $"shard-{shard.Value}");
         disk.CreateDirectory(shardDirectory);
         using var file = CheckpointFile.OpenOrCreate(disk, Path.Combine(shardDirectory, "checkpoint"), new CheckpointOptions());
-        using (CheckpointInstaller installer = file.BeginAdopt(verifyOwn: false))
+        using (CheckpointInstaller installer = file.BeginInstall(verifyOwn: false))
         {
             Fill(installer, backup, shard);
             while (installer.Outcome == CheckpointOutcome.Writing && installer.AssembleNext())
@@ -59,23 +59,23 @@ public static class BackupRestore
             }
 
             if (installer.Outcome == CheckpointOutcome.DiskFull) throw new IOException($"the disk that holds '{directory}' is full.");
-            if (installer.Outcome != CheckpointOutcome.Ready || !InstallCheckpointJob.IsWhatItSays(installer)) throw backup.Wrong();
+            if (installer.Outcome != CheckpointOutcome.Ready || !InstallCheckpointJob.MatchesAnnouncedState(installer)) throw backup.InvalidState();
             installer.Commit();
         }
 
-        return BeginAnew(file);
+        return RewriteForNewCluster(file);
     }
 
     /// <summary>
     /// Rewrites the state for a new cluster, which must not reuse the old cluster's sequence numbers. Returns the number of jobs.
     /// </summary>
-    private static long BeginAnew(CheckpointFile file)
+    private static long RewriteForNewCluster(CheckpointFile file)
     {
         (ShardState state, CheckpointInfo info) = ShardOpening.Load(file, new PageStoreOptions());
         using (state.Pages)
         using (state.Store)
         {
-            state.Store.SkipNumbersOfBackup();
+            state.Store.SkipNumbersAfterRestore();
             using CheckpointWriter writer = file.BeginWrite(state.Pages.Freeze(info with { Index = state.Store.AppliedIndex }));
             while (writer.Outcome == CheckpointOutcome.Writing && writer.RunOnce())
             {
@@ -95,18 +95,18 @@ public static class BackupRestore
         }
 
         OfferedCheckpoint checkpoint = backup.CheckpointOf(shard);
-        installer.Aim(checkpoint.Info with { Membership = [] }, checkpoint.RootHash, checkpoint.Pages);
+        installer.SetTarget(checkpoint.Info with { Membership = [] }, checkpoint.RootHash, checkpoint.Pages);
         var names = new PageName[256];
         while (installer.TakeWanted(names) is > 0 and var count)
         {
             foreach (PageName name in names.AsSpan(0, count))
             {
-                if (name.Level > 0 && !installer.Give(name, backup.NodeOf(shard, name.Level, name.Number))) throw backup.Wrong();
+                if (name.Level > 0 && !installer.Accept(name, backup.NodeOf(shard, name.Level, name.Number))) throw backup.InvalidState();
             }
         }
 
         // A page that the installer rejects here is superseded by a later version in the backup.
-        backup.ReadPages(shard, (page, content) => installer.Give(page, content));
-        if (installer.Outcome == CheckpointOutcome.Writing && !installer.HasAll) throw backup.Wrong();
+        backup.ReadPages(shard, (page, content) => installer.Accept(page, content));
+        if (installer.Outcome == CheckpointOutcome.Writing && !installer.HasAll) throw backup.InvalidState();
     }
 }

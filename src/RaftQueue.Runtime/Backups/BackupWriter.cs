@@ -10,33 +10,33 @@ namespace RaftQueue.Runtime;
 /// Writes the checkpoints of a <see cref="BackupCut"/>. If they are discarded before all pages are written, the backup continues
 /// with a newer cut and appends only the pages that differ.
 /// </summary>
-internal sealed class BackupWriter(NodeShared node, Delays delays, Stream to)
+internal sealed class BackupWriter(NodeShared node, Delays delays, Stream output)
 {
     /// <summary>The backup format version that this program writes and reads.</summary>
     public const int Format = 2;
 
-    private const int PagesAtOnce = 64;
+    private const int PagesPerBlock = 64;
 
     /// <summary>How far the writer may be ahead of <see cref="TransferLimits.BytesPerSecond"/>.</summary>
     private const long BurstMs = 100;
 
-    private readonly PageName[] _names = new PageName[PagesAtOnce];
-    private readonly bool[] _found = new bool[PagesAtOnce];
-    private readonly byte[] _contents = new byte[PagesAtOnce * PageName.PageBytes];
-    private readonly byte[] _block = new byte[BackupBlock.HeadBytes + (PagesAtOnce * (BackupBlock.PlaceBytes + PageName.PageBytes))];
+    private readonly PageName[] _names = new PageName[PagesPerBlock];
+    private readonly bool[] _found = new bool[PagesPerBlock];
+    private readonly byte[] _contents = new byte[PagesPerBlock * PageName.PageBytes];
+    private readonly byte[] _block = new byte[BackupBlock.HeaderBytes + (PagesPerBlock * (BackupBlock.PagePrefixBytes + PageName.PageBytes))];
 
     /// <summary>The hash of the most recently written content, by shard and page number.</summary>
     private readonly ulong[][] _written = [.. Enumerable.Repeat(Array.Empty<ulong>(), node.Options.Shards)];
 
     private ShardId _shard;
-    private bool _hasHead;
+    private bool _hasHeader;
     private long _busyUntilMicroseconds;
 
     /// <summary>Returns true when the backup is complete, and false if it has to continue with a newer cut.</summary>
     public async Task<bool> TryWriteAsync(BackupCut cut, CancellationToken cancellationToken)
     {
-        if (!_hasHead) await PutAsync(BackupBlock.Kinds.Head, Head(), cancellationToken).ConfigureAwait(false);
-        _hasHead = true;
+        if (!_hasHeader) await WriteBlockAsync(BackupBlock.Kinds.Head, EncodeHeader(), cancellationToken).ConfigureAwait(false);
+        _hasHeader = true;
         for (int shard = 0; shard < _written.Length; shard++)
         {
             _shard = new ShardId((ushort)shard);
@@ -47,15 +47,15 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream to)
         for (int shard = 0; shard < _written.Length; shard++)
         {
             _shard = new ShardId((ushort)shard);
-            await PutAsync(BackupBlock.Kinds.Checkpoint, cut[_shard]!.InfoBytes, cancellationToken).ConfigureAwait(false);
+            await WriteBlockAsync(BackupBlock.Kinds.Checkpoint, cut[_shard]!.InfoBytes, cancellationToken).ConfigureAwait(false);
         }
 
-        await PutAsync(BackupBlock.Kinds.End, 0, cancellationToken).ConfigureAwait(false);
-        await to.FlushAsync(cancellationToken).ConfigureAwait(false);
+        await WriteBlockAsync(BackupBlock.Kinds.End, 0, cancellationToken).ConfigureAwait(false);
+        await output.FlushAsync(cancellationToken).ConfigureAwait(false);
         return true;
     }
 
-    private ReadOnlyMemory<byte> Head()
+    private ReadOnlyMemory<byte> EncodeHeader()
     {
         using var buffer = new PooledBuffer(512);
         var writer = new MessagePackWriter(buffer);
@@ -67,36 +67,36 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream to)
     }
 
     /// <summary>Writes a page table node and its subtree. Returns false if the checkpoint is no longer retained.</summary>
-    private async Task<bool> TryWriteAsync(ITransferReader reader, PageName parent, CancellationToken cancel)
+    private async Task<bool> TryWriteAsync(ITransferReader reader, PageName parent, CancellationToken cancellationToken)
     {
         _names[0] = parent;
         if (!TryRead(reader, 1, out int bytes)) return false;
-        ulong[] below = MemoryMarshal.Cast<byte, ulong>(_contents.AsSpan(0, PageName.NodeBytes)).ToArray();
-        await PutAsync(BackupBlock.Kinds.Pages, bytes, cancel).ConfigureAwait(false);
+        ulong[] children = MemoryMarshal.Cast<byte, ulong>(_contents.AsSpan(0, PageName.NodeBytes)).ToArray();
+        await WriteBlockAsync(BackupBlock.Kinds.Pages, bytes, cancellationToken).ConfigureAwait(false);
         int count = 0;
-        for (int i = 0; i < below.Length; i++)
+        for (int i = 0; i < children.Length; i++)
         {
-            if (below[i] == 0) continue;
-            var name = new PageName(parent.Level - 1, (parent.Number * (uint)below.Length) + (uint)i, below[i]);
+            if (children[i] == 0) continue;
+            var name = new PageName(parent.Level - 1, (parent.Number * (uint)children.Length) + (uint)i, children[i]);
             if (name.Level > 0)
             {
-                if (!await TryWriteAsync(reader, name, cancel).ConfigureAwait(false)) return false;
+                if (!await TryWriteAsync(reader, name, cancellationToken).ConfigureAwait(false)) return false;
                 continue;
             }
 
             if (!IsWritten(name)) _names[count++] = name;
-            if (count < PagesAtOnce) continue;
-            if (!await TryWritePagesAsync(reader, count, cancel).ConfigureAwait(false)) return false;
+            if (count < PagesPerBlock) continue;
+            if (!await TryWritePagesAsync(reader, count, cancellationToken).ConfigureAwait(false)) return false;
             count = 0;
         }
 
-        return count == 0 || await TryWritePagesAsync(reader, count, cancel).ConfigureAwait(false);
+        return count == 0 || await TryWritePagesAsync(reader, count, cancellationToken).ConfigureAwait(false);
     }
 
-    private async Task<bool> TryWritePagesAsync(ITransferReader reader, int count, CancellationToken cancel)
+    private async Task<bool> TryWritePagesAsync(ITransferReader reader, int count, CancellationToken cancellationToken)
     {
         if (!TryRead(reader, count, out int bytes)) return false;
-        await PutAsync(BackupBlock.Kinds.Pages, bytes, cancel).ConfigureAwait(false);
+        await WriteBlockAsync(BackupBlock.Kinds.Pages, bytes, cancellationToken).ConfigureAwait(false);
         foreach (PageName page in _names.AsSpan(0, count)) _written[_shard.Value][page.Number] = page.Hash;
         return true;
     }
@@ -120,31 +120,31 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream to)
         ReadOnlySpan<byte> contents = _contents;
         foreach (PageName name in _names.AsSpan(0, count))
         {
-            Span<byte> part = _block.AsSpan(BackupBlock.HeadBytes + bytes);
+            Span<byte> part = _block.AsSpan(BackupBlock.HeaderBytes + bytes);
             BinaryPrimitives.WriteInt32LittleEndian(part, name.Level);
             BinaryPrimitives.WriteUInt32LittleEndian(part[sizeof(int)..], name.Number);
-            contents[..name.ContentBytes].CopyTo(part[BackupBlock.PlaceBytes..]);
+            contents[..name.ContentBytes].CopyTo(part[BackupBlock.PagePrefixBytes..]);
             contents = contents[name.ContentBytes..];
-            bytes += BackupBlock.PlaceBytes + name.ContentBytes;
+            bytes += BackupBlock.PagePrefixBytes + name.ContentBytes;
         }
 
         return true;
     }
 
-    private ValueTask PutAsync(BackupBlock.Kinds kind, ReadOnlyMemory<byte> part, CancellationToken cancel)
+    private ValueTask WriteBlockAsync(BackupBlock.Kinds kind, ReadOnlyMemory<byte> part, CancellationToken cancellationToken)
     {
-        part.CopyTo(_block.AsMemory(BackupBlock.HeadBytes));
-        return PutAsync(kind, part.Length, cancel);
+        part.CopyTo(_block.AsMemory(BackupBlock.HeaderBytes));
+        return WriteBlockAsync(kind, part.Length, cancellationToken);
     }
 
     /// <summary>Writes the block, whose first <paramref name="length"/> payload bytes have already been filled in.</summary>
-    private async ValueTask PutAsync(BackupBlock.Kinds kind, int length, CancellationToken cancel)
+    private async ValueTask WriteBlockAsync(BackupBlock.Kinds kind, int length, CancellationToken cancellationToken)
     {
         new BackupBlock(kind, _shard, length).Seal(_block);
-        int bytes = BackupBlock.HeadBytes + length;
-        await to.WriteAsync(_block.AsMemory(0, bytes), cancel).ConfigureAwait(false);
+        int bytes = BackupBlock.HeaderBytes + length;
+        await output.WriteAsync(_block.AsMemory(0, bytes), cancellationToken).ConfigureAwait(false);
         long now = node.Clock.MonotonicMicroseconds;
         _busyUntilMicroseconds = Math.Max(_busyUntilMicroseconds, now) + (bytes * 1_000_000L / TransferLimits.BytesPerSecond);
-        if (_busyUntilMicroseconds - now > BurstMs * 1000) await delays.WaitAsync(BurstMs / 2, cancel).ConfigureAwait(false);
+        if (_busyUntilMicroseconds - now > BurstMs * 1000) await delays.WaitAsync(BurstMs / 2, cancellationToken).ConfigureAwait(false);
     }
 }

@@ -25,7 +25,7 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     private readonly bool[] _needRepair = new bool[options.Shards];
     // true until the state has been compared
     private readonly bool[] _inDoubt = [.. Enumerable.Repeat(true, options.Shards)];
-    private readonly LogIndex?[] _again = new LogIndex?[options.Shards];
+    private readonly LogIndex?[] _replayFrom = new LogIndex?[options.Shards];
     private readonly bool[] _agreedSince = new bool[options.Shards];
 
     public IDisk Disk => disk;
@@ -58,7 +58,7 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
                 $"shard {shard}: a state page cannot be read; stopping the node. The next start verifies the entire checkpoint and,"
                 + " if no local checkpoint is intact, fetches the corrupt pages from a peer",
                 exception);
-            TryMark(shard, StateMark.Damaged);
+            TryMark(shard, StateMark.Corrupt);
         },
     };
 
@@ -113,12 +113,12 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     /// Records that every page has just been verified and that no remaining checkpoint has a corrupt page. Called before the
     /// loops start.
     /// </summary>
-    public void AllRead(ShardId shard)
+    public void AllPagesVerified(ShardId shard)
     {
         lock (_marking)
         {
-            _found.Remove((shard, StateMark.Damaged));
-            _marked.Remove((shard, StateMark.Damaged));
+            _found.Remove((shard, StateMark.Corrupt));
+            _marked.Remove((shard, StateMark.Corrupt));
         }
     }
 
@@ -128,20 +128,20 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     /// </summary>
     public void Repaired(ShardId shard)
     {
-        bool forgets;
+        bool clearsReplay;
         lock (_gate)
         {
-            forgets = _agreedSince[shard.Value] || _needRepair[shard.Value];
+            clearsReplay = _agreedSince[shard.Value] || _needRepair[shard.Value];
             _needRepair[shard.Value] = false;
             _agreedSince[shard.Value] = false;
-            if (forgets) _again[shard.Value] = null;
+            if (clearsReplay) _replayFrom[shard.Value] = null;
         }
 
         lock (_marking)
         {
-            if (forgets) ReplayMarker.Clear(disk, DirectoryOf(shard));
+            if (clearsReplay) ReplayMarker.Clear(disk, DirectoryOf(shard));
             if (!_found.Contains((shard, StateMark.Repair))) StateMark.Repair.Clear(disk, DirectoryOf(shard));
-            if (!_found.Contains((shard, StateMark.Damaged))) StateMark.Damaged.Clear(disk, DirectoryOf(shard));
+            if (!_found.Contains((shard, StateMark.Corrupt))) StateMark.Corrupt.Clear(disk, DirectoryOf(shard));
         }
     }
 
@@ -151,12 +151,12 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     /// </summary>
     public bool Begin(ShardId shard, LogIndex agreed)
     {
-        LogIndex? again = ReplayMarker.Read(disk, DirectoryOf(shard));
-        lock (_gate) _again[shard.Value] = again;
+        LogIndex? replayFrom = ReplayMarker.Read(disk, DirectoryOf(shard));
+        lock (_gate) _replayFrom[shard.Value] = replayFrom;
         CheckpointFile file = this[shard];
         file.Agreed = agreed;
-        if (again is not { } index) return false;
-        file.GoBackTo(LogIndex.Max(agreed, index));
+        if (replayFrom is not { } index) return false;
+        file.RollBackTo(LogIndex.Max(agreed, index));
         file.Agreed = file.Newest?.Index ?? LogIndex.Zero;
         return true;
     }
@@ -165,18 +165,18 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     /// Returns whether the log has already been replayed since a majority last agreed on a checkpoint, in which case another
     /// replay would not help.
     /// </summary>
-    public bool WentBack(ShardId shard)
+    public bool HasReplayed(ShardId shard)
     {
-        lock (_gate) return _again[shard.Value] is not null;
+        lock (_gate) return _replayFrom[shard.Value] is not null;
     }
 
     /// <summary>
     /// Makes the next start roll back to the last state that a majority agreed on. Returns false if this start already did so or
     /// the disk is too full for the marker.
     /// </summary>
-    public bool TryMarkAgain(ShardId shard)
+    public bool TryMarkForReplay(ShardId shard)
     {
-        if (WentBack(shard)) return false;
+        if (HasReplayed(shard)) return false;
         lock (_marking) return ReplayMarker.TrySet(disk, DirectoryOf(shard), this[shard].Agreed);
     }
 
@@ -189,13 +189,13 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     {
         lock (_gate)
         {
-            _agreedSince[shard.Value] |= _again[shard.Value] < index;
+            _agreedSince[shard.Value] |= _replayFrom[shard.Value] < index;
             if (_files[shard.Value] is { } file && index > file.Agreed) file.Agreed = index;
         }
     }
 
     /// <summary>Returns whether a checkpoint is one of the two that the file retains even without an open reader.</summary>
-    public bool Keeps(ShardId shard, LogIndex index)
+    public bool Retains(ShardId shard, LogIndex index)
     {
         lock (_gate) return _files[shard.Value] is { } file && (file.Newest?.Index == index || file.Older?.Index == index);
     }

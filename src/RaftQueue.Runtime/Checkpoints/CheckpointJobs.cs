@@ -17,11 +17,11 @@ internal interface ICheckpointJob
 /// Syncs the pages that the apply loop evicted to a checkpoint file before they accumulate enough to delay the log's fsync, and
 /// preallocates space, so that the apply loop has to do neither.
 /// </summary>
-internal sealed class TendPagesJob(PageStore pages, Action<bool> done) : ICheckpointJob
+internal sealed class MaintainPagesJob(PageStore pages, Action<bool> done) : ICheckpointJob
 {
     public long RunSlice(long nowMicroseconds)
     {
-        done(pages.TendFile());
+        done(pages.MaintainFile());
         return ILoopBody.Never;
     }
 }
@@ -30,18 +30,18 @@ internal sealed class TendPagesJob(PageStore pages, Action<bool> done) : ICheckp
 /// Marks a shard's state as corrupt while the node keeps running. The job is posted for every detection, and retries for as long
 /// as the disk is too full to create the marker.
 /// </summary>
-internal sealed class MarkDamagedJob(CheckpointLoop loop, CheckpointFiles files, ShardId shard) : ICheckpointJob
+internal sealed class MarkCorruptJob(CheckpointLoop loop, CheckpointFiles files, ShardId shard) : ICheckpointJob
 {
-    private const long AgainMicroseconds = 10_000_000;
+    private const long RetryMicroseconds = 10_000_000;
 
-    private long? _againAt;
+    private long? _retryAt;
 
     public long RunSlice(long nowMicroseconds)
     {
-        if (_againAt <= nowMicroseconds) _againAt = null;
-        if (files.TryMark(shard, StateMark.Damaged) || _againAt is not null) return ILoopBody.Never;
-        _againAt = nowMicroseconds + AgainMicroseconds;
-        loop.PostLater(this, _againAt.Value);
+        if (_retryAt <= nowMicroseconds) _retryAt = null;
+        if (files.TryMark(shard, StateMark.Corrupt) || _retryAt is not null) return ILoopBody.Never;
+        _retryAt = nowMicroseconds + RetryMicroseconds;
+        loop.PostLater(this, _retryAt.Value);
         return ILoopBody.Never;
     }
 }

@@ -11,9 +11,9 @@ internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, Chec
 {
     private readonly Inbox<ICheckpointJob> _inbox = new();
     private readonly Queue<ICheckpointJob> _jobs = new();
-    private readonly List<(ICheckpointJob Job, long At)> _later = [];
+    private readonly List<(ICheckpointJob Job, long At)> _scheduled = [];
     private readonly int[] _busy = new int[node.Options.Shards];
-    private long _restsUntil; // when the current job's next slice is due
+    private long _pausedUntil; // when the current job's next slice is due
 
     public ILoopHandle? Handle { get; set; }
 
@@ -41,7 +41,7 @@ internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, Chec
     /// Syncs evicted pages and preallocates space for more. <paramref name="done"/> runs on this loop afterward and receives
     /// false if no space is available. Called on the apply loop.
     /// </summary>
-    public void Tend(ShardState state, Action<bool> done) => Post(new TendPagesJob(state.Pages, done));
+    public void MaintainPages(ShardState state, Action<bool> done) => Post(new MaintainPagesJob(state.Pages, done));
 
     public void Post(ICheckpointJob job)
     {
@@ -50,7 +50,7 @@ internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, Chec
     }
 
     /// <summary>Schedules a job to be queued at the given time. Must be called on this loop.</summary>
-    public void PostLater(ICheckpointJob job, long atMicroseconds) => _later.Add((job, atMicroseconds));
+    public void PostLater(ICheckpointJob job, long atMicroseconds) => _scheduled.Add((job, atMicroseconds));
 
     public long RunOnce()
     {
@@ -59,25 +59,25 @@ internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, Chec
         {
             // These jobs run between the slices of a long job. Otherwise eviction would have to wait for the disk itself, and a
             // marker might not be written before the process dies.
-            if (job is TendPagesJob or MarkDamagedJob) job.RunSlice(now);
+            if (job is MaintainPagesJob or MarkCorruptJob) job.RunSlice(now);
             else _jobs.Enqueue(job);
         }
 
-        for (int i = _later.Count - 1; i >= 0; i--)
+        for (int i = _scheduled.Count - 1; i >= 0; i--)
         {
-            if (_later[i].At > now) continue;
-            _jobs.Enqueue(_later[i].Job);
-            _later.RemoveAt(i);
+            if (_scheduled[i].At > now) continue;
+            _jobs.Enqueue(_scheduled[i].Job);
+            _scheduled.RemoveAt(i);
         }
 
-        if (!_jobs.TryPeek(out ICheckpointJob? current)) return NextLater();
-        if (now < _restsUntil) return _restsUntil;
+        if (!_jobs.TryPeek(out ICheckpointJob? current)) return NextScheduledTime();
+        if (now < _pausedUntil) return _pausedUntil;
         long next = current.RunSlice(now);
-        if (next != ILoopBody.Never) return _restsUntil = next;
-        _restsUntil = 0;
+        if (next != ILoopBody.Never) return _pausedUntil = next;
+        _pausedUntil = 0;
         _jobs.Dequeue();
-        return _jobs.Count > 0 ? 0 : NextLater();
+        return _jobs.Count > 0 ? 0 : NextScheduledTime();
     }
 
-    private long NextLater() => _later.Count == 0 ? ILoopBody.Never : _later.Min(later => later.At);
+    private long NextScheduledTime() => _scheduled.Count == 0 ? ILoopBody.Never : _scheduled.Min(later => later.At);
 }

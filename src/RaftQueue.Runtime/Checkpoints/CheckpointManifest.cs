@@ -12,8 +12,8 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal static class CheckpointManifest
 {
-    private const int PlaceBytes = 4096;
-    private const int Places = 2;
+    private const int SlotBytes = 4096;
+    private const int SlotCount = 2;
     private const int HeaderBytes = 2 * sizeof(uint);
 
     /// <summary>
@@ -23,12 +23,12 @@ internal static class CheckpointManifest
     public static bool TryAdd(CheckpointFiles files, ShardId shard, CheckpointInfo info)
     {
         string path = PathIn(files.DirectoryOf(shard));
-        if (!TryMakeRoom(files.Disk, path, out bool isNew)) return false;
+        if (!TryAllocate(files.Disk, path, out bool isNew)) return false;
         using IDiskFile file = files.Disk.Open(path, create: false);
-        CheckpointInfo? first = ReadPlace(file, 0);
-        CheckpointInfo? second = ReadPlace(file, 1);
-        int place = first is not null && (second is null || second.Index < first.Index) ? 1 : 0;
-        file.WriteAt(place * PlaceBytes, Encode(info));
+        CheckpointInfo? first = ReadSlot(file, 0);
+        CheckpointInfo? second = ReadSlot(file, 1);
+        int slot = first is not null && (second is null || second.Index < first.Index) ? 1 : 0;
+        file.WriteAt(slot * SlotBytes, Encode(info));
         file.DataSync();
         if (isNew) files.Disk.SyncDirectory(files.DirectoryOf(shard));
         return true;
@@ -39,18 +39,18 @@ internal static class CheckpointManifest
     {
         if (!disk.FileExists(PathIn(shardDirectory))) return [];
         using IDiskFile file = disk.Open(PathIn(shardDirectory), create: false);
-        return [.. Enumerable.Range(0, Places).Select(place => ReadPlace(file, place)).OfType<CheckpointInfo>().OrderByDescending(info => info.Index)];
+        return [.. Enumerable.Range(0, SlotCount).Select(slot => ReadSlot(file, slot)).OfType<CheckpointInfo>().OrderByDescending(info => info.Index)];
     }
 
     public static string PathIn(string shardDirectory) => Path.Combine(shardDirectory, "names");
 
-    private static bool TryMakeRoom(IDisk disk, string path, out bool isNew)
+    private static bool TryAllocate(IDisk disk, string path, out bool isNew)
     {
         isNew = !disk.FileExists(path);
         try
         {
             using IDiskFile file = disk.Open(path, create: true);
-            if (file.Length < Places * PlaceBytes) file.Allocate(Places * PlaceBytes);
+            if (file.Length < SlotCount * SlotBytes) file.Allocate(SlotCount * SlotBytes);
             return true;
         }
         catch (DiskException full) when (full.IsDiskFull)
@@ -62,20 +62,20 @@ internal static class CheckpointManifest
     private static byte[] Encode(CheckpointInfo info)
     {
         byte[] body = CheckpointInfoCodec.Encode(new OfferedCheckpoint(info, RootHash: 0, Pages: 0));
-        Invariant.That(body.Length <= PlaceBytes - HeaderBytes, "a checkpoint's metadata fits in a manifest slot");
-        byte[] place = new byte[PlaceBytes];
-        BinaryPrimitives.WriteInt32LittleEndian(place.AsSpan(sizeof(uint)), body.Length);
-        body.CopyTo(place, HeaderBytes);
-        BinaryPrimitives.WriteUInt32LittleEndian(place, Crc32C.Compute(place.AsSpan(sizeof(uint))));
-        return place;
+        Invariant.That(body.Length <= SlotBytes - HeaderBytes, "a checkpoint's metadata fits in a manifest slot");
+        byte[] slot = new byte[SlotBytes];
+        BinaryPrimitives.WriteInt32LittleEndian(slot.AsSpan(sizeof(uint)), body.Length);
+        body.CopyTo(slot, HeaderBytes);
+        BinaryPrimitives.WriteUInt32LittleEndian(slot, Crc32C.Compute(slot.AsSpan(sizeof(uint))));
+        return slot;
     }
 
-    private static CheckpointInfo? ReadPlace(IDiskFile file, int place)
+    private static CheckpointInfo? ReadSlot(IDiskFile file, int slot)
     {
-        byte[] bytes = new byte[PlaceBytes];
-        if (file.ReadAt(place * PlaceBytes, bytes) < PlaceBytes) return null;
+        byte[] bytes = new byte[SlotBytes];
+        if (file.ReadAt(slot * SlotBytes, bytes) < SlotBytes) return null;
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Crc32C.Compute(bytes.AsSpan(sizeof(uint)))) return null;
         int length = BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(sizeof(uint)));
-        return length is > 0 and <= PlaceBytes - HeaderBytes ? CheckpointInfoCodec.Decode(bytes.AsSpan(HeaderBytes, length))?.Info : null;
+        return length is > 0 and <= SlotBytes - HeaderBytes ? CheckpointInfoCodec.Decode(bytes.AsSpan(HeaderBytes, length))?.Info : null;
     }
 }

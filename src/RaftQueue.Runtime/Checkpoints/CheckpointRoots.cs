@@ -5,15 +5,15 @@ namespace RaftQueue.Runtime;
 
 /// <summary>
 /// The root hashes of one shard's checkpoints by index, both this node's and those that voters reported. A node that skipped a
-/// position has no vote on it. At most <see cref="Kept"/> positions are stored per node. Used on the replica loop.
+/// position has no vote on it. At most <see cref="MaxPositions"/> positions are stored per node. Used on the replica loop.
 /// </summary>
 internal sealed class CheckpointRoots
 {
     /// <summary>The number of positions that are stored for this node and for each voter.</summary>
-    public const int Kept = 8;
+    public const int MaxPositions = 8;
 
     private readonly List<(LogIndex Index, ulong Root)> _own = [];
-    private readonly Dictionary<NodeId, List<(LogIndex Index, ulong Root)>> _told = [];
+    private readonly Dictionary<NodeId, List<(LogIndex Index, ulong Root)>> _reported = [];
 
     /// <summary>This node's roots in index order.</summary>
     public IReadOnlyList<(LogIndex Index, ulong Root)> Own => _own;
@@ -22,21 +22,21 @@ internal sealed class CheckpointRoots
     public void Add(LogIndex index, ulong root) => Put(_own, index, root);
 
     /// <summary>Discards this node's roots because its state has been replaced.</summary>
-    public void ForgetOwn() => _own.Clear();
+    public void ClearOwn() => _own.Clear();
 
     /// <summary>Records a checkpoint that a voter reported.</summary>
-    public void Told(NodeId voter, LogIndex index, ulong root)
+    public void AddReported(NodeId voter, LogIndex index, ulong root)
     {
-        if (!_told.TryGetValue(voter, out List<(LogIndex Index, ulong Root)>? roots)) _told.Add(voter, roots = []);
+        if (!_reported.TryGetValue(voter, out List<(LogIndex Index, ulong Root)>? roots)) _reported.Add(voter, roots = []);
         Put(roots, index, root);
     }
 
     /// <summary>Discards the reports of nodes that are not voters.</summary>
     public void KeepOnly(IReadOnlyList<MemberInfo> voters)
     {
-        foreach (NodeId peer in _told.Keys.ToList())
+        foreach (NodeId peer in _reported.Keys.ToList())
         {
-            if (!voters.Any(voter => voter.Id == peer)) _told.Remove(peer);
+            if (!voters.Any(voter => voter.Id == peer)) _reported.Remove(peer);
         }
     }
 
@@ -44,13 +44,13 @@ internal sealed class CheckpointRoots
     /// Compares this node's roots above the newest agreed position with the voters' roots. Returns the worst verdict and the
     /// checkpoint that it applies to.
     /// </summary>
-    public (HashVerdict Verdict, LogIndex Index, ulong Root) Judge(NodeId self, IReadOnlyList<MemberInfo> voters)
+    public (HashVerdict Verdict, LogIndex Index, ulong Root) Compare(NodeId self, IReadOnlyList<MemberInfo> voters)
     {
         (HashVerdict Verdict, LogIndex Index, ulong Root) worst = (HashVerdict.Open, LogIndex.Zero, 0);
-        for (int place = _own.Count - 1; place >= 0 && _own[place].Index > Agreed; place--)
+        for (int position = _own.Count - 1; position >= 0 && _own[position].Index > Agreed; position--)
         {
-            (LogIndex index, ulong root) = _own[place];
-            HashVerdict verdict = VotesAt(index).Weigh(self, root, voters);
+            (LogIndex index, ulong root) = _own[position];
+            HashVerdict verdict = VotesAt(index).Evaluate(self, root, voters);
             if (verdict == HashVerdict.Agreed) Agreed = index;
             else if (verdict > worst.Verdict) worst = (verdict, index, root);
         }
@@ -68,7 +68,7 @@ internal sealed class CheckpointRoots
     public LogIndex HeldByAll(IEnumerable<NodeId> others)
     {
         LogIndex held = NewestOf(_own);
-        foreach (NodeId voter in others) held = LogIndex.Min(held, NewestOf(_told.GetValueOrDefault(voter)));
+        foreach (NodeId voter in others) held = LogIndex.Min(held, NewestOf(_reported.GetValueOrDefault(voter)));
         return held;
     }
 
@@ -76,19 +76,19 @@ internal sealed class CheckpointRoots
     /// Returns whether voters reported different roots for a position that this node skipped, above the newest agreed one. This
     /// node does not know which is correct, but a checkpoint of its own could break the tie.
     /// </summary>
-    public bool OthersDiffer() => _told.Values.SelectMany(roots => roots).Any(told =>
-        told.Index > Agreed && !_own.Exists(own => own.Index == told.Index) && VotesAt(told.Index).AnyDiffers(told.Root));
+    public bool OthersDiffer() => _reported.Values.SelectMany(roots => roots).Any(reported =>
+        reported.Index > Agreed && !_own.Exists(own => own.Index == reported.Index) && VotesAt(reported.Index).AnyDiffers(reported.Root));
 
     /// <summary>
     /// Returns whether voters reported a position that this node skipped, and no majority agrees on that position or a later one.
     /// A node with that checkpoint may be in doubt because of a root that another node reported before restarting, and only a new
     /// checkpoint position can resolve that.
     /// </summary>
-    public bool IsOpenElsewhere(IReadOnlyList<MemberInfo> voters)
+    public bool IsUndecidedElsewhere(IReadOnlyList<MemberInfo> voters)
     {
         LogIndex decided = Agreed;
         LogIndex open = LogIndex.Zero;
-        foreach ((LogIndex index, _) in _told.Values.SelectMany(roots => roots))
+        foreach ((LogIndex index, _) in _reported.Values.SelectMany(roots => roots))
         {
             if (index <= decided || _own.Exists(own => own.Index == index)) continue;
             if (VotesAt(index).HaveMajority(voters)) decided = index;
@@ -103,11 +103,11 @@ internal sealed class CheckpointRoots
     private HashVotes VotesAt(LogIndex index)
     {
         var votes = new HashVotes();
-        foreach ((NodeId voter, List<(LogIndex Index, ulong Root)> roots) in _told)
+        foreach ((NodeId voter, List<(LogIndex Index, ulong Root)> roots) in _reported)
         {
-            foreach ((LogIndex told, ulong root) in roots)
+            foreach ((LogIndex reported, ulong root) in roots)
             {
-                if (told == index) votes.Add(voter, root);
+                if (reported == index) votes.Add(voter, root);
             }
         }
 
@@ -116,10 +116,10 @@ internal sealed class CheckpointRoots
 
     private static void Put(List<(LogIndex Index, ulong Root)> roots, LogIndex index, ulong root)
     {
-        int place = roots.Count;
-        while (place > 0 && roots[place - 1].Index > index) place--;
-        if (place > 0 && roots[place - 1].Index == index) roots[place - 1] = (index, root);
-        else roots.Insert(place, (index, root));
-        if (roots.Count > Kept) roots.RemoveAt(0);
+        int position = roots.Count;
+        while (position > 0 && roots[position - 1].Index > index) position--;
+        if (position > 0 && roots[position - 1].Index == index) roots[position - 1] = (index, root);
+        else roots.Insert(position, (index, root));
+        if (roots.Count > MaxPositions) roots.RemoveAt(0);
     }
 }

@@ -10,11 +10,11 @@ namespace RaftQueue.Runtime;
 /// the next checkpoint.
 /// </summary>
 /// <param name="log">Receives errors about unreadable pages.</param>
-/// <param name="onDamage">
+/// <param name="onCorruption">
 /// Called on any thread with the corrupt pages of a checkpoint that this node depends on. The next start must verify that
 /// checkpoint.
 /// </param>
-internal sealed class CheckpointSource(CheckpointFiles files, IClock clock, INodeLog log, Action<ShardId, PageName[]> onDamage) : ITransferSource
+internal sealed class CheckpointSource(CheckpointFiles files, IClock clock, INodeLog log, Action<ShardId, PageName[]> onCorruption) : ITransferSource
 {
     private const int MaxOpen = 4;
     private const long PinMicroseconds = 60_000_000;
@@ -48,7 +48,7 @@ internal sealed class CheckpointSource(CheckpointFiles files, IClock clock, INod
     private sealed class Transfer(CheckpointSource source, CheckpointReader reader, long pinnedUntil, bool isForPeer)
         : ITransferReader
     {
-        private bool _damageTold;
+        private bool _corruptionLogged;
 
         public ReadOnlyMemory<byte> InfoBytes { get; } =
             CheckpointInfoCodec.Encode(new OfferedCheckpoint(reader.Info, reader.RootHash, reader.Pages));
@@ -56,13 +56,13 @@ internal sealed class CheckpointSource(CheckpointFiles files, IClock clock, INod
         public bool TryRead(ReadOnlySpan<PageName> names, Span<bool> found, Span<byte> contents, out int written)
         {
             written = 0;
-            bool isOver = source.IsInDoubt(reader.Info.Shard) || (source.Now > pinnedUntil && !source.Keeps(reader.Info));
-            if (isOver) return false;
+            bool isUnavailable = source.IsInDoubt(reader.Info.Shard) || (source.Now > pinnedUntil && !source.Retains(reader.Info));
+            if (isUnavailable) return false;
             written = reader.Read(names, found, contents);
             if (reader.IsRevoked) return false;
-            if (reader.TakeDamaged() is not { Length: > 0 } damaged) return true;
-            source.Tell(reader, damaged, isFirst: !_damageTold);
-            _damageTold = true;
+            if (reader.TakeCorruptPages() is not { Length: > 0 } corrupt) return true;
+            source.ReportCorruption(reader, corrupt, isFirst: !_corruptionLogged);
+            _corruptionLogged = true;
             return true;
         }
 
@@ -77,14 +77,14 @@ internal sealed class CheckpointSource(CheckpointFiles files, IClock clock, INod
 
     private bool IsInDoubt(ShardId shard) => files.IsInDoubt(shard);
 
-    private bool Keeps(CheckpointInfo info) => files.Keeps(info.Shard, info.Index);
+    private bool Retains(CheckpointInfo info) => files.Retains(info.Shard, info.Index);
 
-    private void Tell(CheckpointReader reader, PageName[] damaged, bool isFirst)
+    private void ReportCorruption(CheckpointReader reader, PageName[] corrupt, bool isFirst)
     {
         ShardId shard = reader.Info.Shard;
-        if (isFirst) log.Error($"shard {shard}: a read for a peer found a corrupt checkpoint: {reader.Damage}");
+        if (isFirst) log.Error($"shard {shard}: a read for a peer found a corrupt checkpoint: {reader.Corruption}");
         // The node does not depend on a checkpoint that only the reader retains.
-        if (!Keeps(reader.Info)) return;
-        onDamage(shard, damaged);
+        if (!Retains(reader.Info)) return;
+        onCorruption(shard, corrupt);
     }
 }

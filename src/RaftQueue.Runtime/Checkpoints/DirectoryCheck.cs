@@ -28,8 +28,8 @@ public static class DirectoryCheck
         string shardDirectory = Path.Combine(directory, $"shard-{log.Shard.Value}");
         string path = Path.Combine(shardDirectory, "checkpoint");
         CheckpointCheckReport report = CheckpointCheck.Check(disk, path, progress, (page, info) => IsState(page, info, log.Shard));
-        problems.AddRange(report.Damage.Select(damage => $"{path}: {damage}"));
-        if (report.DamageCount > report.Damage.Count) problems.Add($"{path}: and {report.DamageCount - report.Damage.Count} more");
+        problems.AddRange(report.Corruptions.Select(damage => $"{path}: {damage}"));
+        if (report.CorruptionCount > report.Corruptions.Count) problems.Add($"{path}: and {report.CorruptionCount - report.Corruptions.Count} more");
         foreach (CheckpointInfo info in report.Checkpoints) notes.Add($"{path}: checkpoint at index {info.Index}");
         if (report.WasFetching) notes.Add($"{path}: a peer's checkpoint was being fetched; the next start resumes the transfer");
         CheckMarks(disk, shardDirectory, problems);
@@ -37,10 +37,10 @@ public static class DirectoryCheck
         LogIndex newest = report.Checkpoints.Count == 0 ? LogIndex.Zero : report.Checkpoints.Max(info => info.Index);
         if (newest < log.FirstIndex.Previous)
         {
-            string what = newest == LogIndex.Zero ? "no checkpoint precedes it" : $"the newest checkpoint ends at {newest}";
-            problems.Add($"shard {log.Shard}: the log begins at {log.FirstIndex}, and {what}");
+            string reason = newest == LogIndex.Zero ? "no checkpoint precedes it" : $"the newest checkpoint ends at {newest}";
+            problems.Add($"shard {log.Shard}: the log begins at {log.FirstIndex}, and {reason}");
         }
-        else if (report.DamageCount == 0 && CheckpointManifest.Read(disk, shardDirectory) is [{ } named, ..] && named.Index > newest)
+        else if (report.CorruptionCount == 0 && CheckpointManifest.Read(disk, shardDirectory) is [{ } named, ..] && named.Index > newest)
         {
             problems.Add($"{path}: the checkpoint at index {named.Index} is missing");
         }
@@ -54,13 +54,13 @@ public static class DirectoryCheck
 
     private static void CheckMarks(IDisk disk, string shardDirectory, List<string> problems)
     {
-        if (StateMark.Damaged.IsSet(disk, shardDirectory))
-            problems.Add($"{StateMark.Damaged.PathIn(shardDirectory)}: a page could not be read; the next start reads all pages");
+        if (StateMark.Corrupt.IsSet(disk, shardDirectory))
+            problems.Add($"{StateMark.Corrupt.PathIn(shardDirectory)}: a page could not be read; the next start reads all pages");
         if (StateMark.Repair.IsSet(disk, shardDirectory))
             problems.Add($"{StateMark.Repair.PathIn(shardDirectory)}: the state differs from the cluster's; the next start fetches the differing pages from a peer");
 
-        if (ReplayMarker.Read(disk, shardDirectory) is { } again)
-            problems.Add($"{ReplayMarker.PathIn(shardDirectory, again)}: the state was in doubt; the next start replays the log from this index");
+        if (ReplayMarker.Read(disk, shardDirectory) is { } replayFrom)
+            problems.Add($"{ReplayMarker.PathIn(shardDirectory, replayFrom)}: the state was in doubt; the next start replays the log from this index");
     }
 
     private static bool IsState(ReadOnlySpan<byte> rootPage, CheckpointInfo info, ShardId shard) =>

@@ -16,7 +16,7 @@ internal sealed class InstallCheckpointJob(
 {
     private const long PollMicroseconds = 1_000;
 
-    private readonly CheckpointInstaller _adopter = transfer.Adopter!;
+    private readonly CheckpointInstaller _installer = transfer.Installer!;
     private volatile Hold _hold = Hold.NotAsked;
 
     private enum Hold
@@ -32,9 +32,9 @@ internal sealed class InstallCheckpointJob(
         switch (_hold)
         {
             case Hold.NotAsked:
-                transfer.Tell("installing", NodeId.None);
+                transfer.ReportProgress("installing", NodeId.None);
                 _hold = Hold.Asked;
-                apply.HoldBelow(_adopter.Info!.Index, held => _hold = held ? Hold.Held : Hold.Refused);
+                apply.HoldBelow(_installer.Info!.Index, held => _hold = held ? Hold.Held : Hold.Refused);
                 return nowMicroseconds + PollMicroseconds;
             case Hold.Asked:
                 return nowMicroseconds + PollMicroseconds;
@@ -43,22 +43,22 @@ internal sealed class InstallCheckpointJob(
                 transfer.End();
                 return ILoopBody.Never;
             default:
-                if (_adopter.AssembleNext()) return nowMicroseconds;
-                if (_adopter.Outcome == CheckpointOutcome.Ready && IsWhatItSays(_adopter))
+                if (_installer.AssembleNext()) return nowMicroseconds;
+                if (_installer.Outcome == CheckpointOutcome.Ready && MatchesAnnouncedState(_installer))
                 {
                     Install();
                     return ILoopBody.Never;
                 }
 
-                node.Log.Error($"shard {apply.Shard}: the fetched checkpoint cannot be installed: {_adopter.Outcome}");
-                apply.Unhold();
+                node.Log.Error($"shard {apply.Shard}: the fetched checkpoint cannot be installed: {_installer.Outcome}");
+                apply.ReleaseHold();
                 transfer.End();
                 return ILoopBody.Never;
         }
     }
 
     /// <summary>Returns whether the pages hold the announced state rather than that of another shard or index.</summary>
-    public static bool IsWhatItSays(CheckpointInstaller installer)
+    public static bool MatchesAnnouncedState(CheckpointInstaller installer)
     {
         CheckpointInfo info = installer.Info!;
         byte[] root = new byte[PageStore.PageSize];
@@ -67,8 +67,8 @@ internal sealed class InstallCheckpointJob(
 
     private void Install()
     {
-        _adopter.Commit();
-        CheckpointManifest.TryAdd(files, apply.Shard, _adopter.Info!);
+        _installer.Commit();
+        CheckpointManifest.TryAdd(files, apply.Shard, _installer.Info!);
         CheckpointFile file = files[apply.Shard];
         files.Repaired(apply.Shard);
         (ShardState state, CheckpointInfo loaded) = ShardOpening.Load(file, files.StoreOptions(apply.Shard));

@@ -11,7 +11,7 @@ internal sealed record OpenedDirectory(
     /// The size of the cache of recent log entries for all shards together. The next constant is the minimum per shard.
     /// </summary>
     private const long LogCacheBytes = 8 << 20;
-    private const long LeastLogCacheBytes = 1 << 20;
+    private const long MinLogCacheBytes = 1 << 20;
 
     /// <summary>Locks and recovers the directory. Throws <see cref="NodeStartException"/> if this node cannot use it.</summary>
     public static OpenedDirectory Open(NodeOptions options, NodeEnvironment environment)
@@ -29,7 +29,7 @@ internal sealed record OpenedDirectory(
         {
             directoryLock?.Dispose();
             if (exception is NodeIdentityMismatchException) throw new NodeStartException(exception.Message, exception);
-            if (exception is DirectoryInUseException or DiskException or StorageDamagedException)
+            if (exception is DirectoryInUseException or DiskException or StorageCorruptedException)
                 throw new NodeStartException($"DataDirectory '{path}' cannot be used: {exception.Message}", exception);
             throw;
         }
@@ -54,7 +54,7 @@ internal sealed record OpenedDirectory(
         var walOptions = new WalOptions
         {
             Shards = options.Shards,
-            CacheBytesPerShard = Math.Max(LeastLogCacheBytes, LogCacheBytes / options.Shards),
+            CacheBytesPerShard = Math.Max(MinLogCacheBytes, LogCacheBytes / options.Shards),
             SegmentBytes = options.WalSegmentBytes,
             SyncBeforeReply = options.Durability == Durability.QuorumFsync,
         };

@@ -14,7 +14,7 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointFiles files, INodeLog nodeLog)
 {
-    private bool _isNotTheClusters; // the stored state has diverged, as opposed to being corrupt
+    private bool _hasDiverged; // the stored state has diverged, as opposed to being corrupt
 
     public ShardId Shard => shard;
 
@@ -81,7 +81,7 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
     private void Run()
     {
         RecoveredShard recovered = wal.Recovered(shard);
-        if (recovered.DamageReport is { } report) nodeLog.Error($"shard {shard}: the log is corrupt: {report}");
+        if (recovered.CorruptionReport is { } report) nodeLog.Error($"shard {shard}: the log is corrupt: {report}");
         if (recovered.HardState is null)
         {
             nodeLog.Error(
@@ -117,22 +117,22 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
         if (StateMark.Repair.IsSet(files.Disk, files.DirectoryOf(shard)))
         {
             nodeLog.Error($"shard {shard}: the stored state differs from the cluster's; it will be rebuilt from the log or a peer");
-            _isNotTheClusters = true;
-            file.Disown(isOnlyDamaged: false);
+            _hasDiverged = true;
+            file.Invalidate(isOnlyCorrupt: false);
             files.SetNeedsRepair(shard);
         }
         else
         {
-            if (files.Begin(shard, WhereTheLogBegins(file)))
+            if (files.Begin(shard, LogBaseIndex(file)))
                 nodeLog.Warning($"shard {shard}: the state was in doubt; replaying the log from {file.Newest?.Index ?? LogIndex.Zero}");
-            if (StateMark.Damaged.IsSet(files.Disk, files.DirectoryOf(shard))) VerifyAll(file);
+            if (StateMark.Corrupt.IsSet(files.Disk, files.DirectoryOf(shard))) VerifyAll(file);
             CheckpointInfo? info = TryLoad(file, options);
-            foreach (CheckpointDamage damage in file.Damage) nodeLog.Error($"shard {shard}: corrupt checkpoint: {damage}");
+            foreach (CheckpointCorruption corruption in file.Corruptions) nodeLog.Error($"shard {shard}: corrupt checkpoint: {corruption}");
             if (info is not null) return info;
-            if (file.Damage.Count > 0)
+            if (file.Corruptions.Count > 0)
             {
                 nodeLog.Error($"shard {shard}: no checkpoint is intact; the corrupt pages will be fetched from a peer");
-                file.Disown(isOnlyDamaged: true);
+                file.Invalidate(isOnlyCorrupt: true);
                 files.SetNeedsRepair(shard);
             }
         }
@@ -148,11 +148,11 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
     /// </summary>
     private CheckpointInfo? KeepLog(IStoredLog log)
     {
-        if (_isNotTheClusters || log.FirstIndex == LogIndex.Zero.Next) return null;
-        foreach (CheckpointInfo named in files[shard].Named.Concat(CheckpointManifest.Read(files.Disk, files.DirectoryOf(shard))))
+        if (_hasDiverged || log.FirstIndex == LogIndex.Zero.Next) return null;
+        foreach (CheckpointInfo named in files[shard].ListedAtOpen.Concat(CheckpointManifest.Read(files.Disk, files.DirectoryOf(shard))))
         {
-            bool goesOn = log.FirstIndex <= named.Index.Next && log.TermAt(named.Index) == named.Term;
-            if (!goesOn || MembershipOf(named) is null) continue;
+            bool continues = log.FirstIndex <= named.Index.Next && log.TermAt(named.Index) == named.Term;
+            if (!continues || MembershipOf(named) is null) continue;
             StateNeeded = log.FirstIndex.Previous;
             return named;
         }
@@ -167,7 +167,7 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
     /// Returns the index of the oldest local state from which the log continues. The log is truncated only up to a state that a
     /// majority agreed on.
     /// </summary>
-    private LogIndex WhereTheLogBegins(CheckpointFile file)
+    private LogIndex LogBaseIndex(CheckpointFile file)
     {
         IStoredLog log = wal.Log(shard);
         if (file.Newest is not { } newest) return LogIndex.Zero;
@@ -185,7 +185,7 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
                 (State, CheckpointInfo info) = Load(file, options);
                 return info;
             }
-            catch (CheckpointDamagedException)
+            catch (CheckpointCorruptedException)
             {
                 // One of the few pages read during loading is corrupt. Verify all pages and drop the corrupt checkpoints.
                 VerifyAll(file);
@@ -202,14 +202,14 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
         try
         {
             if (file.Newest is not null) file.Verify();
-            if (file.Damage.Count == 0) StateMark.Damaged.Clear(files.Disk, files.DirectoryOf(shard));
+            if (file.Corruptions.Count == 0) StateMark.Corrupt.Clear(files.Disk, files.DirectoryOf(shard));
         }
-        catch (CheckpointDamagedException exception)
+        catch (CheckpointCorruptedException exception)
         {
             nodeLog.Error($"shard {shard}: every checkpoint failed verification", exception);
         }
 
-        files.AllRead(shard);
+        files.AllPagesVerified(shard);
     }
 
     private static long LastStamp(IStoredLog log, CheckpointInfo? info)

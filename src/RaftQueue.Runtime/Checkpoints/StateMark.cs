@@ -12,7 +12,7 @@ internal sealed class StateMark(string name)
     /// A page of the checkpoint was corrupt. The next start verifies every page before using any, and falls back to the previous
     /// checkpoint or a peer's if it finds corruption.
     /// </summary>
-    public static StateMark Damaged { get; } = new("damaged");
+    public static StateMark Corrupt { get; } = new("damaged");
 
     /// <summary>
     /// The state in this directory differs from the cluster's and must not be used until a peer's state has replaced it.

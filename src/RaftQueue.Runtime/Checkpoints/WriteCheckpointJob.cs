@@ -14,13 +14,13 @@ internal sealed class WriteCheckpointJob(
     NodeShared node, CheckpointLoop loop, ReplicaLoop replicas, CheckpointFiles files, FrozenPages frozen) : ICheckpointJob
 {
     private const long LogPollMicroseconds = 2_000;
-    private const long MostRestMicroseconds = 500_000;
-    private const int RestTimes = 3; // pause for this multiple of the time spent working
-    private const int SegmentsInHaste = 6;
+    private const long MaxPauseMicroseconds = 500_000;
+    private const int PauseFactor = 3; // pause for this multiple of the time spent working
+    private const int UrgentSegmentCount = 6;
 
     private CheckpointWriter? _writer;
     private long _began;
-    private long _took;
+    private long _elapsed;
     private long _logged = -1; // the number of logged entries when the last slice ended
     private bool _isTrimming;
 
@@ -35,7 +35,7 @@ internal sealed class WriteCheckpointJob(
             _began = nowMicroseconds;
         }
 
-        if (_writer.Outcome == CheckpointOutcome.Writing && _writer.RunOnce()) return RestUntil(nowMicroseconds);
+        if (_writer.Outcome == CheckpointOutcome.Writing && _writer.RunOnce()) return NextSliceTime(nowMicroseconds);
         if (_writer.Outcome == CheckpointOutcome.Ready)
         {
             if (node.Wal.DurableIndex(shard) < frozen.Info.Index) return nowMicroseconds + LogPollMicroseconds;
@@ -59,10 +59,10 @@ internal sealed class WriteCheckpointJob(
 
     private long TrimSlice(CheckpointFile file, long nowMicroseconds)
     {
-        if (file.ForgetFree()) return RestUntil(nowMicroseconds);
-        if (file.Trim()) return RestUntil(nowMicroseconds);
-        if (file.ReserveAhead()) return nowMicroseconds; // one extent per call
-        Tell(file);
+        if (file.DropFreeSlotsFromCache()) return NextSliceTime(nowMicroseconds);
+        if (file.Trim()) return NextSliceTime(nowMicroseconds);
+        if (file.Preallocate()) return nowMicroseconds; // one extent per call
+        PublishStats(file);
         return ILoopBody.Never;
     }
 
@@ -70,14 +70,14 @@ internal sealed class WriteCheckpointJob(
     /// Throttles the writer by pausing three times as long as the slice took, which leaves a slow disk to other users, above all
     /// the log's fsync. There is no pause while the log is idle or is waiting for this checkpoint to release its segments.
     /// </summary>
-    private long RestUntil(long beganMicroseconds)
+    private long NextSliceTime(long beganMicroseconds)
     {
         long logged = LoggedEntries();
         bool isIdle = logged == _logged && node.Wal.OldestUnsyncedMicroseconds == 0;
         _logged = logged;
-        if (isIdle || node.Wal.SegmentsPinnedBy(frozen.Info.Shard) > SegmentsInHaste) return beganMicroseconds;
+        if (isIdle || node.Wal.SegmentsPinnedBy(frozen.Info.Shard) > UrgentSegmentCount) return beganMicroseconds;
         long now = node.Clock.MonotonicMicroseconds;
-        return now + Math.Min(RestTimes * (now - beganMicroseconds), MostRestMicroseconds);
+        return now + Math.Min(PauseFactor * (now - beganMicroseconds), MaxPauseMicroseconds);
     }
 
     /// <summary>Returns the total for all shards, because they share the log.</summary>
@@ -86,16 +86,16 @@ internal sealed class WriteCheckpointJob(
 
     private long WrittenBytes => _writer!.BlocksWritten * PageStore.PageSize;
 
-    private void Tell(CheckpointFile file) =>
-        replicas.Shard(frozen.Info.Shard).Link.CheckpointWritten(frozen.Info.Index, _took, WrittenBytes, file.FileBytes);
+    private void PublishStats(CheckpointFile file) =>
+        replicas.Shard(frozen.Info.Shard).Link.CheckpointWritten(frozen.Info.Index, _elapsed, WrittenBytes, file.FileBytes);
 
     private void Committed(CheckpointFile file, ShardId shard)
     {
-        _took = node.Clock.MonotonicMicroseconds - _began;
-        node.Log.Info($"shard {shard}: checkpoint at index {frozen.Info.Index}, {WrittenBytes >> 10} KiB written in {_took / 1000} ms");
-        Tell(file);
+        _elapsed = node.Clock.MonotonicMicroseconds - _began;
+        node.Log.Info($"shard {shard}: checkpoint at index {frozen.Info.Index}, {WrittenBytes >> 10} KiB written in {_elapsed / 1000} ms");
+        PublishStats(file);
         ulong root = _writer!.RootHash;
-        replicas.Post(_ => replicas.Hashes.HasCheckpoint(replicas.Shard(shard), frozen.Info.Index, root));
+        replicas.Post(_ => replicas.Hashes.OnCheckpointWritten(replicas.Shard(shard), frozen.Info.Index, root));
         if (file.Older is not { IsRestored: false } older) return; // no log precedes a restored checkpoint
         bool decoded = MembershipRecord.TryDecode(older.Membership, out MembershipRecord? membership);
         Invariant.That(decoded, "a checkpoint holds the membership of its index");

@@ -24,12 +24,12 @@ internal sealed class WaitingEnqueue(
 
     public override void Execute(ShardApply apply)
     {
-        Jobs = apply.Store.WaitsForRoomOf(command.Span);
+        Jobs = apply.Store.RequiredCapacity(command.Span);
         if (Jobs > 0) apply.Enqueues.Add(this);
-        else End(hasRoom: true);
+        else Finish(hasCapacity: true);
     }
 
-    public bool IsOver(long nowMicroseconds) => nowMicroseconds >= waitUntilMicroseconds || callerGone.IsCancellationRequested;
+    public bool HasExpired(long nowMicroseconds) => nowMicroseconds >= waitUntilMicroseconds || callerGone.IsCancellationRequested;
 
-    public void End(bool hasRoom) => Answer(new ReadOutcome(true, hasRoom, Shard, default, default));
+    public void Finish(bool hasCapacity) => Complete(new ReadOutcome(true, hasCapacity, Shard, default, default));
 }

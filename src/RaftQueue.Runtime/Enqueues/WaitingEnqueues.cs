@@ -10,17 +10,17 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class WaitingEnqueues(ShardApply apply)
 {
-    private const long PauseMicroseconds = 10_000;
+    private const long CheckIntervalMicroseconds = 10_000;
 
     private readonly List<WaitingEnqueue> _waiting = [];
     // capacity at the last check, minus the jobs released since
-    private readonly Dictionary<byte[], long> _room = new(QueueNameComparer.Instance);
-    private long _lookAt;
+    private readonly Dictionary<byte[], long> _capacity = new(QueueNameComparer.Instance);
+    private long _checkAt;
     private bool _endsWaits;
 
     public void Add(WaitingEnqueue enqueue)
     {
-        if (!TryLetGo(enqueue)) _waiting.Add(enqueue);
+        if (!TryRelease(enqueue)) _waiting.Add(enqueue);
     }
 
     /// <summary>Ends current and future waits promptly, because the node is stopping.</summary>
@@ -29,30 +29,30 @@ internal sealed class WaitingEnqueues(ShardApply apply)
     /// <summary>Releases or expires waiting enqueues. Returns the time of the next check in monotonic microseconds.</summary>
     public long Serve(long nowMicroseconds)
     {
-        if (nowMicroseconds >= _lookAt)
+        if (nowMicroseconds >= _checkAt)
         {
-            _lookAt = nowMicroseconds + PauseMicroseconds;
-            _room.Clear();
-            _waiting.RemoveAll(enqueue => TryLetGo(enqueue) || TryEnd(enqueue, nowMicroseconds));
+            _checkAt = nowMicroseconds + CheckIntervalMicroseconds;
+            _capacity.Clear();
+            _waiting.RemoveAll(enqueue => TryRelease(enqueue) || TryEnd(enqueue, nowMicroseconds));
         }
 
-        return _waiting.Count == 0 ? ILoopBody.Never : _lookAt;
+        return _waiting.Count == 0 ? ILoopBody.Never : _checkAt;
     }
 
-    private bool TryLetGo(WaitingEnqueue enqueue)
+    private bool TryRelease(WaitingEnqueue enqueue)
     {
-        ref long room = ref CollectionsMarshal.GetValueRefOrAddDefault(_room, enqueue.Queue, out bool isKnown);
-        if (!isKnown) room = apply.Store.RoomIn(enqueue.Queue);
-        if (enqueue.Jobs > room) return false;
-        room -= enqueue.Jobs;
-        enqueue.End(hasRoom: true);
+        ref long capacity = ref CollectionsMarshal.GetValueRefOrAddDefault(_capacity, enqueue.Queue, out bool isKnown);
+        if (!isKnown) capacity = apply.Store.FreeCapacity(enqueue.Queue);
+        if (enqueue.Jobs > capacity) return false;
+        capacity -= enqueue.Jobs;
+        enqueue.Finish(hasCapacity: true);
         return true;
     }
 
     private bool TryEnd(WaitingEnqueue enqueue, long nowMicroseconds)
     {
-        if (!_endsWaits && !enqueue.IsOver(nowMicroseconds)) return false;
-        enqueue.End(hasRoom: false);
+        if (!_endsWaits && !enqueue.HasExpired(nowMicroseconds)) return false;
+        enqueue.Finish(hasCapacity: false);
         return true;
     }
 }

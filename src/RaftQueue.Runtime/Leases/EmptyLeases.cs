@@ -15,7 +15,7 @@ internal sealed class EmptyLeaseConfirmation(ShardApply shard, LeaseWaiter waite
 /// <summary>
 /// Delivers the leader's empty lease response once this node has applied the index at which the leader produced it.
 /// </summary>
-internal sealed class EmptyLeaseAnswer(NodeShared node, PendingRequest request, LogIndex index)
+internal sealed class EmptyLeaseResponse(NodeShared node, PendingRequest request, LogIndex index)
     : PendingRead(request.Shard, request.ArrivedMicroseconds)
 {
     public override void Execute(ShardApply apply)

@@ -7,7 +7,7 @@ namespace RaftQueue.Runtime;
 internal sealed class LeaseWaiter
 {
     private const int OwnBytes = 400;
-    private const int PlaceBytes = 56;
+    private const int NodeBytes = 56;
     private const int KeyBytes = 200;
 
     public required NodeId OriginNode { get; init; }
@@ -19,7 +19,7 @@ internal sealed class LeaseWaiter
     public required ReadOnlyMemory<byte> Body { get; init; }
 
     /// <summary>The request's node in the wait list of each of its queues, in order of preference.</summary>
-    public required LinkedListNode<LeaseWaiter>[] Places { get; init; }
+    public required LinkedListNode<LeaseWaiter>[] QueueNodes { get; init; }
 
     public required int MaxJobs { get; init; }
 
@@ -37,13 +37,13 @@ internal sealed class LeaseWaiter
     public WaitingQueue? InFlightQueue { get; set; }
 
     /// <summary>The node in the list of requests that pull jobs ahead of their due time.</summary>
-    public LinkedListNode<LeaseWaiter>? PlaceAhead { get; set; }
+    public LinkedListNode<LeaseWaiter>? PullAheadNode { get; set; }
 
     /// <summary>The node in the list of requests with the same idempotency key.</summary>
-    public LinkedListNode<LeaseWaiter>? PlaceOfKey { get; set; }
+    public LinkedListNode<LeaseWaiter>? KeyNode { get; set; }
 
     /// <summary>The approximate memory used by the request, excluding its queues.</summary>
-    public int Bytes => OwnBytes + Body.Length + (Places.Length * PlaceBytes) + (Key is null ? 0 : KeyBytes);
+    public int Bytes => OwnBytes + Body.Length + (QueueNodes.Length * NodeBytes) + (Key is null ? 0 : KeyBytes);
 
     /// <summary>Whether a confirmation round for the empty response is in progress.</summary>
     public bool Confirming { get; set; }
@@ -62,7 +62,7 @@ internal sealed class LeaseWaiter
     public bool IsCancelled { get; set; }
 
     /// <summary>Whether the request has been completed or removed.</summary>
-    public bool IsOver { get; set; }
+    public bool IsCompleted { get; set; }
 }
 
 /// <summary>

@@ -28,22 +28,22 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// <summary>
     /// The maximum number of queues visited in one pull-ahead scan, which keeps a scan within a few milliseconds.
     /// </summary>
-    private const int QueuesInALook = 20_000;
+    private const int MaxQueuesPerScan = 20_000;
 
     private readonly Dictionary<(Incarnation Origin, ulong Number), LeaseWaiter> _byRequest = [];
     private readonly Dictionary<byte[], WaitingQueue> _byQueue = new(QueueNameComparer.Instance);
-    private readonly Deadlines<LeaseWaiter> _byDeadline = new(static waiter => waiter.IsOver);
+    private readonly Deadlines<LeaseWaiter> _byDeadline = new(static waiter => waiter.IsCompleted);
     private readonly LinkedList<LeaseWaiter> _pullingAhead = new();
     private readonly Dictionary<UInt128, LinkedList<LeaseWaiter>> _byKey = [];
     private readonly HashSet<WaitingQueue> _woken = [];
-    private readonly HashSet<LinkedList<LeaseWaiter>> _wokenRepeats = [];
+    private readonly HashSet<LinkedList<LeaseWaiter>> _wokenRetries = [];
     private readonly HashSet<WaitingQueue> _reserving = []; // queues that may have a job that needs several permits
     private long _reservationsCheckedAt;
     private Term _term;
     private LeaderClock? _clock;
     private long _pullAheadCheckedAt;
-    private LinkedListNode<LeaseWaiter>? _lookAheadFrom;
-    private bool _landed;
+    private LinkedListNode<LeaseWaiter>? _scanFrom;
+    private bool _commandReturned;
 
     public int Count => _byRequest.Count;
 
@@ -56,16 +56,16 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         _term = term;
         _clock = clock;
         // The origin nodes resend these requests to the new leader, which responds to them.
-        foreach (LeaseWaiter waiter in _byRequest.Values) waiter.IsOver = true;
+        foreach (LeaseWaiter waiter in _byRequest.Values) waiter.IsCompleted = true;
         _byRequest.Clear();
         _byQueue.Clear();
-        _lookAheadFrom = null;
+        _scanFrom = null;
         Charge(-Bytes);
         _byDeadline.Clear();
         _pullingAhead.Clear();
         _byKey.Clear();
         _woken.Clear();
-        _wokenRepeats.Clear();
+        _wokenRetries.Clear();
         _reserving.Clear();
     }
 
@@ -84,7 +84,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             return;
         }
 
-        if (!HasRoomFor(body.Length) || !LeaseCommand.TryRead(body.Span, out LeaseCommand command))
+        if (!HasCapacityFor(body.Length) || !LeaseCommand.TryRead(body.Span, out LeaseCommand command))
         {
             apply.Reject(originNode, NotAppliedReason.Overloaded, number);
             return;
@@ -96,7 +96,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             Origin = origin,
             Number = number,
             Body = body,
-            Places = new LinkedListNode<LeaseWaiter>[command.QueueCount],
+            QueueNodes = new LinkedListNode<LeaseWaiter>[command.QueueCount],
             MaxJobs = command.MaxJobs,
             PullAheadMs = command.PullAheadMs,
             Key = command.Envelope.HasKey ? BinaryPrimitives.ReadUInt128LittleEndian(command.Envelope.ScopedKey) : null,
@@ -104,17 +104,17 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         };
         Register(waiter, command.Queues);
         if (TryPropose(waiter)) return;
-        foreach (LinkedListNode<LeaseWaiter> place in waiter.Places) RenewReservation(QueueOf(place));
+        foreach (LinkedListNode<LeaseWaiter> listNode in waiter.QueueNodes) RenewReservation(QueueOf(listNode));
     }
 
     /// <summary>
     /// Returns whether another request fits. Requests that list many queues must leave a quarter of the memory for the others.
     /// </summary>
-    private bool HasRoomFor(int bodyBytes)
+    private bool HasCapacityFor(int bodyBytes)
     {
-        long mostBytes = node.Options.MaxLeaseWaiterBytes;
-        if (bodyBytes > ManyQueuesBytes) mostBytes -= mostBytes / 4;
-        return _byRequest.Count < node.Options.MaxLeaseWaiters && loop.WaitingLeaseBytes + bodyBytes <= mostBytes;
+        long maxBytes = node.Options.MaxLeaseWaiterBytes;
+        if (bodyBytes > ManyQueuesBytes) maxBytes -= maxBytes / 4;
+        return _byRequest.Count < node.Options.MaxLeaseWaiters && loop.WaitingLeaseBytes + bodyBytes <= maxBytes;
     }
 
     /// <summary>Cancels a request whose caller has left.</summary>
@@ -123,14 +123,14 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         if (!_byRequest.TryGetValue((origin, number), out LeaseWaiter? waiter)) return;
         // Keep a request in flight, because a retry with the same key must wait for its command.
         if (waiter.InFlight) waiter.IsCancelled = true;
-        else Forget(waiter);
+        else Remove(waiter);
     }
 
     /// <summary>Removes the requests of a disconnected node, because grants might not reach it.</summary>
-    public void ForgetFrom(NodeId originNode)
+    public void RemoveFrom(NodeId originNode)
     {
         List<LeaseWaiter> gone = [.. _byRequest.Values.Where(waiter => waiter.OriginNode == originNode)];
-        foreach (LeaseWaiter waiter in gone) Forget(waiter);
+        foreach (LeaseWaiter waiter in gone) Remove(waiter);
     }
 
     /// <summary>
@@ -142,9 +142,9 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         if (_byRequest.Count == 0) return;
         foreach (GrantOutcome grant in output.Grants)
         {
-            if (_byRequest.TryGetValue((grant.Origin, grant.RequestNumber), out LeaseWaiter? waiter)) Landed(waiter, grant.Code);
+            if (_byRequest.TryGetValue((grant.Origin, grant.RequestNumber), out LeaseWaiter? waiter)) OnCommandApplied(waiter, grant.Code);
             // the key is unknown, so wake all of them
-            else if (grant.Code == ResultCode.Ok) _wokenRepeats.UnionWith(_byKey.Values);
+            else if (grant.Code == ResultCode.Ok) _wokenRetries.UnionWith(_byKey.Values);
         }
 
         foreach (byte[] name in output.QueueWakes)
@@ -162,11 +162,11 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     {
         foreach (LeaseWaiter waiter in _byRequest.Values.ToList())
         {
-            if (waiter.InFlight) Landed(waiter, ResultCode.Empty);
+            if (waiter.InFlight) OnCommandApplied(waiter, ResultCode.Empty);
         }
 
         _woken.UnionWith(_byQueue.Values);
-        _wokenRepeats.UnionWith(_byKey.Values);
+        _wokenRetries.UnionWith(_byKey.Values);
     }
 
     /// <summary>
@@ -177,10 +177,10 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         if (_byRequest.Count == 0) return long.MaxValue;
         foreach (WaitingQueue queue in _woken) Wake(queue);
         _woken.Clear();
-        foreach (LinkedList<LeaseWaiter> repeats in _wokenRepeats) WakeRepeats(repeats);
-        _wokenRepeats.Clear();
-        if (_landed) WakePullingAhead();
-        _landed = false;
+        foreach (LinkedList<LeaseWaiter> retries in _wokenRetries) WakeRetries(retries);
+        _wokenRetries.Clear();
+        if (_commandReturned) WakePullingAhead();
+        _commandReturned = false;
         long next = Math.Min(ServePullingAhead(nowMicroseconds), RenewReservations(nowMicroseconds));
         while (_byDeadline.TryTake(nowMicroseconds, out LeaseWaiter? waiter))
         {
@@ -194,14 +194,14 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     public void Confirmed(LeaseWaiter waiter, LogIndex index)
     {
         waiter.Confirming = false;
-        if (waiter.IsOver) return;
+        if (waiter.IsCompleted) return;
         if (waiter.InFlight || TryPropose(waiter, isLast: true)) waiter.IsDue = true;
-        else AnswerEmpty(waiter, index);
+        else RespondEmpty(waiter, index);
     }
 
-    private void AnswerEmpty(LeaseWaiter waiter, LogIndex index)
+    private void RespondEmpty(LeaseWaiter waiter, LogIndex index)
     {
-        Forget(waiter);
+        Remove(waiter);
         if (waiter.OriginNode == node.Self)
         {
             if (node.Replies.TryTake(apply.Shard, waiter.Number, out PendingRequest? request))
@@ -218,25 +218,25 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     public void Unconfirmed(LeaseWaiter waiter)
     {
         waiter.Confirming = false;
-        if (!waiter.IsOver) _byDeadline.Add(waiter, node.Clock.MonotonicMicroseconds + PullAheadCheckMicroseconds);
+        if (!waiter.IsCompleted) _byDeadline.Add(waiter, node.Clock.MonotonicMicroseconds + PullAheadCheckMicroseconds);
     }
 
     private void Register(LeaseWaiter waiter, MessagePackReader queues)
     {
         _byRequest.Add((waiter.Origin, waiter.Number), waiter);
         _byDeadline.Add(waiter, waiter.WaitUntilMicroseconds);
-        if (waiter.PullAheadMs > 0) waiter.PlaceAhead = _pullingAhead.AddLast(waiter);
+        if (waiter.PullAheadMs > 0) waiter.PullAheadNode = _pullingAhead.AddLast(waiter);
         if (waiter.Key is { } key)
         {
-            if (!_byKey.TryGetValue(key, out LinkedList<LeaseWaiter>? repeats)) _byKey.Add(key, repeats = new LinkedList<LeaseWaiter>());
-            waiter.PlaceOfKey = repeats.AddLast(waiter);
+            if (!_byKey.TryGetValue(key, out LinkedList<LeaseWaiter>? retries)) _byKey.Add(key, retries = new LinkedList<LeaseWaiter>());
+            waiter.KeyNode = retries.AddLast(waiter);
         }
 
-        for (int i = 0; i < waiter.Places.Length; i++)
+        for (int i = 0; i < waiter.QueueNodes.Length; i++)
         {
             bool isRead = queues.TryReadString(out ReadOnlySpan<byte> name);
             Invariant.That(isRead, "a parsed lease command contains its queue names");
-            waiter.Places[i] = QueueOf(name).AddLast(waiter);
+            waiter.QueueNodes[i] = QueueOf(name).AddLast(waiter);
         }
 
         Charge(waiter.Bytes);
@@ -251,7 +251,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         return queue;
     }
 
-    private static WaitingQueue QueueOf(LinkedListNode<LeaseWaiter> place) => (WaitingQueue)place.List!;
+    private static WaitingQueue QueueOf(LinkedListNode<LeaseWaiter> listNode) => (WaitingQueue)listNode.List!;
 
     private void Charge(long bytes)
     {
@@ -263,50 +263,50 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// Handles an applied lease command. If it got no jobs, its queues are checked again, because the request was skipped for
     /// jobs that arrived while it was in flight.
     /// </summary>
-    private void Landed(LeaseWaiter waiter, ResultCode code)
+    private void OnCommandApplied(LeaseWaiter waiter, ResultCode code)
     {
-        if (code == ResultCode.Ok && waiter.PlaceOfKey is { } place) _wokenRepeats.Add(place.List!);
+        if (code == ResultCode.Ok && waiter.KeyNode is { } listNode) _wokenRetries.Add(listNode.List!);
         if (code != ResultCode.Empty || waiter.IsCancelled)
         {
-            Forget(waiter);
+            Remove(waiter);
             return;
         }
 
-        Land(waiter);
+        ClearInFlight(waiter);
         if (TryPropose(waiter) || !waiter.IsDue) return;
         waiter.IsDue = false;
         _byDeadline.Add(waiter, 0);
     }
 
-    private void Forget(LeaseWaiter waiter)
+    private void Remove(LeaseWaiter waiter)
     {
-        Land(waiter);
-        waiter.IsOver = true;
+        ClearInFlight(waiter);
+        waiter.IsCompleted = true;
         _byRequest.Remove((waiter.Origin, waiter.Number));
         Charge(-waiter.Bytes);
-        if (waiter.PlaceAhead is { } ahead)
+        if (waiter.PullAheadNode is { } ahead)
         {
-            if (_lookAheadFrom == ahead) _lookAheadFrom = ahead.Next;
+            if (_scanFrom == ahead) _scanFrom = ahead.Next;
             _pullingAhead.Remove(ahead);
         }
 
-        if (waiter.PlaceOfKey is { List: { } repeats } repeat)
+        if (waiter.KeyNode is { List: { } retries } repeat)
         {
-            repeats.Remove(repeat);
-            if (repeats.Count == 0) _byKey.Remove(waiter.Key!.Value);
+            retries.Remove(repeat);
+            if (retries.Count == 0) _byKey.Remove(waiter.Key!.Value);
         }
 
-        foreach (LinkedListNode<LeaseWaiter> place in waiter.Places)
+        foreach (LinkedListNode<LeaseWaiter> listNode in waiter.QueueNodes)
         {
-            WaitingQueue queue = QueueOf(place);
-            queue.Remove(place);
+            WaitingQueue queue = QueueOf(listNode);
+            queue.Remove(listNode);
             if (queue.Count > 0) continue;
             _byQueue.Remove(queue.Name);
             _reserving.Remove(queue);
             Charge(-WaitingQueue.Bytes - queue.Name.Length);
         }
 
-        _byDeadline.DropOver(_byRequest.Count);
+        _byDeadline.RemoveCompleted(_byRequest.Count);
     }
 
     private long RenewReservations(long nowMicroseconds)
@@ -350,9 +350,9 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>Proposes the waiting retries of a granted request, so that they receive the same result.</summary>
-    private void WakeRepeats(LinkedList<LeaseWaiter> repeats)
+    private void WakeRetries(LinkedList<LeaseWaiter> retries)
     {
-        foreach (LeaseWaiter waiter in repeats)
+        foreach (LeaseWaiter waiter in retries)
         {
             if (!waiter.InFlight) TryPropose(waiter);
         }
@@ -377,7 +377,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         if (nowMicroseconds - _pullAheadCheckedAt >= PullAheadCheckMicroseconds)
         {
             _pullAheadCheckedAt = nowMicroseconds;
-            LookAhead();
+            ScanPullAhead();
         }
 
         return _pullAheadCheckedAt + PullAheadCheckMicroseconds;
@@ -386,16 +386,16 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// <summary>
     /// Proposes the requests whose pull-ahead window now includes a job. The next scan resumes where this one stopped.
     /// </summary>
-    private void LookAhead()
+    private void ScanPullAhead()
     {
-        LinkedListNode<LeaseWaiter>? at = _lookAheadFrom ?? _pullingAhead.First;
-        for (int seen = 0; at is not null && seen < QueuesInALook; at = at.Next)
+        LinkedListNode<LeaseWaiter>? at = _scanFrom ?? _pullingAhead.First;
+        for (int seen = 0; at is not null && seen < MaxQueuesPerScan; at = at.Next)
         {
-            seen += at.Value.Places.Length;
+            seen += at.Value.QueueNodes.Length;
             if (!at.Value.InFlight) TryPropose(at.Value);
         }
 
-        _lookAheadFrom = at;
+        _scanFrom = at;
     }
 
     /// <summary>
@@ -409,14 +409,14 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// </param>
     private bool TryPropose(LeaseWaiter waiter, bool isLast = false)
     {
-        bool isRepeat = waiter.PlaceOfKey is { } own && (IsRemembered(waiter) || (isLast && own.List!.Any(other => other.InFlight)));
-        foreach (LinkedListNode<LeaseWaiter> place in waiter.Places)
+        bool isRetry = waiter.KeyNode is { } own && (HasStoredResult(waiter) || (isLast && own.List!.Any(other => other.InFlight)));
+        foreach (LinkedListNode<LeaseWaiter> listNode in waiter.QueueNodes)
         {
-            WaitingQueue queue = QueueOf(place);
+            WaitingQueue queue = QueueOf(listNode);
             bool hasJob = isLast
                 ? CanLease(waiter, queue, taken: 0)
                 : Available(queue) > 0 || (waiter.PullAheadMs > 0 && CanLease(waiter, queue, queue.InFlightJobs));
-            if (!isRepeat && !hasJob) continue;
+            if (!isRetry && !hasJob) continue;
             waiter.InFlight = true;
             queue.InFlightJobs += waiter.MaxJobs;
             waiter.InFlightQueue = queue;
@@ -439,8 +439,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         });
     }
 
-    private bool IsRemembered(LeaseWaiter waiter) =>
-        LeaseCommand.TryRead(waiter.Body.Span, out LeaseCommand command) && apply.Store.Remembers(command.Envelope);
+    private bool HasStoredResult(LeaseWaiter waiter) =>
+        LeaseCommand.TryRead(waiter.Body.Span, out LeaseCommand command) && apply.Store.HasIdempotencyKey(command.Envelope);
 
     private long Available(WaitingQueue queue) => apply.Store.LeasableCount(queue.Name) - queue.InFlightJobs;
 
@@ -457,11 +457,11 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// <summary>
     /// Clears the in-flight state and makes the jobs that the command did not lease available to other requests.
     /// </summary>
-    private void Land(LeaseWaiter waiter)
+    private void ClearInFlight(LeaseWaiter waiter)
     {
         if (!waiter.InFlight) return;
         waiter.InFlight = false;
-        _landed = true;
+        _commandReturned = true;
         waiter.InFlightQueue!.InFlightJobs -= waiter.MaxJobs;
         _woken.Add(waiter.InFlightQueue);
     }
@@ -480,7 +480,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     private bool TryAwaitPermits(LeaseWaiter waiter, long nowMicroseconds)
     {
         if (waiter.InFlight || nowMicroseconds >= waiter.PermitDeadlineMicroseconds) return false;
-        if (!Array.Exists(waiter.Places, place => apply.Store.AwaitsPermitResponse(QueueOf(place).Name, _clock!.NowMs)))
+        if (!Array.Exists(waiter.QueueNodes, listNode => apply.Store.AwaitsPermitResponse(QueueOf(listNode).Name, _clock!.NowMs)))
             return false;
         waiter.PermitDeadlineMicroseconds ??= nowMicroseconds + MaxPermitWaitMicroseconds;
         _byDeadline.Add(waiter, nowMicroseconds + PermitCheckMicroseconds);

@@ -12,49 +12,49 @@ namespace RaftQueue.Runtime;
 internal sealed class WaitingLeases(NodeShared node)
 {
     /// <summary>Enough for a few thousand requests per node. Further requests are omitted.</summary>
-    private const int MostBytes = 256 * 1024;
+    private const int MaxBytes = 256 * 1024;
 
-    private readonly ConcurrentDictionary<ulong, TaskCompletionSource<ReadOnlyMemory<byte>>> _asked = [];
+    private readonly ConcurrentDictionary<ulong, TaskCompletionSource<ReadOnlyMemory<byte>>> _pending = [];
     private ulong _last = node.FirstNumber;
 
     /// <summary>Returns the lease commands of this node and of the peers that respond in time.</summary>
-    public async Task<ReadOnlyMemory<byte>[]> ReadAsync(IReadOnlyList<NodeId> peers, CancellationToken patience) =>
-        [Own(), .. await Task.WhenAll(peers.Select(peer => AskAsync(peer, patience))).ConfigureAwait(false)];
+    public async Task<ReadOnlyMemory<byte>[]> ReadAsync(IReadOnlyList<NodeId> peers, CancellationToken cancellationToken) =>
+        [LocalLeases(), .. await Task.WhenAll(peers.Select(peer => QueryAsync(peer, cancellationToken))).ConfigureAwait(false)];
 
-    public void Asked(NodeId peer, ulong number)
+    public void OnQuery(NodeId peer, ulong number)
     {
         using var buffer = new PooledBuffer(16);
         NodeMessageCodec.Write(buffer, NodeMessageKind.WaitingReply, number);
-        node.Network.Send(peer, FrameKind.Forward, new ShardId(0), urgent: false, buffer.WrittenSpan, Own());
+        node.Network.Send(peer, FrameKind.Forward, new ShardId(0), urgent: false, buffer.WrittenSpan, LocalLeases());
     }
 
-    public void Answered(ulong number, ReadOnlyMemory<byte> leases)
+    public void OnResponse(ulong number, ReadOnlyMemory<byte> leases)
     {
-        if (_asked.TryGetValue(number, out TaskCompletionSource<ReadOnlyMemory<byte>>? answer)) answer.TrySetResult(leases);
+        if (_pending.TryGetValue(number, out TaskCompletionSource<ReadOnlyMemory<byte>>? completion)) completion.TrySetResult(leases);
     }
 
-    private async Task<ReadOnlyMemory<byte>> AskAsync(NodeId peer, CancellationToken patience)
+    private async Task<ReadOnlyMemory<byte>> QueryAsync(NodeId peer, CancellationToken cancellationToken)
     {
         ulong number = Interlocked.Increment(ref _last);
-        var answer = new TaskCompletionSource<ReadOnlyMemory<byte>>(node.CompletionOptions);
-        _asked[number] = answer;
-        if (!NodeMessageCodec.Send(node, peer, new ShardId(0), NodeMessageKind.Waiting, number)) answer.TrySetResult(default);
-        using (patience.UnsafeRegister(_ => answer.TrySetResult(default), null))
+        var completion = new TaskCompletionSource<ReadOnlyMemory<byte>>(node.CompletionOptions);
+        _pending[number] = completion;
+        if (!NodeMessageCodec.Send(node, peer, new ShardId(0), NodeMessageKind.Waiting, number)) completion.TrySetResult(default);
+        using (cancellationToken.UnsafeRegister(_ => completion.TrySetResult(default), null))
         {
-            ReadOnlyMemory<byte> leases = await answer.Task.ConfigureAwait(false);
-            _asked.TryRemove(number, out _);
+            ReadOnlyMemory<byte> leases = await completion.Task.ConfigureAwait(false);
+            _pending.TryRemove(number, out _);
             return leases;
         }
     }
 
-    private byte[] Own()
+    private byte[] LocalLeases()
     {
         var requests = new List<PendingRequest>();
         for (int shard = 0; shard < node.Options.Shards; shard++) node.Replies.CopyTo(new ShardId((ushort)shard), requests);
         using var leases = new PooledBuffer();
         foreach (PendingRequest request in requests)
         {
-            if (request.IsLease && leases.Length + request.Body.Length <= MostBytes) leases.Write(request.Body.Span);
+            if (request.IsLease && leases.Length + request.Body.Length <= MaxBytes) leases.Write(request.Body.Span);
         }
 
         return leases.WrittenSpan.ToArray();

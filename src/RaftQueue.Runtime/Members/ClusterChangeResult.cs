@@ -7,7 +7,7 @@ public enum ClusterChangeResult : byte
     Done = 0,
 
     /// <summary>The leader is carrying out the change. It did not finish in time but may finish later.</summary>
-    UnderWay = 1,
+    InProgress = 1,
 
     /// <summary>No leader was found in time.</summary>
     NoLeader = 2,

@@ -10,14 +10,14 @@ internal static class ClusterChangeStep
     /// The placeholder incarnation of a member that has never connected. When the member connects, it is treated like a wiped
     /// node, and the leader replaces the placeholder with its real incarnation.
     /// </summary>
-    public static Incarnation Awaited => new(1);
+    public static Incarnation PlaceholderIncarnation => new(1);
 
-    public static ClusterChangeResult Take(ShardReplica shard, ClusterChange change, long nowMicroseconds)
+    public static ClusterChangeResult Execute(ShardReplica shard, ClusterChange change, long nowMicroseconds)
     {
         RaftNode raft = shard.Raft;
         if (!raft.LeaderReady) return ClusterChangeResult.NoLeader;
         if (change.Kind == ClusterChangeKind.Lead) return Lead(shard, change.Node, nowMicroseconds);
-        if (raft.Membership!.IsJoint || raft.MembershipIndex > raft.CommitIndex) return ClusterChangeResult.UnderWay;
+        if (raft.Membership!.IsJoint || raft.MembershipIndex > raft.CommitIndex) return ClusterChangeResult.InProgress;
         return change.Kind switch
         {
             ClusterChangeKind.Add => Add(raft, change, nowMicroseconds / 1000),
@@ -37,8 +37,8 @@ internal static class ClusterChangeStep
 
         if (membership.Find(to) is null) return ClusterChangeResult.NotAMember;
         if (!membership.Voters.Any(voter => voter.Id == to)) return ClusterChangeResult.IsLearner;
-        bool isGoing = shard.CouldLead(to, nowMicroseconds / 1000) && shard.Raft.TransferLeadership(to, nowMicroseconds / 1000);
-        return isGoing ? ClusterChangeResult.UnderWay : ClusterChangeResult.CannotLead;
+        bool isTransferring = shard.CouldLead(to, nowMicroseconds / 1000) && shard.Raft.TransferLeadership(to, nowMicroseconds / 1000);
+        return isTransferring ? ClusterChangeResult.InProgress : ClusterChangeResult.CannotLead;
     }
 
     private static ClusterChangeResult Add(RaftNode raft, ClusterChange change, long nowMs)
@@ -50,11 +50,11 @@ internal static class ClusterChangeStep
             if (member.PeerAddress == change.Peer) return ClusterChangeResult.IsTaken;
         }
 
-        if (raft.Membership.Voters.Count + raft.Membership.Learners.Count >= NodeOptions.MostMembers) return ClusterChangeResult.TooMany;
-        var learner = new MemberInfo(change.Node, Awaited, change.Peer, change.Http) { PromoteWhenCaughtUp = true };
+        if (raft.Membership.Voters.Count + raft.Membership.Learners.Count >= NodeOptions.MaxMembers) return ClusterChangeResult.TooMany;
+        var learner = new MemberInfo(change.Node, PlaceholderIncarnation, change.Peer, change.Http) { PromoteWhenCaughtUp = true };
         // If the change cannot be proposed now, the next request retries it.
         raft.ProposeMembershipChange(MembershipChange.AddLearner(learner), nowMs);
-        return ClusterChangeResult.UnderWay;
+        return ClusterChangeResult.InProgress;
     }
 
     private static ClusterChangeResult Remove(ShardReplica shard, NodeId id, long nowMs)
@@ -63,14 +63,14 @@ internal static class ClusterChangeStep
         if (membership.Find(id) is null) return ClusterChangeResult.NotAMember;
         if (membership.IsVoter(id))
         {
-            List<MemberInfo> left = [.. membership.Voters.Where(voter => voter.Id != id)];
-            if (left.Count == 0) return ClusterChangeResult.LastVoter;
-            if (left.Count(voter => voter.Id == shard.Self || shard.IsThere(voter.Id, nowMs)) <= left.Count / 2) return ClusterChangeResult.NoMajority;
+            List<MemberInfo> remaining = [.. membership.Voters.Where(voter => voter.Id != id)];
+            if (remaining.Count == 0) return ClusterChangeResult.LastVoter;
+            if (remaining.Count(voter => voter.Id == shard.Self || shard.IsUpToDate(voter.Id, nowMs)) <= remaining.Count / 2) return ClusterChangeResult.NoMajority;
             // Transfer leadership first, because removing the leader would force an election.
-            if (id == shard.Self) return shard.Raft.TransferLeadership(NodeId.None, nowMs) ? ClusterChangeResult.UnderWay : ClusterChangeResult.NoMajority;
+            if (id == shard.Self) return shard.Raft.TransferLeadership(NodeId.None, nowMs) ? ClusterChangeResult.InProgress : ClusterChangeResult.NoMajority;
         }
 
         shard.Raft.ProposeMembershipChange(MembershipChange.Remove(id), nowMs);
-        return ClusterChangeResult.UnderWay;
+        return ClusterChangeResult.InProgress;
     }
 }

@@ -11,107 +11,107 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class ClusterChanges(NodeShared node)
 {
-    private const long AskMicroseconds = 100_000;
+    private const long ResendMicroseconds = 100_000;
     private const int RefusedAfterTimeouts = 3;
-    private const char Between = '\n';
+    private const char Separator = '\n';
 
     private readonly Lock _gate = new();
-    private readonly List<Wish> _open = [];
+    private readonly List<PendingChange> _open = [];
     private ulong _last = node.FirstNumber;
     private bool _isClosed;
 
     /// <summary>Completes when the change is done, is rejected or times out.</summary>
-    public Task<ClusterChangeResult> AskAsync(ShardId shard, ClusterChange change)
+    public Task<ClusterChangeResult> RequestAsync(ShardId shard, ClusterChange change)
     {
-        var wish = new Wish(shard, change, node.Clock.MonotonicMicroseconds, new TaskCompletionSource<ClusterChangeResult>(node.CompletionOptions));
+        var pending = new PendingChange(shard, change, node.Clock.MonotonicMicroseconds, new TaskCompletionSource<ClusterChangeResult>(node.CompletionOptions));
         lock (_gate)
         {
             if (_isClosed) return Task.FromResult(ClusterChangeResult.NoLeader);
-            wish.Number = ++_last;
-            _open.Add(wish);
+            pending.Number = ++_last;
+            _open.Add(pending);
         }
 
-        return wish.Answer.Task;
+        return pending.Completion.Task;
     }
 
     public void Sweep(ReplicaLoop loop, long nowMicroseconds)
     {
-        foreach (Wish wish in Open())
+        foreach (PendingChange pending in Open())
         {
-            if (nowMicroseconds - wish.BeganAt >= PatienceMs(wish.Last) * 1000) End(wish, wish.Last);
-            else if (nowMicroseconds - wish.SentAt >= AskMicroseconds) Ask(loop, wish, nowMicroseconds);
+            if (nowMicroseconds - pending.BeganAt >= TimeoutMs(pending.Last) * 1000) Complete(pending, pending.Last);
+            else if (nowMicroseconds - pending.SentAt >= ResendMicroseconds) SubmitToLeader(loop, pending, nowMicroseconds);
         }
     }
 
     /// <summary>Handles a change from a peer that considers this node the leader.</summary>
-    public void Asked(NodeId peer, ShardReplica shard, ulong number, ClusterChangeKind kind, NodeId about, ReadOnlySpan<byte> addresses, long nowMicroseconds)
+    public void OnRequest(NodeId peer, ShardReplica shard, ulong number, ClusterChangeKind kind, NodeId target, ReadOnlySpan<byte> addresses, long nowMicroseconds)
     {
-        string[] texts = Encoding.UTF8.GetString(addresses).Split(Between);
-        if (texts is not [var address, var http]) return;
-        ClusterChangeResult result = ClusterChangeStep.Take(shard, new ClusterChange(kind, about) { Peer = address, Http = http }, nowMicroseconds);
+        string[] parts = Encoding.UTF8.GetString(addresses).Split(Separator);
+        if (parts is not [var address, var http]) return;
+        ClusterChangeResult result = ClusterChangeStep.Execute(shard, new ClusterChange(kind, target) { Peer = address, Http = http }, nowMicroseconds);
         NodeMessageCodec.Send(node, peer, shard.Shard, NodeMessageKind.ChangeReply, number, (ulong)result);
     }
 
     /// <summary>Handles a remote leader's response.</summary>
-    public void Answered(ulong number, ClusterChangeResult result)
+    public void OnResponse(ulong number, ClusterChangeResult result)
     {
-        if (Open().Find(wish => wish.Number == number) is { } open) Take(open, result);
+        if (Open().Find(pending => pending.Number == number) is { } open) HandleResult(open, result);
     }
 
     /// <summary>Completes all open changes because the node has stopped.</summary>
     public void Abandon()
     {
         lock (_gate) _isClosed = true;
-        foreach (Wish wish in Open()) End(wish, wish.Last);
+        foreach (PendingChange pending in Open()) Complete(pending, pending.Last);
     }
 
-    private long PatienceMs(ClusterChangeResult last) => last switch
+    private long TimeoutMs(ClusterChangeResult last) => last switch
     {
-        ClusterChangeResult.UnderWay => node.Options.RequestTimeoutMs,
+        ClusterChangeResult.InProgress => node.Options.RequestTimeoutMs,
         ClusterChangeResult.NoLeader => node.Options.LeaderWaitMs,
         _ => RefusedAfterTimeouts * node.Options.ElectionTimeoutMs,
     };
 
-    private List<Wish> Open()
+    private List<PendingChange> Open()
     {
         lock (_gate) return [.. _open];
     }
 
-    private void Ask(ReplicaLoop loop, Wish wish, long nowMicroseconds)
+    private void SubmitToLeader(ReplicaLoop loop, PendingChange pending, long nowMicroseconds)
     {
-        wish.SentAt = nowMicroseconds;
-        ShardReplica shard = loop.Shard(wish.Shard);
+        pending.SentAt = nowMicroseconds;
+        ShardReplica shard = loop.Shard(pending.Shard);
         NodeId leader = shard.Raft.Leader;
-        if (leader == node.Self) Take(wish, ClusterChangeStep.Take(shard, wish.Change, nowMicroseconds));
-        else if (!leader.IsNone) Send(leader, wish);
+        if (leader == node.Self) HandleResult(pending, ClusterChangeStep.Execute(shard, pending.Change, nowMicroseconds));
+        else if (!leader.IsNone) Send(leader, pending);
     }
 
-    private void Send(NodeId leader, Wish wish)
+    private void Send(NodeId leader, PendingChange pending)
     {
-        ClusterChange change = wish.Change;
+        ClusterChange change = pending.Change;
         using var buffer = new PooledBuffer();
-        NodeMessageCodec.Write(buffer, NodeMessageKind.Change, wish.Number, (ulong)change.Kind, (ulong)change.Node.Value);
-        buffer.Write(Encoding.UTF8.GetBytes($"{change.Peer}{Between}{change.Http}"));
-        node.Network.Send(leader, FrameKind.Forward, wish.Shard, urgent: true, buffer.WrittenSpan);
+        NodeMessageCodec.Write(buffer, NodeMessageKind.Change, pending.Number, (ulong)change.Kind, (ulong)change.Node.Value);
+        buffer.Write(Encoding.UTF8.GetBytes($"{change.Peer}{Separator}{change.Http}"));
+        node.Network.Send(leader, FrameKind.Forward, pending.Shard, urgent: true, buffer.WrittenSpan);
     }
 
-    private void Take(Wish wish, ClusterChangeResult result)
+    private void HandleResult(PendingChange pending, ClusterChangeResult result)
     {
         // A leader has removed the node since the previous attempt.
-        if (result == ClusterChangeResult.NotAMember && wish is { Change.Kind: ClusterChangeKind.Remove, Last: ClusterChangeResult.UnderWay }) result = ClusterChangeResult.Done;
-        wish.Last = result;
+        if (result == ClusterChangeResult.NotAMember && pending is { Change.Kind: ClusterChangeKind.Remove, Last: ClusterChangeResult.InProgress }) result = ClusterChangeResult.Done;
+        pending.Last = result;
         // A newly elected leader may not have heard from its followers yet, so these rejections are final only if they persist.
-        bool mayChange = result is ClusterChangeResult.UnderWay or ClusterChangeResult.NoLeader or ClusterChangeResult.CannotLead or ClusterChangeResult.NoMajority;
-        if (!mayChange) End(wish, result);
+        bool mayChange = result is ClusterChangeResult.InProgress or ClusterChangeResult.NoLeader or ClusterChangeResult.CannotLead or ClusterChangeResult.NoMajority;
+        if (!mayChange) Complete(pending, result);
     }
 
-    private void End(Wish wish, ClusterChangeResult result)
+    private void Complete(PendingChange pending, ClusterChangeResult result)
     {
-        lock (_gate) _open.Remove(wish);
-        wish.Answer.TrySetResult(result);
+        lock (_gate) _open.Remove(pending);
+        pending.Completion.TrySetResult(result);
     }
 
-    private sealed record Wish(ShardId Shard, ClusterChange Change, long BeganAt, TaskCompletionSource<ClusterChangeResult> Answer)
+    private sealed record PendingChange(ShardId Shard, ClusterChange Change, long BeganAt, TaskCompletionSource<ClusterChangeResult> Completion)
     {
         public ulong Number { get; set; }
 

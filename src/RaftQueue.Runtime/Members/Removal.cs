@@ -12,9 +12,9 @@ internal sealed class Removal(NodeShared node)
 {
     private readonly TaskCompletionSource _began = new(node.CompletionOptions);
     private readonly TaskCompletionSource _removed = new(node.CompletionOptions);
-    private readonly LogIndex[] _told = new LogIndex[node.Options.Shards];
+    private readonly LogIndex[] _removedAt = new LogIndex[node.Options.Shards];
     private bool _wasMember;
-    private bool _saidWaiting;
+    private bool _loggedWaiting;
 
     /// <summary>Completes when a shard has irrevocably started to remove this node.</summary>
     public Task Began => _began.Task;
@@ -23,27 +23,27 @@ internal sealed class Removal(NodeShared node)
     public Task Removed => _removed.Task;
 
     /// <summary>Records the leader's notice that it has committed a membership without this node.</summary>
-    public void Told(ShardReplica shard, LogIndex index) => _told[shard.Shard.Value] = LogIndex.Max(_told[shard.Shard.Value], index);
+    public void OnRemovalNotice(ShardReplica shard, LogIndex index) => _removedAt[shard.Shard.Value] = LogIndex.Max(_removedAt[shard.Shard.Value], index);
 
     public void Sweep(ReplicaLoop loop)
     {
         if (_removed.Task.IsCompleted) return;
-        bool isOut = true;
+        bool isRemoved = true;
         foreach (ShardReplica shard in loop.Shards)
         {
             MembershipRecord? membership = shard.Raft.Membership;
-            LogIndex told = _told[shard.Shard.Value];
-            bool isNamed = membership?.Names(node.Self, node.Incarnation) == true;
+            LogIndex removedAt = _removedAt[shard.Shard.Value];
+            bool isNamed = membership?.Contains(node.Self, node.Incarnation) == true;
             _wasMember |= isNamed;
-            isOut &= told > LogIndex.Zero && (!isNamed || shard.Raft.MembershipIndex < told);
-            if (isNamed && IsGoing(membership!, node.Self) && shard.Raft.MembershipIndex <= shard.Raft.CommitIndex) _began.TrySetResult();
+            isRemoved &= removedAt > LogIndex.Zero && (!isNamed || shard.Raft.MembershipIndex < removedAt);
+            if (isNamed && IsLeaving(membership!, node.Self) && shard.Raft.MembershipIndex <= shard.Raft.CommitIndex) _began.TrySetResult();
         }
 
-        if (!isOut) return;
+        if (!isRemoved) return;
         if (!_wasMember)
         {
-            if (!_saidWaiting) node.Log.Info("this node is not a member of the cluster yet; waiting to be added");
-            _saidWaiting = true;
+            if (!_loggedWaiting) node.Log.Info("this node is not a member of the cluster yet; waiting to be added");
+            _loggedWaiting = true;
             return;
         }
 
@@ -56,18 +56,18 @@ internal sealed class Removal(NodeShared node)
     /// As the leader, notifies connected nodes that are not members. This includes a removed node that was added again but still
     /// has its old data directory, because there is no way to verify that the data belongs to this cluster.
     /// </summary>
-    public void Tell(ShardReplica shard, PeerTable peers)
+    public void NotifyNonMembers(ShardReplica shard, PeerTable peers)
     {
         RaftNode raft = shard.Raft;
         if (!raft.LeaderReady || raft.Membership is not { IsJoint: false } membership || raft.MembershipIndex > raft.CommitIndex) return;
         foreach (NodeId peer in peers.ConnectedPeers())
         {
-            bool isOut = membership.Find(peer) is not { } member || (member.Incarnation == ClusterChangeStep.Awaited && peers.HandshakeOf(peer) is { Blank: false });
-            if (isOut) NodeMessageCodec.Send(node, peer, shard.Shard, NodeMessageKind.Removed, (ulong)raft.MembershipIndex.Value);
+            bool isRemoved = membership.Find(peer) is not { } member || (member.Incarnation == ClusterChangeStep.PlaceholderIncarnation && peers.HandshakeOf(peer) is { Blank: false });
+            if (isRemoved) NodeMessageCodec.Send(node, peer, shard.Shard, NodeMessageKind.Removed, (ulong)raft.MembershipIndex.Value);
         }
     }
 
     /// <summary>Returns whether leaving the joint configuration removes the given node.</summary>
-    public static bool IsGoing(MembershipRecord joint, NodeId id) =>
+    public static bool IsLeaving(MembershipRecord joint, NodeId id) =>
         joint.Outgoing.Any(old => old.Id == id) && !joint.Voters.Concat(joint.Learners).Any(member => member.Id == id);
 }

@@ -9,7 +9,7 @@ internal static class NodeMessage
     private const int ChangeHeaderBytes = 1 + (3 * sizeof(ulong));
     private const int WaitingHeaderBytes = 1 + sizeof(ulong);
 
-    public static void Take(ReplicaLoop loop, NodeId peer, ShardId shardId, ReadOnlyMemory<byte> payload, long nowMicroseconds)
+    public static void Handle(ReplicaLoop loop, NodeId peer, ShardId shardId, ReadOnlyMemory<byte> payload, long nowMicroseconds)
     {
         if (shardId.Value >= loop.Shards.Count || payload.IsEmpty) return;
         ShardReplica shard = loop.Shard(shardId);
@@ -24,64 +24,64 @@ internal static class NodeMessage
                 shard.Router.Rejected(peer, (NotAppliedReason)reason, number);
                 break;
             case (NodeMessageKind.ReadIndex, [var batch]):
-                shard.Reads.Asked(peer, batch, nowMicroseconds);
+                shard.Reads.OnRequest(peer, batch, nowMicroseconds);
                 break;
             case (NodeMessageKind.ReadIndexReply, [var batch, var granted, <= long.MaxValue and var index]):
-                shard.Reads.Answered(batch, granted == 1, new LogIndex((long)index), nowMicroseconds);
+                shard.Reads.OnResponse(batch, granted == 1, new LogIndex((long)index), nowMicroseconds);
                 break;
             case (NodeMessageKind.Lease, [var number, <= NodeMessageCodec.MaxWaitMs and var waitMs, ..]):
-                TakeLease(loop, peer, shard, number, payload[LeaseHeaderBytes..], nowMicroseconds + ((long)waitMs * 1000));
+                HandleLease(loop, peer, shard, number, payload[LeaseHeaderBytes..], nowMicroseconds + ((long)waitMs * 1000));
                 break;
             case (NodeMessageKind.LeaseEmpty, [var number, <= long.MaxValue and var index]):
-                shard.Router.FoundNothing(number, new LogIndex((long)index));
+                shard.Router.OnLeaseEmpty(number, new LogIndex((long)index));
                 break;
             case (NodeMessageKind.LeaseCancel, [var number]) when loop.IncarnationOf(peer) is { } origin:
                 shard.Apply.Post(() => shard.Apply.Leases.Cancel(origin, number));
                 break;
             case (NodeMessageKind.HashWitness, [<= long.MaxValue and var index, _]):
-                shard.Apply.Post(() => shard.Apply.Hashes.Asked(peer, new LogIndex((long)index)));
+                shard.Apply.Post(() => shard.Apply.Hashes.OnQuery(peer, new LogIndex((long)index)));
                 break;
             case (NodeMessageKind.HashReply, [<= long.MaxValue and var index, var hash]):
-                loop.Hashes.Answered(shard, peer, new LogIndex((long)index), hash);
+                loop.Hashes.OnHashResponse(shard, peer, new LogIndex((long)index), hash);
                 break;
             case (NodeMessageKind.CheckpointRoots, var roots):
-                loop.Hashes.RootsTold(shard, peer, roots);
+                loop.Hashes.OnRootsReported(shard, peer, roots);
                 break;
             case (NodeMessageKind.Named, [var term, <= long.MaxValue and var index]):
-                loop.SaysItsName(shard, peer, new Term((long)term), new LogIndex((long)index), nowMicroseconds);
+                loop.OnMembershipClaim(shard, peer, new Term((long)term), new LogIndex((long)index), nowMicroseconds);
                 break;
             case (NodeMessageKind.Waiting, [var number]):
-                loop.Waiting.Asked(peer, number);
+                loop.Waiting.OnQuery(peer, number);
                 break;
             case (NodeMessageKind.WaitingReply, [var number, ..]):
-                loop.Waiting.Answered(number, payload[WaitingHeaderBytes..]);
+                loop.Waiting.OnResponse(number, payload[WaitingHeaderBytes..]);
                 break;
             default:
-                TakeChange(loop, peer, shard, kind, numbers, payload.Span, nowMicroseconds);
+                HandleChange(loop, peer, shard, kind, numbers, payload.Span, nowMicroseconds);
                 break;
         }
     }
 
     /// <summary>Handles messages about membership and leadership changes.</summary>
-    private static void TakeChange(
+    private static void HandleChange(
         ReplicaLoop loop, NodeId peer, ShardReplica shard, NodeMessageKind kind, ulong[] numbers, ReadOnlySpan<byte> payload, long nowMicroseconds)
     {
         switch (kind, numbers)
         {
             case (NodeMessageKind.Change, [var number, <= byte.MaxValue and var change, <= int.MaxValue and var node, ..]):
-                loop.Changes.Asked(peer, shard, number, (ClusterChangeKind)change, new NodeId((int)node), payload[ChangeHeaderBytes..], nowMicroseconds);
+                loop.Changes.OnRequest(peer, shard, number, (ClusterChangeKind)change, new NodeId((int)node), payload[ChangeHeaderBytes..], nowMicroseconds);
                 break;
             case (NodeMessageKind.ChangeReply, [var number, <= byte.MaxValue and var result]):
-                loop.Changes.Answered(number, (ClusterChangeResult)result);
+                loop.Changes.OnResponse(number, (ClusterChangeResult)result);
                 break;
             case (NodeMessageKind.Removed, [<= long.MaxValue and var index]):
-                loop.Removal.Told(shard, new LogIndex((long)index));
+                loop.Removal.OnRemovalNotice(shard, new LogIndex((long)index));
                 break;
         }
     }
 
     /// <summary>Registers a lease request that the peer forwarded for one of its clients.</summary>
-    private static void TakeLease(
+    private static void HandleLease(
         ReplicaLoop loop, NodeId peer, ShardReplica shard, ulong number, ReadOnlyMemory<byte> body, long waitUntilMicroseconds)
     {
         if (loop.IncarnationOf(peer) is not { } origin) return;

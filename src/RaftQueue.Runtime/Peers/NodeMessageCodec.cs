@@ -12,12 +12,12 @@ internal static class NodeMessageCodec
     public const ulong MaxWaitMs = 86_400_000;
 
     /// <summary>The maximum count of numbers in a message. No more are read from a longer one.</summary>
-    private const int MostNumbers = 2 * CheckpointRoots.Kept;
+    private const int MaxNumbers = 2 * CheckpointRoots.MaxPositions;
 
     /// <summary>Sends a message that consists only of numbers. Returns false if there is no connection. Thread-safe.</summary>
     public static bool Send(NodeShared node, NodeId to, ShardId shard, NodeMessageKind kind, params ReadOnlySpan<ulong> numbers)
     {
-        using var buffer = new PooledBuffer(1 + (MostNumbers * sizeof(ulong)));
+        using var buffer = new PooledBuffer(1 + (MaxNumbers * sizeof(ulong)));
         Write(buffer, kind, numbers);
         return node.Network.Send(to, FrameKind.Forward, shard, urgent: true, buffer.WrittenSpan);
     }
@@ -36,10 +36,10 @@ internal static class NodeMessageCodec
     /// <summary>Returns the numbers that follow the kind byte.</summary>
     public static ulong[] NumbersOf(ReadOnlySpan<byte> payload)
     {
-        ulong[] numbers = new ulong[MostNumbers];
+        ulong[] numbers = new ulong[MaxNumbers];
         int at = 1;
         int count = 0;
-        for (; count < MostNumbers; count++)
+        for (; count < MaxNumbers; count++)
         {
             int bytes = BytesOf((NodeMessageKind)payload[0], count);
             if (payload.Length < at + bytes) break;

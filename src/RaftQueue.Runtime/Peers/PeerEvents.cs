@@ -5,10 +5,10 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Converts network events into inputs for the replica loop, decoding frames on the network's threads. <paramref name="ended"/>
+/// Converts network events into inputs for the replica loop, decoding frames on the network's threads. <paramref name="onFailure"/>
 /// is called with the reason if the node must stop.
 /// </summary>
-internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Exception> ended) : IPeerHandler
+internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Exception> onFailure) : IPeerHandler
 {
     private const long RepeatMicroseconds = 30_000_000;
 
@@ -39,25 +39,25 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
         {
             replica.Peers.Disconnected(peer);
             replica.MembershipChanged();
-            replica.Bootstrap.Forget(peer);
+            replica.Bootstrap.RemovePeer(peer);
             foreach (ShardReplica shard in replica.Shards) shard.ConnectionLost(peer, now);
         });
     }
 
     public void Refused(NodeId? peer, string reason)
     {
-        if (IsDue(reason)) node.Log.Warning($"connection with node {peer?.ToString() ?? "unknown"} refused: {reason}");
+        if (ShouldLog(reason)) node.Log.Warning($"connection with node {peer?.ToString() ?? "unknown"} refused: {reason}");
     }
 
-    public void Called(Handshake theirs) => replica.Post(_ =>
+    public void UnknownPeerDialed(Handshake theirs) => replica.Post(_ =>
     {
-        if (replica.Peers.LetsIn(theirs)) replica.MembershipChanged();
+        if (replica.Peers.TryAdmit(theirs)) replica.MembershipChanged();
     });
 
-    public void RunsAlready(NodeId which, string reason)
+    public void AlreadyRunning(NodeId which, string reason)
     {
-        if (IsDue(reason)) node.Log.Error(reason);
-        if (which == node.Self) ended(new NodeStartException(reason));
+        if (ShouldLog(reason)) node.Log.Error(reason);
+        if (which == node.Self) onFailure(new NodeStartException(reason));
     }
 
     public void Received(NodeId peer, FrameKind kind, ShardId shard, ReadOnlyMemory<byte> payload)
@@ -70,17 +70,17 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
                 else node.Log.Warning($"node {peer} sent a malformed consensus frame");
                 break;
             case FrameKind.Forward:
-                replica.PostInBatch(now => NodeMessage.Take(replica, peer, shard, payload, now));
+                replica.PostInBatch(now => NodeMessage.Handle(replica, peer, shard, payload, now));
                 break;
-            case FrameKind.BootstrapAnswer:
-                if (BootstrapAnswer.TryDecode(payload, out BootstrapAnswer? answer)) replica.Post(_ => replica.Bootstrap.Answered(peer, answer));
+            case FrameKind.BootstrapResponse:
+                if (BootstrapResponse.TryDecode(payload, out BootstrapResponse? answer)) replica.Post(_ => replica.Bootstrap.OnResponse(peer, answer));
                 break;
         }
     }
 
     public void EndOfBatch() => replica.EndOfBatch();
 
-    public BootstrapAnswer AnswerBootstrap() => replica.Bootstrap.Answer();
+    public BootstrapResponse RespondToBootstrap() => replica.Bootstrap.CreateResponse();
 
     public Handshake OurHandshake(NodeId target)
     {
@@ -96,7 +96,7 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
             Incarnation = node.Incarnation,
             Process = node.Process,
             Target = target,
-            Blank = !replica.NamesItself,
+            Blank = !replica.IsListedAsMember,
             HttpAddress = options.HttpAdvertised,
             PeerAddress = options.Members.FirstOrDefault(member => member.Id == node.Self)?.Peer ?? "",
         };
@@ -113,13 +113,13 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
             ShardReplica shard = replica.Shard(message.Shard);
             message.FromIncarnation = handshake.Incarnation;
             if (message.WallUnixMs != 0) shard.Clock.Observe(peer, message.WallUnixMs);
-            replica.Bootstrap.Heard(shard, message);
+            replica.Bootstrap.DetectRunningCluster(shard, message);
             shard.Raft.Step(message, nowMicroseconds / 1000);
         }
     }
 
     /// <summary>Rate-limits repeated log messages.</summary>
-    private bool IsDue(string reason)
+    private bool ShouldLog(string reason)
     {
         lock (_gate)
         {

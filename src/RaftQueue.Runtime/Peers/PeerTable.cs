@@ -10,7 +10,7 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class PeerTable(NodeShared node)
 {
-    private const int MostCallers = 16;
+    private const int MaxCallers = 16;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<NodeId, PeerAddress> _callers = [];
@@ -33,8 +33,8 @@ internal sealed class PeerTable(NodeShared node)
     /// this node was down and be the leader now, or may have been removed without knowing it. Returns true if the node is newly
     /// admitted, which lasts until it disconnects.
     /// </summary>
-    public bool LetsIn(Handshake theirs) =>
-        _callers.Count < MostCallers && _callers.TryAdd(theirs.Node, new PeerAddress(theirs.Node, theirs.PeerAddress));
+    public bool TryAdmit(Handshake theirs) =>
+        _callers.Count < MaxCallers && _callers.TryAdd(theirs.Node, new PeerAddress(theirs.Node, theirs.PeerAddress));
 
     public void Disconnected(NodeId peer)
     {
@@ -53,7 +53,7 @@ internal sealed class PeerTable(NodeShared node)
     /// membership may list an old incarnation of the node that would update it. Raft itself drops messages from unknown
     /// incarnations.
     /// </summary>
-    public void Follow(IReadOnlyList<ShardReplica> shards)
+    public void UpdatePeers(IReadOnlyList<ShardReplica> shards)
     {
         var peers = new SortedDictionary<NodeId, PeerAddress>();
         foreach (ShardReplica shard in shards)

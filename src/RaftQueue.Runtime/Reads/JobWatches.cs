@@ -13,7 +13,7 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
     private const long SliceMicroseconds = 5_000;
 
     private readonly Dictionary<JobId, List<PendingJobRead>> _byJob = [];
-    private readonly Deadlines<PendingJobRead> _byDeadline = new(static read => read.IsAnswered);
+    private readonly Deadlines<PendingJobRead> _byDeadline = new(static read => read.IsCompleted);
     private readonly Queue<PendingJobRead> _finished = new();
     private int _open;
 
@@ -24,7 +24,7 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
     public bool TryAdd(PendingJobRead read)
     {
         if (_open >= MaxWatches) return false;
-        _byDeadline.DropOver(_open);
+        _byDeadline.RemoveCompleted(_open);
         _open++;
         if (!_byJob.TryGetValue(read.Job, out List<PendingJobRead>? list)) _byJob.Add(read.Job, list = []);
         list.Add(read);
@@ -35,7 +35,7 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
     /// <summary>Removes a read whose caller has left.</summary>
     public void Remove(PendingJobRead read)
     {
-        if (read.IsAnswered) return;
+        if (read.IsCompleted) return;
         _open--;
         RemoveFromJob(read);
         read.Undecided();
@@ -104,9 +104,9 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
 
     private void ServeOne(PendingJobRead read)
     {
-        if (read.IsAnswered) return;
+        if (read.IsCompleted) return;
         _open--;
-        read.Answer(apply);
+        read.Respond(apply);
     }
 
     public void Abandon()

@@ -13,7 +13,7 @@ internal sealed class PendingJobRead(
     : PendingUserRead(job.Shard, arrivedMicroseconds, completion)
 {
     private bool _isWatching;
-    private bool _isUnwanted;
+    private bool _isAbandoned;
 
     public JobId Job => job;
 
@@ -27,7 +27,7 @@ internal sealed class PendingJobRead(
 
     public override void Execute(ShardApply apply)
     {
-        if (_isUnwanted)
+        if (_isAbandoned)
         {
             Undecided();
             return;
@@ -35,7 +35,7 @@ internal sealed class PendingJobRead(
 
         bool finished = apply.Store.IsFinished(job, out bool exists);
         _isWatching = exists && !finished && waitUntilMicroseconds > ArrivedMicroseconds && apply.Watches.TryAdd(this);
-        if (!_isWatching) Answer(apply);
+        if (!_isWatching) Respond(apply);
     }
 
     /// <summary>
@@ -43,17 +43,17 @@ internal sealed class PendingJobRead(
     /// </summary>
     public void CallerLeft(ShardApply apply)
     {
-        _isUnwanted = true;
+        _isAbandoned = true;
         if (_isWatching) apply.Watches.Remove(this);
     }
 
     /// <summary>Completes the read because the job has finished or the wait has expired.</summary>
-    public void Answer(ShardApply apply)
+    public void Respond(ShardApply apply)
     {
         apply.ReadBuffer.Clear();
         bool found = apply.Store.TryWriteJob(job, withPayload, new MessagePackWriter(apply.ReadBuffer));
-        if (!found && Finished is { } finished) Answer(finished);
-        else AnswerFromBuffer(apply, found);
+        if (!found && Finished is { } finished) Complete(finished);
+        else CompleteFromBuffer(apply, found);
         Finished = null; // release it, because this read stays in a list until its deadline
     }
 }

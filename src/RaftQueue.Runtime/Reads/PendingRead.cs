@@ -33,26 +33,26 @@ internal abstract class PendingUserRead(ShardId shard, long arrivedMicroseconds,
     // results alive.
     private TaskCompletionSource<ReadOutcome>? _completion = completion;
 
-    public bool IsAnswered => Volatile.Read(ref _completion) is null;
+    public bool IsCompleted => Volatile.Read(ref _completion) is null;
 
-    public override void Undecided() => Answer(ReadOutcome.Undecided(Shard));
+    public override void Undecided() => Complete(ReadOutcome.Undecided(Shard));
 
     public override bool TryGiveUp(ReadOutcome outcome)
     {
-        Answer(outcome);
+        Complete(outcome);
         return true;
     }
 
-    protected void Answer(ReadOutcome outcome)
+    protected void Complete(ReadOutcome outcome)
     {
         Table?.Remove(this);
         Interlocked.Exchange(ref _completion, null)?.TrySetResult(outcome);
     }
 
     /// <summary>Completes the read with the contents of the read buffer. Runs on the apply loop.</summary>
-    protected void AnswerFromBuffer(ShardApply apply, bool found)
+    protected void CompleteFromBuffer(ShardApply apply, bool found)
     {
-        Answer(new ReadOutcome(true, found, Shard, apply.Store.AppliedIndex, apply.ReadBuffer.WrittenSpan.ToArray()));
+        Complete(new ReadOutcome(true, found, Shard, apply.Store.AppliedIndex, apply.ReadBuffer.WrittenSpan.ToArray()));
         apply.TrimBuffers();
     }
 }
@@ -69,6 +69,6 @@ internal sealed class PendingStateRead<TArgument>(
     public override void Execute(ShardApply apply)
     {
         apply.ReadBuffer.Clear();
-        AnswerFromBuffer(apply, read(apply.Store, argument, apply.ReadBuffer));
+        CompleteFromBuffer(apply, read(apply.Store, argument, apply.ReadBuffer));
     }
 }

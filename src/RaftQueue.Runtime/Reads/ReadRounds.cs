@@ -42,7 +42,7 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
     /// <summary>
     /// As the leader, starts a round to sample the clocks of a majority. All of its responses are sent after this call.
     /// </summary>
-    public void AskClocks(long nowMicroseconds)
+    public void SampleClocks(long nowMicroseconds)
     {
         if (_clockContext != 0) return;
         _clockContext = ++_lastContext;
@@ -50,7 +50,7 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>Handles a follower's request for a round.</summary>
-    public void Asked(NodeId from, ulong batch, long nowMicroseconds)
+    public void OnRequest(NodeId from, ulong batch, long nowMicroseconds)
     {
         if (replica.Raft.Role != Role.Leader || replica.CannotServe)
         {
@@ -69,21 +69,21 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
         if (result.Context == _clockContext)
         {
             _clockContext = 0;
-            if (result.Granted) replica.Clock.Heard(replica.Raft.Membership!.Voters);
+            if (result.Granted) replica.Clock.OnMajoritySampled(replica.Raft.Membership!.Voters);
             return;
         }
 
-        if (_remote.Remove(result.Context, out (NodeId From, ulong Batch) asker))
+        if (_remote.Remove(result.Context, out (NodeId From, ulong Batch) requester))
         {
-            Reply(asker.From, asker.Batch, result.Granted, result.Index);
+            Reply(requester.From, requester.Batch, result.Granted, result.Index);
             return;
         }
 
-        Answered(result.Context, result.Granted, result.Index, nowMicroseconds);
+        OnResponse(result.Context, result.Granted, result.Index, nowMicroseconds);
     }
 
     /// <summary>Handles the response of the leader, which may be this node, to one of this node's rounds.</summary>
-    public void Answered(ulong context, bool granted, LogIndex index, long nowMicroseconds)
+    public void OnResponse(ulong context, bool granted, LogIndex index, long nowMicroseconds)
     {
         if (!_local.Remove(context, out ReadBatch? batch)) return;
         if (granted)
@@ -97,7 +97,7 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>Drops a disconnected peer's rounds, because it may reuse their numbers after a restart.</summary>
-    public void Forget(NodeId peer)
+    public void RemovePeer(NodeId peer)
     {
         foreach ((ulong context, (NodeId from, _)) in _remote)
         {

@@ -6,29 +6,29 @@ namespace RaftQueue.Runtime;
 /// <summary>The hashes that other voters reported for one index. Bounded by the number of voters.</summary>
 internal sealed class HashVotes
 {
-    private readonly Dictionary<NodeId, ulong> _told = [];
+    private readonly Dictionary<NodeId, ulong> _reported = [];
 
     /// <summary>Records a voter's hash, replacing any earlier one.</summary>
-    public void Add(NodeId voter, ulong hash) => _told[voter] = hash;
+    public void Add(NodeId voter, ulong hash) => _reported[voter] = hash;
 
-    public HashVerdict Weigh(NodeId self, ulong own, IReadOnlyList<MemberInfo> voters)
+    public HashVerdict Evaluate(NodeId self, ulong own, IReadOnlyList<MemberInfo> voters)
     {
         int majority = (voters.Count / 2) + 1;
-        var all = new Dictionary<NodeId, ulong>(_told) { [self] = own };
-        ulong[] told = [.. voters.Where(voter => all.ContainsKey(voter.Id)).Select(voter => all[voter.Id])];
-        int largestOther = told.Where(hash => hash != own).GroupBy(hash => hash).Select(same => same.Count()).DefaultIfEmpty().Max();
-        if (told.Count(hash => hash == own) >= majority) return HashVerdict.Agreed;
+        var all = new Dictionary<NodeId, ulong>(_reported) { [self] = own };
+        ulong[] reported = [.. voters.Where(voter => all.ContainsKey(voter.Id)).Select(voter => all[voter.Id])];
+        int largestOther = reported.Where(hash => hash != own).GroupBy(hash => hash).Select(same => same.Count()).DefaultIfEmpty().Max();
+        if (reported.Count(hash => hash == own) >= majority) return HashVerdict.Agreed;
         if (largestOther >= majority) return HashVerdict.Outvoted;
-        if (told.Length == voters.Count) return HashVerdict.NobodyAgrees;
+        if (reported.Length == voters.Count) return HashVerdict.NobodyAgrees;
         return largestOther > 0 ? HashVerdict.Doubted : HashVerdict.Open;
     }
 
     /// <summary>Returns whether any voter reported a hash other than <paramref name="own"/>.</summary>
-    public bool AnyDiffers(ulong own) => _told.Values.Any(told => told != own);
+    public bool AnyDiffers(ulong own) => _reported.Values.Any(reported => reported != own);
 
     /// <summary>Returns whether a majority of the voters reported the same hash, not counting this node's own.</summary>
     public bool HaveMajority(IReadOnlyList<MemberInfo> voters) =>
-        _told.Values.Any(hash => voters.Count(voter => _told.TryGetValue(voter.Id, out ulong told) && told == hash) > voters.Count / 2);
+        _reported.Values.Any(hash => voters.Count(voter => _reported.TryGetValue(voter.Id, out ulong reported) && reported == hash) > voters.Count / 2);
 }
 
 /// <summary>The result of comparing this node's hash at an index with those of the other voters.</summary>

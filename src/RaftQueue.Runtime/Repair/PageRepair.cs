@@ -14,24 +14,24 @@ internal sealed class PageRepair(
     NodeShared node, CheckpointFiles files, ITransferClient client, ShardId shard, PageName[] pages, NodeId[] sources, CancellationToken stopping)
     : ICheckpointJob
 {
-    private readonly List<PageName> _left = [.. pages];
+    private readonly List<PageName> _remaining = [.. pages];
     private readonly List<PageName> _written = [];
-    private volatile bool _isOver;
+    private volatile bool _isFinished;
     private volatile int _open = pages.Length;
-    private volatile int _mended;
+    private volatile int _repaired;
     private volatile int _from;
     private long _bytes;
 
     public ShardId Shard => shard;
 
     /// <summary>Whether the repair has ended, successfully or not. This and the next four properties are thread-safe.</summary>
-    public bool IsOver => _isOver;
+    public bool IsFinished => _isFinished;
 
     /// <summary>The number of pages that are not repaired yet.</summary>
     public int Open => _open;
 
     /// <summary>The number of pages that are durably repaired.</summary>
-    public int Mended => _mended;
+    public int Repaired => _repaired;
 
     /// <summary>The peer that pages are being fetched from.</summary>
     public NodeId From => new(_from);
@@ -40,10 +40,10 @@ internal sealed class PageRepair(
     public long Bytes => Volatile.Read(ref _bytes);
 
     /// <summary>The task of the running repair. It never faults, and is a completed task before the repair starts.</summary>
-    public Task Begun { get; private set; } = Task.CompletedTask;
+    public Task Completion { get; private set; } = Task.CompletedTask;
 
     /// <summary>The pages that no peer had. Valid after the repair has ended.</summary>
-    public IReadOnlyList<PageName> Left => _left;
+    public IReadOnlyList<PageName> Remaining => _remaining;
 
     /// <summary>The exception from a bug or a disk failure, if any. Valid after the repair has ended.</summary>
     public Exception? Failure { get; private set; }
@@ -51,7 +51,7 @@ internal sealed class PageRepair(
     /// <summary>Starts the repair. Called once, on the checkpoint loop.</summary>
     public long RunSlice(long nowMicroseconds)
     {
-        Begun = RunAsync();
+        Completion = RunAsync();
         return ILoopBody.Never;
     }
 
@@ -61,16 +61,16 @@ internal sealed class PageRepair(
         {
             using CheckpointReader? own = files.OpenOwnReader(shard);
             // pages that changed since then have been rewritten
-            int kept = _left.Count - _left.RemoveAll(name => own?.Has(name) != true);
+            int kept = _remaining.Count - _remaining.RemoveAll(name => own?.Has(name) != true);
             _open = kept;
-            for (int i = 0; i < sources.Length && _left.Count > 0; i++)
+            for (int i = 0; i < sources.Length && _remaining.Count > 0; i++)
             {
                 _from = sources[i].Value;
                 await WriteFromAsync(sources[i], own!).ConfigureAwait(false);
-                Settle(own!);
+                SyncRepaired(own!);
             }
 
-            node.Log.Info($"shard {shard}: found {kept} corrupt pages and repaired {kept - _left.Count} from peers");
+            node.Log.Info($"shard {shard}: found {kept} corrupt pages and repaired {kept - _remaining.Count} from peers");
         }
         catch (OperationCanceledException)
         {
@@ -81,7 +81,7 @@ internal sealed class PageRepair(
             Failure = exception;
         }
 
-        _isOver = true;
+        _isFinished = true;
     }
 
     private async Task WriteFromAsync(NodeId from, CheckpointReader own)
@@ -89,36 +89,36 @@ internal sealed class PageRepair(
         TransferOpening opening = await client.OpenAsync(from, shard, LogIndex.Zero, stopping).ConfigureAwait(false);
         if (!opening.IsOpen) return;
         await using ITransferStream stream = opening.Stream;
-        foreach (PageName[] names in _left.Chunk(TransferLimits.MaxNames).ToList())
+        foreach (PageName[] names in _remaining.Chunk(TransferLimits.MaxNames).ToList())
         {
-            if (await stream.AskAsync(names, stopping).ConfigureAwait(false) is not null) return;
-            TransferAnswer answer = await stream.ReadAsync(stopping).ConfigureAwait(false);
-            if (answer.Broken is not null || answer.IsGone) return;
-            Write(answer, own);
+            if (await stream.RequestAsync(names, stopping).ConfigureAwait(false) is not null) return;
+            TransferReadResult response = await stream.ReadAsync(stopping).ConfigureAwait(false);
+            if (response.Broken is not null || response.IsGone) return;
+            Write(response, own);
         }
     }
 
-    private void Write(TransferAnswer answer, CheckpointReader own)
+    private void Write(TransferReadResult response, CheckpointReader own)
     {
-        ReadOnlySpan<byte> contents = answer.Contents.Span;
-        for (int i = 0; i < answer.Names.Count; i++)
+        ReadOnlySpan<byte> contents = response.Contents.Span;
+        for (int i = 0; i < response.Names.Count; i++)
         {
-            if (!answer.Found[i]) continue;
-            int length = answer.Names[i].ContentBytes;
-            if (own.TryMend(answer.Names[i], contents[..length])) _written.Add(answer.Names[i]);
+            if (!response.Found[i]) continue;
+            int length = response.Names[i].ContentBytes;
+            if (own.TryRepair(response.Names[i], contents[..length])) _written.Add(response.Names[i]);
             contents = contents[length..];
             Volatile.Write(ref _bytes, _bytes + length);
         }
     }
 
     /// <summary>Syncs the repaired pages. They total at most 16 MiB, so this does not delay the log's fsync for long.</summary>
-    private void Settle(CheckpointReader own)
+    private void SyncRepaired(CheckpointReader own)
     {
         if (_written.Count == 0) return;
-        own.SyncMended();
-        foreach (PageName name in _written) _left.Remove(name);
-        _mended += _written.Count;
-        _open = _left.Count;
+        own.SyncRepairs();
+        foreach (PageName name in _written) _remaining.Remove(name);
+        _repaired += _written.Count;
+        _open = _remaining.Count;
         _written.Clear();
     }
 }

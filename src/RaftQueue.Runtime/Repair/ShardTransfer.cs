@@ -16,7 +16,7 @@ internal sealed class ShardTransfer(
 {
     private const long PollMicroseconds = 1_000;
     private const long PauseMicroseconds = 500_000;
-    private const long ForgottenMicroseconds = 30_000_000;
+    private const long IdleTimeoutMicroseconds = 30_000_000;
 
     private readonly Lock _gate = new();
     private Step _step = Step.New;
@@ -32,7 +32,7 @@ internal sealed class ShardTransfer(
         Fetching,
         Paused,
         Installing,
-        Over,
+        Finished,
     }
 
     public ShardId Shard => apply.Shard;
@@ -41,11 +41,11 @@ internal sealed class ShardTransfer(
     public Task Fetching { get; private set; } = Task.CompletedTask;
 
     /// <summary>Whether the transfer has ended, successfully or not.</summary>
-    public bool IsOver
+    public bool IsFinished
     {
         get
         {
-            lock (_gate) return _step == Step.Over;
+            lock (_gate) return _step == Step.Finished;
         }
     }
 
@@ -53,7 +53,7 @@ internal sealed class ShardTransfer(
     public Exception? Failure { get; private set; }
 
     /// <summary>Set once the checkpoint file has been claimed.</summary>
-    public CheckpointInstaller? Adopter { get; private set; }
+    public CheckpointInstaller? Installer { get; private set; }
 
     /// <summary>Sets the minimum index that Raft needs and the peers to try, in order. Called on the replica loop.</summary>
     public void Want(LogIndex atLeast, NodeId[] sources, long nowMicroseconds)
@@ -64,8 +64,8 @@ internal sealed class ShardTransfer(
             _sources = sources;
             _wantedAt = nowMicroseconds;
             bool begins = _step == Step.New;
-            bool goesOn = _step == Step.Paused && nowMicroseconds >= _pausedUntil;
-            if (!begins && !goesOn) return;
+            bool resumes = _step == Step.Paused && nowMicroseconds >= _pausedUntil;
+            if (!begins && !resumes) return;
             _step = begins ? Step.Claimed : Step.Fetching;
         }
 
@@ -79,7 +79,7 @@ internal sealed class ShardTransfer(
     {
         lock (_gate)
         {
-            if (_step != Step.Paused || nowMicroseconds - Math.Max(_wantedAt, _pausedUntil) < ForgottenMicroseconds) return;
+            if (_step != Step.Paused || nowMicroseconds - Math.Max(_wantedAt, _pausedUntil) < IdleTimeoutMicroseconds) return;
             _step = Step.Installing;
         }
 
@@ -96,22 +96,22 @@ internal sealed class ShardTransfer(
     {
         if (stopping.IsCancellationRequested)
         {
-            End(releasesClaim: Adopter is not null);
+            End(releasesClaim: Installer is not null);
             return ILoopBody.Never;
         }
 
-        if (Adopter is null && !checkpoints.TryBegin(Shard))
+        if (Installer is null && !checkpoints.TryBegin(Shard))
         {
             // A local checkpoint is queued after this job, or a state is being installed.
             checkpoints.PostLater(this, nowMicroseconds + PollMicroseconds);
             return ILoopBody.Never;
         }
 
-        Adopter ??= files[Shard].BeginAdopt(files.NeedsRepair(Shard));
-        if (Adopter.Info is null && Adopter.VerifyNext())
+        Installer ??= files[Shard].BeginInstall(files.NeedsRepair(Shard));
+        if (Installer.Info is null && Installer.VerifyNext())
         {
             // Verifying a large state takes minutes, so let other shards' checkpoints run in between.
-            TellReading();
+            ReportVerifyProgress();
             checkpoints.PostLater(this, nowMicroseconds);
             return ILoopBody.Never;
         }
@@ -123,31 +123,31 @@ internal sealed class ShardTransfer(
     /// <summary>Ends the transfer and releases the shard's checkpoint file.</summary>
     public void End(Exception? failure = null, bool releasesClaim = true)
     {
-        Adopter?.Dispose();
-        apply.Link.Fetched(Adopter?.Progress.BytesFetched ?? 0);
+        Installer?.Dispose();
+        apply.Link.AddFetchedBytes(Installer?.Progress.BytesFetched ?? 0);
         apply.Link.Transfer = null;
         if (releasesClaim) checkpoints.End(Shard);
         lock (_gate)
         {
             Failure = failure;
-            _step = Step.Over;
+            _step = Step.Finished;
         }
     }
 
     /// <summary>Publishes the transfer's progress.</summary>
-    public void Tell(string phase, NodeId from)
+    public void ReportProgress(string phase, NodeId from)
     {
-        InstallProgress progress = Adopter!.Progress;
-        LogIndex index = Adopter.Info?.Index ?? LogIndex.Zero;
+        InstallProgress progress = Installer!.Progress;
+        LogIndex index = Installer.Info?.Index ?? LogIndex.Zero;
         apply.Link.Transfer = new TransferStatus(
             phase, from, index, progress.PagesFetched, progress.PagesNeeded, progress.BytesFetched);
     }
 
     /// <summary>Publishes the progress of verifying the local pages.</summary>
-    private void TellReading()
+    private void ReportVerifyProgress()
     {
-        (long needed, long done) = Adopter!.Verified;
-        string phase = Adopter.IsVerifyingOwn ? "verifying" : "resuming";
+        (long needed, long done) = Installer!.Verified;
+        string phase = Installer.IsVerifyingOwn ? "verifying" : "resuming";
         if (apply.Link.Transfer?.Phase != phase) node.Log.Info($"shard {Shard}: {phase}, {needed} local pages to read");
         apply.Link.Transfer = new TransferStatus(phase, NodeId.None, LogIndex.Zero, done, needed, Bytes: 0);
     }
@@ -156,9 +156,9 @@ internal sealed class ShardTransfer(
     {
         try
         {
-            var fetch = new PageFetch(node, client, this, Adopter!);
+            var fetch = new PageFetch(node, client, this, Installer!);
             if (await fetch.RunAsync(Wanted, stopping).ConfigureAwait(false)) Install();
-            else if (Adopter!.Outcome == CheckpointOutcome.DiskFull) GiveUpWithoutSpace();
+            else if (Installer!.Outcome == CheckpointOutcome.DiskFull) GiveUpWithoutSpace();
             else Pause();
         }
         catch (OperationCanceledException)
@@ -180,16 +180,16 @@ internal sealed class ShardTransfer(
     private void Install()
     {
         lock (_gate) _step = Step.Installing;
-        InstallProgress progress = Adopter!.Progress;
+        InstallProgress progress = Installer!.Progress;
         node.Log.Info(
-            $"shard {Shard}: received {progress.PagesFetched} pages of the checkpoint at {Adopter.Info!.Index}, {progress.BytesFetched} bytes"
-            + $" were fetched, {Adopter.DamagedPages} local pages were corrupt");
+            $"shard {Shard}: received {progress.PagesFetched} pages of the checkpoint at {Installer.Info!.Index}, {progress.BytesFetched} bytes"
+            + $" were fetched, {Installer.CorruptPages} local pages were corrupt");
         checkpoints.Post(new InstallCheckpointJob(node, files, apply, this));
     }
 
     private void Pause()
     {
-        Tell("waiting", NodeId.None);
+        ReportProgress("waiting", NodeId.None);
         lock (_gate)
         {
             _pausedUntil = node.Clock.MonotonicMicroseconds + PauseMicroseconds;
@@ -203,14 +203,14 @@ internal sealed class ShardTransfer(
     private void GiveUpWithoutSpace()
     {
         node.Log.Error($"shard {Shard}: not enough disk space for the checkpoint");
-        Tell("noSpace", NodeId.None);
-        TransferStatus? told = apply.Link.Transfer;
+        ReportProgress("noSpace", NodeId.None);
+        TransferStatus? status = apply.Link.Transfer;
         End();
-        apply.Link.Transfer = told;
+        apply.Link.Transfer = status;
     }
 
     /// <summary>
     /// Clears the status of a finished transfer that has not been requested again for a while. Called on the replica loop.
     /// </summary>
-    public void Forget() => apply.Link.Transfer = null;
+    public void ClearStatus() => apply.Link.Transfer = null;
 }

@@ -11,33 +11,33 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
 {
-    private const long AskMicroseconds = 1_000_000;
-    private const long GoBackMs = 30_000;
+    private const long CompareIntervalMicroseconds = 1_000_000;
+    private const long ReplayAfterMs = 30_000;
 
     /// <summary>
     /// The first round runs at startup and the second may be too early for peers that connected since. All peers have reported
     /// after the third.
     /// </summary>
-    private const int RoundsToBelieve = 3;
+    private const int RoundsUntilTrusted = 3;
 
-    private readonly Compared[] _shards = [.. Enumerable.Range(0, node.Options.Shards).Select(_ => new Compared())];
-    private long _askedAt;
+    private readonly ShardComparison[] _shards = [.. Enumerable.Range(0, node.Options.Shards).Select(_ => new ShardComparison())];
+    private long _comparedAt;
 
     /// <summary>Records a checkpoint that exists at startup. Called before the loop starts.</summary>
-    public void BeginsWith(ShardId shard, LogIndex index, ulong root) => _shards[shard.Value].Roots.Add(index, root);
+    public void AddInitialCheckpoint(ShardId shard, LogIndex index, ulong root) => _shards[shard.Value].Roots.Add(index, root);
 
     /// <summary>
     /// Records and announces a locally written checkpoint. A checkpoint installed from a peer is not announced, because it is not
     /// independent evidence of the correct state.
     /// </summary>
-    public void HasCheckpoint(ShardReplica shard, LogIndex index, ulong root)
+    public void OnCheckpointWritten(ShardReplica shard, LogIndex index, ulong root)
     {
         CheckpointRoots roots = _shards[shard.Shard.Value].Roots;
         roots.Add(index, root);
         if (shard.Raft.Membership is not { } membership) return;
         // Announce the root before comparing, so that peers learn it even if this node stops as a result.
-        TellRoots(shard.Shard, roots, membership);
-        JudgeRoots(shard);
+        AnnounceRoots(shard.Shard, roots, membership);
+        CompareRoots(shard);
     }
 
     /// <summary>
@@ -45,10 +45,10 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     /// </summary>
     public void Installed(ShardId shard)
     {
-        Compared compared = _shards[shard.Value];
-        compared.Roots.ForgetOwn();
-        compared.Round = null;
-        compared.HashDoubted = false;
+        ShardComparison comparison = _shards[shard.Value];
+        comparison.Roots.ClearOwn();
+        comparison.Round = null;
+        comparison.HashDoubted = false;
     }
 
     /// <summary>Returns whether this node and every connected voter have a checkpoint at or after this index.</summary>
@@ -57,8 +57,8 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
 
     public void Sweep(ReplicaLoop loop, long nowMicroseconds)
     {
-        if (nowMicroseconds - _askedAt < AskMicroseconds) return;
-        _askedAt = nowMicroseconds;
+        if (nowMicroseconds - _comparedAt < CompareIntervalMicroseconds) return;
+        _comparedAt = nowMicroseconds;
         foreach (ShardReplica shard in loop.Shards)
         {
             if (shard.Raft.Membership is not { } membership) continue;
@@ -68,39 +68,39 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     }
 
     /// <summary>Handles a peer's state hash for the queried index.</summary>
-    public void Answered(ShardReplica shard, NodeId peer, LogIndex index, ulong hash)
+    public void OnHashResponse(ShardReplica shard, NodeId peer, LogIndex index, ulong hash)
     {
         if (_shards[shard.Shard.Value].Round is not { } round || round.Index != index || !IsVoter(shard, peer)) return;
         round.Votes.Add(peer, hash);
-        Obey(shard, Weigh(shard, round), "state hash", index, round.Hash);
+        StopIfDiverged(shard, Evaluate(shard, round), "state hash", index, round.Hash);
     }
 
     /// <summary>Handles the checkpoint roots that a peer announced. Malformed input is ignored.</summary>
-    public void RootsTold(ShardReplica shard, NodeId peer, ReadOnlySpan<ulong> told)
+    public void OnRootsReported(ShardReplica shard, NodeId peer, ReadOnlySpan<ulong> reported)
     {
         if (!IsVoter(shard, peer)) return;
         CheckpointRoots roots = _shards[shard.Shard.Value].Roots;
-        for (; told is [<= long.MaxValue and var index, var root, ..]; told = told[2..]) roots.Told(peer, new LogIndex((long)index), root);
+        for (; reported is [<= long.MaxValue and var index, var root, ..]; reported = reported[2..]) roots.AddReported(peer, new LogIndex((long)index), root);
 
-        JudgeRoots(shard);
+        CompareRoots(shard);
     }
 
     private static bool IsVoter(ShardReplica shard, NodeId peer) =>
         shard.Raft.Membership is { } membership && membership.Voters.Any(voter => voter.Id == peer);
 
-    private HashVerdict Weigh(ShardReplica shard, Round round) =>
-        round.Votes.Weigh(node.Self, round.Hash, shard.Raft.Membership!.Voters);
+    private HashVerdict Evaluate(ShardReplica shard, Round round) =>
+        round.Votes.Evaluate(node.Self, round.Hash, shard.Raft.Membership!.Voters);
 
-    private void JudgeRoots(ShardReplica shard)
+    private void CompareRoots(ShardReplica shard)
     {
         if (shard.Raft.Membership is not { } membership) return;
-        (HashVerdict verdict, LogIndex index, ulong root) = _shards[shard.Shard.Value].Roots.Judge(node.Self, membership.Voters);
-        NoteAgreed(shard);
-        NoteContradiction(shard, verdict);
-        Obey(shard, verdict, "page tree of the checkpoint", index, root);
+        (HashVerdict verdict, LogIndex index, ulong root) = _shards[shard.Shard.Value].Roots.Compare(node.Self, membership.Voters);
+        UpdateAgreed(shard);
+        UpdateInDoubt(shard, verdict);
+        StopIfDiverged(shard, verdict, "page tree of the checkpoint", index, root);
     }
 
-    private void NoteAgreed(ShardReplica shard)
+    private void UpdateAgreed(ShardReplica shard)
     {
         shard.AgreedCheckpoint = _shards[shard.Shard.Value].Roots.Agreed;
         files.Agreed(shard.Shard, shard.AgreedCheckpoint);
@@ -112,7 +112,7 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
                 .Select(peer => peer.Id));
     }
 
-    private void Obey(ShardReplica shard, HashVerdict verdict, string what, LogIndex index, ulong hash)
+    private void StopIfDiverged(ShardReplica shard, HashVerdict verdict, string what, LogIndex index, ulong hash)
     {
         if (verdict is not (HashVerdict.Outvoted or HashVerdict.NobodyAgrees)) return;
         bool outvoted = verdict == HashVerdict.Outvoted;
@@ -120,7 +120,7 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
         string message = $"shard {shard.Shard}: {what} at index {index} is {hash:x16} on this node, {others}; stopping the node";
         node.Log.Error(message);
         if (outvoted) files.TryMark(shard.Shard, StateMark.Repair);
-        else files.TryMarkAgain(shard.Shard);
+        else files.TryMarkForReplay(shard.Shard);
         throw new StateDivergedException(message);
     }
 
@@ -130,35 +130,35 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     /// </summary>
     private void EndRound(ShardReplica shard, IReadOnlyList<MemberInfo> voters, long nowMs)
     {
-        Compared compared = _shards[shard.Shard.Value];
-        if (compared.Round is { } round)
+        ShardComparison comparison = _shards[shard.Shard.Value];
+        if (comparison.Round is { } round)
         {
-            HashVerdict verdict = Weigh(shard, round);
-            if (verdict != HashVerdict.Open) compared.HashDoubted = verdict == HashVerdict.Doubted;
+            HashVerdict verdict = Evaluate(shard, round);
+            if (verdict != HashVerdict.Open) comparison.HashDoubted = verdict == HashVerdict.Doubted;
         }
 
-        compared.Roots.KeepOnly(voters);
-        (HashVerdict roots, LogIndex index, _) = compared.Roots.Judge(node.Self, voters);
-        NoteAgreed(shard);
+        comparison.Roots.KeepOnly(voters);
+        (HashVerdict roots, LogIndex index, _) = comparison.Roots.Compare(node.Self, voters);
+        UpdateAgreed(shard);
         bool doubted = roots == HashVerdict.Doubted;
-        bool rootsDoubted = doubted && compared.RootsDoubtedBefore;
-        compared.RootsDoubtedBefore = doubted;
-        shard.OthersDiffer = compared.Roots.OthersDiffer();
-        shard.IsOpenElsewhere = compared.Roots.IsOpenElsewhere(voters);
-        SetInDoubt(shard, compared.HashDoubted || rootsDoubted, compared.HashDoubted ? compared.Round!.Index : index, nowMs);
-        compared.Rounds++;
-        NoteContradiction(shard, roots);
-        if (!shard.IsStateUnconfirmed) compared.DoubtedSinceMs = nowMs;
-        else if (nowMs - compared.DoubtedSinceMs >= GoBackMs) ConsiderGoingBack(shard);
+        bool rootsDoubted = doubted && comparison.RootsDoubtedBefore;
+        comparison.RootsDoubtedBefore = doubted;
+        shard.OthersDiffer = comparison.Roots.OthersDiffer();
+        shard.IsOpenElsewhere = comparison.Roots.IsUndecidedElsewhere(voters);
+        SetInDoubt(shard, comparison.HashDoubted || rootsDoubted, comparison.HashDoubted ? comparison.Round!.Index : index, nowMs);
+        comparison.Rounds++;
+        UpdateInDoubt(shard, roots);
+        if (!shard.IsStateUnconfirmed) comparison.DoubtedSinceMs = nowMs;
+        else if (nowMs - comparison.DoubtedSinceMs >= ReplayAfterMs) StopForReplay(shard);
     }
 
     /// <summary>
     /// Stops serving the state to peers as soon as any voter contradicts it, because a copy would give it a majority and could
     /// outvote the correct node. After a start, the state is also withheld until the other voters have reported.
     /// </summary>
-    private void NoteContradiction(ShardReplica shard, HashVerdict roots)
+    private void UpdateInDoubt(ShardReplica shard, HashVerdict roots)
     {
-        bool isCompared = _shards[shard.Shard.Value].Rounds >= RoundsToBelieve;
+        bool isCompared = _shards[shard.Shard.Value].Rounds >= RoundsUntilTrusted;
         files.SetInDoubt(shard.Shard, !isCompared || shard.IsStateUnconfirmed || roots == HashVerdict.Doubted);
     }
 
@@ -168,9 +168,9 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     /// majority agreed on, so a replay fixes the node that diverged and reproduces the state of the correct one. Both nodes
     /// replay, but only once: if they differ again, the cause is not transient and only an operator can decide which is correct.
     /// </summary>
-    private void ConsiderGoingBack(ShardReplica shard)
+    private void StopForReplay(ShardReplica shard)
     {
-        if (!files.TryMarkAgain(shard.Shard)) return;
+        if (!files.TryMarkForReplay(shard.Shard)) return;
         string message = $"shard {shard.Shard}: the state is in doubt and no voter can break the tie; stopping the node. The next start replays the log"
             + $" from {files[shard.Shard].Agreed}, where a majority last agreed";
         node.Log.Error(message);
@@ -194,26 +194,26 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
 
     private void BeginRound(ShardReplica shard, MembershipRecord membership)
     {
-        Compared compared = _shards[shard.Shard.Value];
+        ShardComparison comparison = _shards[shard.Shard.Value];
         AppliedView applied = shard.Link.Applied;
         if (applied.Index > LogIndex.Zero)
         {
-            compared.Round = new Round(applied.Index, applied.StateHash, new HashVotes());
+            comparison.Round = new Round(applied.Index, applied.StateHash, new HashVotes());
             SendTo(membership.Voters, shard.Shard, NodeMessageKind.HashWitness, (ulong)applied.Index.Value, applied.StateHash);
         }
 
-        TellRoots(shard.Shard, compared.Roots, membership);
+        AnnounceRoots(shard.Shard, comparison.Roots, membership);
     }
 
     /// <summary>
     /// Announces the local roots. Learners receive them too, because they must know which of their checkpoints are correct even
     /// though they do not vote.
     /// </summary>
-    private void TellRoots(ShardId shard, CheckpointRoots roots, MembershipRecord membership)
+    private void AnnounceRoots(ShardId shard, CheckpointRoots roots, MembershipRecord membership)
     {
         if (roots.Own.Count == 0) return;
-        ulong[] told = [.. roots.Own.SelectMany(own => new[] { (ulong)own.Index.Value, own.Root })];
-        SendTo(membership.Voters.Concat(membership.Learners), shard, NodeMessageKind.CheckpointRoots, told);
+        ulong[] reported = [.. roots.Own.SelectMany(own => new[] { (ulong)own.Index.Value, own.Root })];
+        SendTo(membership.Voters.Concat(membership.Learners), shard, NodeMessageKind.CheckpointRoots, reported);
     }
 
     private void SendTo(IEnumerable<MemberInfo> members, ShardId shard, NodeMessageKind kind, params ReadOnlySpan<ulong> numbers)
@@ -227,7 +227,7 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     private sealed record Round(LogIndex Index, ulong Hash, HashVotes Votes);
 
     /// <summary>The comparison state of one shard.</summary>
-    private sealed class Compared
+    private sealed class ShardComparison
     {
         public CheckpointRoots Roots { get; } = new();
 

@@ -12,7 +12,7 @@ namespace RaftQueue.Runtime;
 internal sealed class StateTransfer(NodeShared node, CheckpointLoop checkpoints, CheckpointFiles files, ITransferClient client)
 {
     private const long RetryMicroseconds = 1_000_000;
-    private const long ForgottenMicroseconds = 30_000_000;
+    private const long StatusRetentionMicroseconds = 30_000_000;
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _gate = new();
@@ -20,7 +20,7 @@ internal sealed class StateTransfer(NodeShared node, CheckpointLoop checkpoints,
     private readonly Dictionary<ShardId, (ShardTransfer Last, long At)> _ended = [];
 
     /// <summary>The corrupt pages of local checkpoints, which are repaired independently of transfers.</summary>
-    public DamagedPages Damaged { get; } = new(node, checkpoints, files, client);
+    public CorruptPageTracker CorruptPages { get; } = new(node, checkpoints, files, client);
 
     /// <summary>
     /// Requests a checkpoint. Called on every heartbeat until one is installed. A transfer in progress learns of a newer index,
@@ -49,7 +49,7 @@ internal sealed class StateTransfer(NodeShared node, CheckpointLoop checkpoints,
         foreach (ShardTransfer transfer in _running.Values.ToList())
         {
             transfer.Sweep(nowMicroseconds);
-            if (!transfer.IsOver) continue;
+            if (!transfer.IsFinished) continue;
             lock (_gate) _running.Remove(transfer.Shard);
             _ended[transfer.Shard] = (transfer, nowMicroseconds);
             if (transfer.Failure is { } failure) throw new InvalidOperationException("receiving a checkpoint failed", failure);
@@ -57,12 +57,12 @@ internal sealed class StateTransfer(NodeShared node, CheckpointLoop checkpoints,
 
         foreach ((ShardId shard, (ShardTransfer last, long at)) in _ended)
         {
-            if (nowMicroseconds - at < ForgottenMicroseconds) continue;
-            last.Forget();
+            if (nowMicroseconds - at < StatusRetentionMicroseconds) continue;
+            last.ClearStatus();
             _ended.Remove(shard);
         }
 
-        Damaged.Sweep(nowMicroseconds, peers, _stopping.Token);
+        CorruptPages.Sweep(nowMicroseconds, peers, _stopping.Token);
     }
 
     /// <summary>
@@ -72,15 +72,15 @@ internal sealed class StateTransfer(NodeShared node, CheckpointLoop checkpoints,
     public Task StopAsync()
     {
         _stopping.Cancel();
-        lock (_gate) return Task.WhenAll([.. _running.Values.Select(transfer => transfer.Fetching), .. Damaged.Begun()]);
+        lock (_gate) return Task.WhenAll([.. _running.Values.Select(transfer => transfer.Fetching), .. CorruptPages.RunningTasks()]);
     }
 
     /// <summary>Orders the peers with the leader last, because it is the busiest.</summary>
     private static NodeId[] InOrder(List<NodeId> connected, NodeId leader)
     {
-        bool asksLeader = connected.Remove(leader);
+        bool includesLeader = connected.Remove(leader);
         connected.Sort();
-        if (asksLeader) connected.Add(leader);
+        if (includesLeader) connected.Add(leader);
         return [.. connected];
     }
 }

@@ -12,23 +12,23 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, ShardOpening[] shards)
 {
-    private const long AskMicroseconds = 100_000;
-    private const long TellMicroseconds = 10_000_000;
+    private const long QueryIntervalMicroseconds = 100_000;
+    private const long LogMissingAfterMicroseconds = 10_000_000;
 
-    private readonly ulong _membersDigest = BootstrapAnswer.DigestOf(node.Options.Members.Select(member => new PeerAddress(member.Id, member.Peer)));
-    private readonly Dictionary<NodeId, BootstrapAnswer> _answers = [];
+    private readonly ulong _membersDigest = BootstrapResponse.DigestOf(node.Options.Members.Select(member => new PeerAddress(member.Id, member.Peer)));
+    private readonly Dictionary<NodeId, BootstrapResponse> _responses = [];
     private readonly bool[] _blank = [.. shards.Select(shard => shard.IsBlank)];
     private readonly ulong[] _states = [.. shards.Select(shard => shard.RestoredRoot)];
     private readonly HashSet<string> _warned = new(StringComparer.Ordinal);
-    private long _askedAt = long.MinValue / 2;
+    private long _queriedAt = long.MinValue / 2;
     private long _waitsSince;
 
     /// <summary>Returns this node's response to a bootstrap query. Thread-safe.</summary>
-    public BootstrapAnswer Answer()
+    public BootstrapResponse CreateResponse()
     {
         lock (_blank)
         {
-            return new BootstrapAnswer
+            return new BootstrapResponse
             {
                 Incarnation = node.Incarnation,
                 ClusterId = node.Options.ClusterId,
@@ -40,10 +40,10 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
         }
     }
 
-    public void Answered(NodeId peer, BootstrapAnswer answer) => _answers[peer] = answer;
+    public void OnResponse(NodeId peer, BootstrapResponse response) => _responses[peer] = response;
 
     /// <summary>Discards a disconnected peer's response, which may be outdated.</summary>
-    public void Forget(NodeId peer) => _answers.Remove(peer);
+    public void RemovePeer(NodeId peer) => _responses.Remove(peer);
 
     /// <summary>Queries the peers and bootstraps each waiting shard once all of them have responded.</summary>
     public void Sweep(ReplicaLoop loop, long nowMicroseconds)
@@ -51,19 +51,19 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
         bool waiting = false;
         foreach (ShardReplica shard in loop.Shards)
         {
-            NoteBlank(shard);
+            UpdateBlank(shard);
             if (shard.Raft.Membership is not null || !IsBlank(shard.Shard) || node.Options.Join) continue;
             waiting = true;
             if (AllAreBlank(shard.Shard)) Begin(loop, shard, nowMicroseconds);
         }
 
-        if (!waiting || nowMicroseconds - _askedAt < AskMicroseconds) return;
-        _askedAt = nowMicroseconds;
+        if (!waiting || nowMicroseconds - _queriedAt < QueryIntervalMicroseconds) return;
+        _queriedAt = nowMicroseconds;
         if (_waitsSince == 0) _waitsSince = nowMicroseconds;
-        if (nowMicroseconds - _waitsSince > TellMicroseconds) TellWhoIsMissing();
+        if (nowMicroseconds - _waitsSince > LogMissingAfterMicroseconds) LogMissingMembers();
         foreach (NodeId peer in loop.Peers.ConnectedPeers())
         {
-            node.Network.Send(peer, FrameKind.BootstrapAsk, default, urgent: true, default);
+            node.Network.Send(peer, FrameKind.BootstrapRequest, default, urgent: true, default);
         }
     }
 
@@ -71,18 +71,18 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
     /// Detects the leader of an existing cluster whose commit index is below the state that this node was restored with. The node
     /// then restarts without that state and fetches the cluster's.
     /// </summary>
-    public void Heard(ShardReplica shard, Message message)
+    public void DetectRunningCluster(ShardReplica shard, Message message)
     {
-        if (message.Kind is not (MessageKind.Append or MessageKind.Heartbeat) || shard.Raft.HasBegun || message.Commit >= shard.Raft.CommitIndex) return;
+        if (message.Kind is not (MessageKind.Append or MessageKind.Heartbeat) || shard.Raft.IsBootstrapped || message.Commit >= shard.Raft.CommitIndex) return;
         foreach (ShardOpening each in shards) files.TryMark(each.Shard, StateMark.Repair);
-        string found = $"this node was restored from a backup but found a running cluster led by node {message.From}; it will fetch that cluster's state instead";
-        node.Log.Error(found);
-        throw new StateDivergedException(found);
+        string error = $"this node was restored from a backup but found a running cluster led by node {message.From}; it will fetch that cluster's state instead";
+        node.Log.Error(error);
+        throw new StateDivergedException(error);
     }
 
-    private void TellWhoIsMissing()
+    private void LogMissingMembers()
     {
-        string missing = string.Join(", ", node.Options.Members.Where(member => member.Id != node.Self && !_answers.ContainsKey(member.Id)).Select(member => member.Id));
+        string missing = string.Join(", ", node.Options.Members.Where(member => member.Id != node.Self && !_responses.ContainsKey(member.Id)).Select(member => member.Id));
         if (missing.Length > 0 && _warned.Add($"missing {missing}"))
             node.Log.Info($"the cluster starts when all nodes listed in Members have responded; still waiting for: {missing}");
     }
@@ -92,9 +92,9 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
         lock (_blank) return _blank[shard.Value];
     }
 
-    private void NoteBlank(ShardReplica shard)
+    private void UpdateBlank(ShardReplica shard)
     {
-        if (!shard.Raft.HasBegun) return;
+        if (!shard.Raft.IsBootstrapped) return;
         lock (_blank) _blank[shard.Shard.Value] = false;
     }
 
@@ -103,8 +103,8 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
         foreach (MemberOptions member in node.Options.Members)
         {
             if (member.Id == node.Self) continue;
-            if (!_answers.TryGetValue(member.Id, out BootstrapAnswer? answer)) return false;
-            if (answer.MembersDigest != _membersDigest)
+            if (!_responses.TryGetValue(member.Id, out BootstrapResponse? response)) return false;
+            if (response.MembersDigest != _membersDigest)
             {
                 if (_warned.Add($"members of {member.Id}"))
                 {
@@ -114,9 +114,9 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
                 return false;
             }
 
-            if (answer.ClusterId != node.Options.ClusterId || answer.Shards != node.Options.Shards) return false;
-            if (!answer.BlankShards[shard.Value]) return false;
-            if ((answer.States.Count == 0 ? 0 : answer.States[shard.Value]) != _states[shard.Value])
+            if (response.ClusterId != node.Options.ClusterId || response.Shards != node.Options.Shards) return false;
+            if (!response.BlankShards[shard.Value]) return false;
+            if ((response.States.Count == 0 ? 0 : response.States[shard.Value]) != _states[shard.Value])
             {
                 if (_warned.Add($"state of {member.Id}"))
                 {
@@ -135,7 +135,7 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
     private void Begin(ReplicaLoop loop, ShardReplica shard, long nowMicroseconds)
     {
         var membership = new MembershipRecord(node.Options.Members.Select(member => new MemberInfo(
-            member.Id, member.Id == node.Self ? node.Incarnation : _answers[member.Id].Incarnation, member.Peer, member.Http)));
+            member.Id, member.Id == node.Self ? node.Incarnation : _responses[member.Id].Incarnation, member.Peer, member.Http)));
         try
         {
             // The membership must be durable before any vote. Otherwise a crash before the first entry could leave nodes with

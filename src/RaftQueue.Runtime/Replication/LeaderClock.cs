@@ -37,7 +37,7 @@ internal sealed class LeaderClock(IClock clock)
     }
 
     /// <summary>Returns whether there is a sufficiently recent sample from this peer.</summary>
-    public bool HasHeard(NodeId peer) =>
+    public bool HasRecentSample(NodeId peer) =>
         _samples.TryGetValue(peer, out Sample sample) && clock.MonotonicMicroseconds - sample.TakenAt <= SampleLifeMicroseconds;
 
     /// <summary>
@@ -54,15 +54,15 @@ internal sealed class LeaderClock(IClock clock)
     }
 
     /// <summary>Checks whether the machine was suspended. Called in every loop iteration, in any role.</summary>
-    public void Look()
+    public void DetectSleep()
     {
         long own = OwnOffset(clock.MonotonicMicroseconds);
         MayHaveSlept |= own - _ownOffset > StepMicroseconds;
         _ownOffset = own;
     }
 
-    /// <summary>Corrects the clock after a majority has responded to a round that started after <see cref="Look"/>.</summary>
-    public void Heard(IReadOnlyList<MemberInfo> voters)
+    /// <summary>Corrects the clock after a majority has responded to a round that started after <see cref="DetectSleep"/>.</summary>
+    public void OnMajoritySampled(IReadOnlyList<MemberInfo> voters)
     {
         MayHaveSlept = false;
         Correct(voters);

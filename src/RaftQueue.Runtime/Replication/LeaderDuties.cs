@@ -16,14 +16,14 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     private const long StayMicroseconds = 3_600_000_000;
     private const long CheckpointSpacingMicroseconds = 1_000_000;
     private const long DoubtMicroseconds = 5_000_000;
-    private const long LeastAwaitMicroseconds = 5_000_000;
-    private const int AwaitTimes = 4; // multiple of this node's checkpoint write time
-    private const int PauseTimes = 2; // multiple of the write time, measured from the start of the write
+    private const long MinAgreementWaitMicroseconds = 5_000_000;
+    private const int AgreementWaitFactor = 4; // multiple of this node's checkpoint write time
+    private const int PauseFactor = 2; // multiple of the write time, measured from the start of the write
     private const int MaxPinnedSegments = 4;
-    private const int PinnedSegmentsInHaste = 8;
-    private const long MostWorkMicroseconds = 2_500_000;
-    private const long LeastWorkMicroseconds = 1_000_000;
-    private const long MostWorkOnFullMicroseconds = 500_000;
+    private const int UrgentPinnedSegments = 8;
+    private const long MaxWorkMicroseconds = 2_500_000;
+    private const long MinWorkMicroseconds = 1_000_000;
+    private const long MaxWorkOnFullMicroseconds = 500_000;
     private const long QuietMicroseconds = 5_000_000;
 
     private readonly ScheduleDuty _schedules = new(replica, node);
@@ -36,7 +36,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     private long _checkpointAt;
     private long _workSeenAt;
     private long _workSeen;
-    private long _makeWayAt;
+    private long _yieldAt;
     private long _handOverAt;
     private long _handOverPause = BalanceMicroseconds;
 
@@ -46,7 +46,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         _tickIndex = _settingsIndex = _checkpointIndex = LogIndex.Zero;
         _schedules.TermStarted();
         _outbox.TermStarted();
-        _makeWayAt = nowMicroseconds + BalanceMicroseconds;
+        _yieldAt = nowMicroseconds + BalanceMicroseconds;
         _handOverAt = nowMicroseconds + _handOverPause;
     }
 
@@ -99,22 +99,22 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     public void Sweep(long nowMicroseconds)
     {
         long nowMs = nowMicroseconds / 1000;
-        if (replica.LacksState) GiveAway(nowMs);
+        if (replica.LacksState) TransferToNodeWithState(nowMs);
         long logSince = node.Wal.OldestUnsyncedMicroseconds;
         long applySince = applyWatch.StuckSinceMicroseconds;
         long logMs = logSince == 0 ? 0 : (nowMicroseconds - logSince) / 1000;
         long applyMs = applySince == 0 ? 0 : (nowMicroseconds - applySince) / 1000;
-        if (replica.Raft.ShouldMakeWay(logMs, applyMs, nowMs))
+        if (replica.Raft.ShouldStepDown(logMs, applyMs, nowMs))
         {
             if (logMs >= applyMs) StepDown("its log disk is stalled", nowMs);
             else StepDown("its apply loop is stuck", nowMs);
         }
-        else if (node.IsDiskFull) MakeWay(nowMicroseconds, nowMs);
+        else if (node.IsDiskFull) YieldForFullDisk(nowMicroseconds, nowMs);
         else if (nowMicroseconds >= _handOverAt) ConsiderHandOver(nowMicroseconds, nowMs);
     }
 
     /// <summary>Transfers leadership to a voter that has the state, after replicating the log to it.</summary>
-    private void GiveAway(long nowMs)
+    private void TransferToNodeWithState(long nowMs)
     {
         foreach (MemberInfo voter in replica.Raft.Membership!.Voters)
         {
@@ -132,10 +132,10 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     /// Transfers leadership because a leader with a full disk rejects new work. If all voters are full, the leader stays, unless
     /// it cannot even finish work, in which case leadership rotates slowly.
     /// </summary>
-    private void MakeWay(long nowMicroseconds, long nowMs)
+    private void YieldForFullDisk(long nowMicroseconds, long nowMs)
     {
-        if (nowMicroseconds < _makeWayAt) return;
-        _makeWayAt = nowMicroseconds + BalanceMicroseconds;
+        if (nowMicroseconds < _yieldAt) return;
+        _yieldAt = nowMicroseconds + BalanceMicroseconds;
         if (!node.StateOutOfSpace && !replica.Raft.Membership!.Voters.Any(voter => replica.CouldLead(voter.Id, nowMs))) return;
         replica.Raft.TransferLeadership(NodeId.None, nowMs);
     }
@@ -150,15 +150,15 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         // Nodes that disagree serve no requests until a majority or a third node reports its state. A node that skipped the last
         // position can report at the next one.
         if (replica.IsStateUnconfirmed || replica.OthersDiffer) return nowMicroseconds - _checkpointAt >= DoubtMicroseconds;
-        if (replica.IsOpenElsewhere && nowMicroseconds - _checkpointAt >= LongestAwait) return true;
+        if (replica.IsOpenElsewhere && nowMicroseconds - _checkpointAt >= MaxAgreementWait) return true;
         int pinned = node.Wal.SegmentsPinnedBy(replica.Shard);
-        if (pinned <= PinnedSegmentsInHaste && AwaitsAgreement(nowMicroseconds)) return false;
+        if (pinned <= UrgentPinnedSegments && AwaitsAgreement(nowMicroseconds)) return false;
         // Checkpoint more often on a full disk. Changed pages can only use the space freed from the second-newest checkpoint, and
         // the log only that of its released segments.
         bool isAnyFull = node.IsDiskFull || replica.Raft.IsAnyFull;
         if (pinned > (isAnyFull ? 1 : MaxPinnedSegments)) return true;
         return replica.LogBytesSinceCheckpoint > node.Options.CheckpointLogMiB * 1024L * 1024
-            || WorkIsMuch(nowMicroseconds, isAnyFull)
+            || IsReplayExpensive(nowMicroseconds, isAnyFull)
             || (replica.Raft.IsCheckpointWanted && nowMicroseconds - _checkpointAt >= QuietMicroseconds);
     }
 
@@ -170,14 +170,14 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     /// </summary>
     private bool AwaitsAgreement(long nowMicroseconds)
     {
-        LogIndex named = replica.Link.CheckpointIndex;
+        LogIndex proposed = replica.Link.CheckpointIndex;
         long waited = nowMicroseconds - _checkpointAt;
-        if (replica.AgreedCheckpoint < named) return waited < LongestAwait;
-        return replica.CheckpointOfAll < named && waited < AwaitTimes * replica.Link.Checkpoint.Microseconds;
+        if (replica.AgreedCheckpoint < proposed) return waited < MaxAgreementWait;
+        return replica.CheckpointOfAll < proposed && waited < AgreementWaitFactor * replica.Link.Checkpoint.Microseconds;
     }
 
     /// <summary>The maximum time that the next position waits for a majority to have the previous one, in microseconds.</summary>
-    private long LongestAwait => Math.Max(LeastAwaitMicroseconds, AwaitTimes * replica.Link.Checkpoint.Microseconds);
+    private long MaxAgreementWait => Math.Max(MinAgreementWaitMicroseconds, AgreementWaitFactor * replica.Link.Checkpoint.Microseconds);
 
     /// <summary>
     /// Returns whether a restart would take long to replay the log even though it is short, as with timers that fall due together
@@ -185,17 +185,17 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     /// is doubled if checkpoints would run back to back: on an overloaded machine the same work takes longer, and continuous
     /// checkpoints would slow it down further.
     /// </summary>
-    private bool WorkIsMuch(long nowMicroseconds, bool isAnyFull)
+    private bool IsReplayExpensive(long nowMicroseconds, bool isAnyFull)
     {
         long work = replica.Link.AppliedMicroseconds;
-        if (isAnyFull && work > MostWorkOnFullMicroseconds) return true;
-        bool hasPaused = nowMicroseconds - _checkpointAt >= PauseTimes * replica.Link.Checkpoint.Microseconds;
-        if (work > (hasPaused ? MostWorkMicroseconds : 2 * MostWorkMicroseconds)) return true;
+        if (isAnyFull && work > MaxWorkOnFullMicroseconds) return true;
+        bool hasPaused = nowMicroseconds - _checkpointAt >= PauseFactor * replica.Link.Checkpoint.Microseconds;
+        if (work > (hasPaused ? MaxWorkMicroseconds : 2 * MaxWorkMicroseconds)) return true;
         if (nowMicroseconds - _workSeenAt < QuietMicroseconds) return false;
         long recent = work - _workSeen;
         _workSeen = work;
         _workSeenAt = nowMicroseconds;
-        return work > LeastWorkMicroseconds && recent is >= 0 and < QuietMicroseconds / 10;
+        return work > MinWorkMicroseconds && recent is >= 0 and < QuietMicroseconds / 10;
     }
 
     private void ConsiderHandOver(long nowMicroseconds, long nowMs)

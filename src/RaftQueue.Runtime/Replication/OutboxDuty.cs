@@ -13,11 +13,11 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class OutboxDuty(ShardReplica replica)
 {
-    private const int MostAtOnce = JobLimits.MaxMessagesInFlight;
-    private const int MostBytesAtOnce = 1 << 20; // the last job may exceed this
+    private const int MaxBatchMessages = JobLimits.MaxMessagesInFlight;
+    private const int MaxBatchBytes = 1 << 20; // the last job may exceed this
     private const long RetryMicroseconds = 1_000_000;
 
-    private int _underWay;
+    private int _inFlight;
     private long _notBefore;
     private LogIndex _index;
 
@@ -32,19 +32,19 @@ internal sealed class OutboxDuty(ShardReplica replica)
     public void Run(long nowMicroseconds)
     {
         AppliedView applied = replica.Link.Applied;
-        if (!applied.HasMessages || _underWay > 0 || _index > applied.Index || nowMicroseconds < _notBefore) return;
+        if (!applied.HasMessages || _inFlight > 0 || _index > applied.Index || nowMicroseconds < _notBefore) return;
         // During a pause the shard would reject the confirmations, and the same messages would be sent repeatedly.
         if (replica.NextStampMs() < applied.DeliveryPausedUntilMs) return;
-        _underWay = 1;
+        _inFlight = 1;
         replica.Apply.Post(() =>
         {
-            List<ShardMessage> messages = Next(replica.Apply.Store);
+            List<ShardMessage> messages = NextBatch(replica.Apply.Store);
             replica.Loop.Post(_ => Begin(messages));
         });
     }
 
     /// <summary>Returns the next batch of messages. Runs on the apply loop.</summary>
-    private static List<ShardMessage> Next(JobStore store)
+    private static List<ShardMessage> NextBatch(JobStore store)
     {
         var messages = new List<ShardMessage>();
         int bytes = 0;
@@ -52,7 +52,7 @@ internal sealed class OutboxDuty(ShardReplica replica)
         {
             messages.Add(message);
             bytes += message.Body.Length;
-            if (messages.Count == MostAtOnce || bytes > MostBytesAtOnce) break;
+            if (messages.Count == MaxBatchMessages || bytes > MaxBatchBytes) break;
         }
 
         return messages;
@@ -60,19 +60,19 @@ internal sealed class OutboxDuty(ShardReplica replica)
 
     private void Begin(List<ShardMessage> messages)
     {
-        _underWay = messages.Count;
-        foreach (ShardMessage message in messages) _ = BringAsync(message);
+        _inFlight = messages.Count;
+        foreach (ShardMessage message in messages) _ = DeliverAsync(message);
     }
 
-    private async Task BringAsync(ShardMessage message)
+    private async Task DeliverAsync(ShardMessage message)
     {
         CommandOutcome outcome = await replica.Loop.Shard(message.To).Router.Submit(message.Type, message.Body, out _).ConfigureAwait(false);
-        replica.Loop.Post(at => Brought(message, outcome, at));
+        replica.Loop.Post(at => OnDelivered(message, outcome, at));
     }
 
-    private void Brought(ShardMessage message, CommandOutcome outcome, long nowMicroseconds)
+    private void OnDelivered(ShardMessage message, CommandOutcome outcome, long nowMicroseconds)
     {
-        _underWay--;
+        _inFlight--;
         if (outcome is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok })
         {
             _notBefore = nowMicroseconds + RetryMicroseconds;

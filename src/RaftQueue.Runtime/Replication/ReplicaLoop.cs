@@ -12,12 +12,12 @@ namespace RaftQueue.Runtime;
 internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
 {
     private const long SweepMicroseconds = 25_000;
-    private const long NamedMicroseconds = 1_000_000;
+    private const long AnnounceIntervalMicroseconds = 1_000_000;
 
     private readonly Inbox<Action<long>> _inbox = new();
     private ShardReplica[] _shards = [];
     private long _sweptAt;
-    private long _namedAt;
+    private long _announcedAt;
     private bool _membershipChanged = true;
 
     public ILoopHandle? Handle { get; set; }
@@ -65,8 +65,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     /// Whether any shard's local membership lists this node's incarnation. False on a first start, and for a wiped node that has
     /// not been swapped in yet, regardless of the entries it has received. Thread-safe.
     /// </summary>
-    public bool NamesItself => Array.Exists(
-        _shards, shard => shard.Link.View.Membership?.Names(node.Self, node.Incarnation) == true);
+    public bool IsListedAsMember => Array.Exists(
+        _shards, shard => shard.Link.View.Membership?.Contains(node.Self, node.Incarnation) == true);
 
     /// <summary>
     /// Runs <paramref name="input"/> on this loop in arrival order, passing the monotonic time in microseconds. May be called
@@ -85,9 +85,9 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     public void PostCommand(ShardReplica shard, Action<long> input)
     {
         _inbox.Add(input);
-        long gathersUntil = shard.Proposals.GathersUntilMicroseconds;
-        if (gathersUntil == 0) Handle?.Wake();
-        else Handle?.WakeBy(gathersUntil);
+        long batchDeadline = shard.Proposals.BatchDeadlineMicroseconds;
+        if (batchDeadline == 0) Handle?.Wake();
+        else Handle?.WakeBy(batchDeadline);
     }
 
     /// <summary>
@@ -101,7 +101,7 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     /// </summary>
     public void EndOfBatch()
     {
-        if (!_inbox.IsEmpty) Handle?.RunHere();
+        if (!_inbox.IsEmpty) Handle?.RunInline();
     }
 
     /// <summary>Called on the log loop.</summary>
@@ -133,10 +133,10 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     /// </summary>
     public void NoticeIncarnation(NodeId peer, Handshake theirs, long nowMicroseconds)
     {
-        if (!theirs.Blank && !Array.Exists(_shards, shard => shard.Raft.Membership?.Names(peer, theirs.Incarnation) == true)) return;
+        if (!theirs.Blank && !Array.Exists(_shards, shard => shard.Raft.Membership?.Contains(peer, theirs.Incarnation) == true)) return;
         foreach (ShardReplica shard in _shards)
         {
-            if (shard.Raft.Membership is not { } membership || membership.Names(peer, theirs.Incarnation)) continue;
+            if (shard.Raft.Membership is not { } membership || membership.Contains(peer, theirs.Incarnation)) continue;
             shard.Raft.PeerIncarnation(peer, theirs.Incarnation, InfoOf(theirs, membership.Find(peer)), nowMicroseconds / 1000);
         }
     }
@@ -162,7 +162,7 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
         if (_membershipChanged)
         {
             _membershipChanged = false;
-            Peers.Follow(_shards);
+            Peers.UpdatePeers(_shards);
         }
 
         if (sweep)
@@ -175,15 +175,15 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
             Removal.Sweep(this);
             Publish();
             Delays.Sweep(now);
-            if (now - _namedAt >= NamedMicroseconds) SayNames(now);
+            if (now - _announcedAt >= AnnounceIntervalMicroseconds) AnnounceMembership(now);
             Stopping?.Sweep(this, now);
         }
 
-        bool endedGathering = false;
-        foreach (ShardReplica shard in _shards) endedGathering |= shard.Proposals.PublishGathering(now);
+        bool batchEnded = false;
+        foreach (ShardReplica shard in _shards) batchEnded |= shard.Proposals.PublishBatchDeadline(now);
 
         // A command posted during this iteration may have relied on the batch deadline to wake the loop.
-        return endedGathering && !_inbox.IsEmpty ? now : NextDeadline(now);
+        return batchEnded && !_inbox.IsEmpty ? now : NextDeadline(now);
     }
 
     private void Publish()
@@ -195,10 +195,10 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     /// Swaps in a wiped node whose membership entry is in a log that diverges from the leader's, so that the entry is or will be
     /// lost. The node's log cannot be corrected before the swap, because responses from an unknown incarnation are ignored.
     /// </summary>
-    public void SaysItsName(ShardReplica shard, NodeId peer, Term term, LogIndex index, long nowMicroseconds)
+    public void OnMembershipClaim(ShardReplica shard, NodeId peer, Term term, LogIndex index, long nowMicroseconds)
     {
         if (!shard.Raft.LeaderReady || Peers.HandshakeOf(peer) is not { } theirs) return;
-        if (shard.Raft.Membership is not { } membership || membership.Names(peer, theirs.Incarnation)) return;
+        if (shard.Raft.Membership is not { } membership || membership.Contains(peer, theirs.Incarnation)) return;
         // An entry before the start of the local log may have been committed long ago, in which case the peer is a replaced
         // incarnation that has reappeared.
         bool mayBeCommitted = index > LogIndex.Zero && index <= shard.Raft.LastIndex
@@ -208,20 +208,20 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     }
 
     /// <summary>
-    /// Sends the leaders the information that <see cref="SaysItsName"/> needs. This is repeated because frames can be lost and
+    /// Sends the leaders the information that <see cref="OnMembershipClaim"/> needs. This is repeated because frames can be lost and
     /// leaders change.
     /// </summary>
-    private void SayNames(long now)
+    private void AnnounceMembership(long now)
     {
-        _namedAt = now;
+        _announcedAt = now;
         foreach (ShardReplica shard in _shards)
         {
-            Removal.Tell(shard, Peers);
+            Removal.NotifyNonMembers(shard, Peers);
             if (shard.Raft.Leader.IsNone || shard.Raft.Leader == node.Self || shard.Raft.Membership is not { } membership) continue;
-            bool named = membership.Names(node.Self, node.Incarnation);
-            LogIndex index = named ? shard.Raft.MembershipIndex : LogIndex.Zero;
-            if (named && shard.Raft.CommitIndex >= index) continue;
-            Term term = named ? node.Wal.Log(shard.Shard).TermAt(index) ?? Term.Zero : Term.Zero;
+            bool isListed = membership.Contains(node.Self, node.Incarnation);
+            LogIndex index = isListed ? shard.Raft.MembershipIndex : LogIndex.Zero;
+            if (isListed && shard.Raft.CommitIndex >= index) continue;
+            Term term = isListed ? node.Wal.Log(shard.Shard).TermAt(index) ?? Term.Zero : Term.Zero;
             NodeMessageCodec.Send(node, shard.Raft.Leader, shard.Shard, NodeMessageKind.Named, (ulong)term.Value, (ulong)index.Value);
         }
     }
@@ -230,7 +230,7 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     /// Uses the addresses that the peer advertises, except for a joining node, whose addresses were given by the operator.
     /// </summary>
     private static MemberInfo InfoOf(Handshake theirs, MemberInfo? known) =>
-        known is not null && (known.Incarnation == ClusterChangeStep.Awaited || theirs.PeerAddress.Length == 0)
+        known is not null && (known.Incarnation == ClusterChangeStep.PlaceholderIncarnation || theirs.PeerAddress.Length == 0)
             ? known
             : new MemberInfo(theirs.Node, theirs.Incarnation, theirs.PeerAddress, theirs.HttpAddress);
 

@@ -66,7 +66,7 @@ internal sealed class ShardLink
     {
         LongestPauseMicroseconds = _applied.LongestCheckpointPauseMicroseconds,
         FetchedBytes = Interlocked.Read(ref _fetchedBytes),
-        MendedPages = Interlocked.Read(ref _repairedPages),
+        RepairedPages = Interlocked.Read(ref _repairedPages),
     };
 
     /// <summary>Records a written checkpoint. Called on the checkpoint loop.</summary>
@@ -74,10 +74,10 @@ internal sealed class ShardLink
         _checkpoint = new CheckpointStatus(index, microseconds, bytes, fileBytes, 0, 0, 0);
 
     /// <summary>Adds the bytes of a finished transfer. Called by the thread that ran it.</summary>
-    public void Fetched(long bytes) => Interlocked.Add(ref _fetchedBytes, bytes);
+    public void AddFetchedBytes(long bytes) => Interlocked.Add(ref _fetchedBytes, bytes);
 
     /// <summary>Adds to the number of repaired pages. Called on the replica loop.</summary>
-    public void Mended(long pages) => Interlocked.Add(ref _repairedPages, pages);
+    public void AddRepairedPages(long pages) => Interlocked.Add(ref _repairedPages, pages);
 }
 
 /// <summary>The state of a shard as last published by the apply loop.</summary>

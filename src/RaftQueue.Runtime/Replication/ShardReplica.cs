@@ -14,7 +14,7 @@ internal sealed class ShardReplica
 
     /// <summary>A node that lags by fewer entries than this will catch up almost immediately.</summary>
     private const long NearbyEntries = 1_000;
-    private const long LeaveMicroseconds = 500_000;
+    private const long RemovalGraceMicroseconds = 500_000;
 
     /// <summary>
     /// A disk that persists nothing for this many election timeouts is reported to the peers as stalled. A disk that is merely
@@ -29,8 +29,8 @@ internal sealed class ShardReplica
 
     private readonly NodeShared _node;
     private readonly LeaderDuties _duties;
-    private readonly LongFileWatch _longFile;
-    private readonly CommitToHave _commitToHave = new();
+    private readonly OversizedFileWatch _oversizedFile;
+    private readonly ReadinessIndex _readinessIndex = new();
     private long _writtenStampMs;
     private long _expiredAt;
     private NodeId _routedTo;
@@ -40,7 +40,7 @@ internal sealed class ShardReplica
     private long _clockDueAt;
     private LogIndex _leavingIndex;
     private long _leavesAt;
-    private bool _getsBack;
+    private bool _isRecoveringState;
     private bool _applyHangs;
     private LogIndex? _stateNeeded;
 
@@ -52,14 +52,14 @@ internal sealed class ShardReplica
         Raft = raft;
         Apply = apply;
         apply.Replica = this;
-        _getsBack = apply.HeldUpTo > LogIndex.Zero;
+        _isRecoveringState = apply.HeldUpTo > LogIndex.Zero;
         Shard = shard;
         Clock = new LeaderClock(node.Clock);
         Reads = new ReadRounds(this, node);
         Router = new RequestRouter(this, node);
         Proposals = new Proposals(this, node);
         _duties = new LeaderDuties(this, node, loop.ApplyWatch);
-        _longFile = new LongFileWatch(apply.Link);
+        _oversizedFile = new OversizedFileWatch(apply.Link);
     }
 
     public ReplicaLoop Loop { get; }
@@ -105,7 +105,7 @@ internal sealed class ShardReplica
     /// Whether this node is not the leader and its log or apply loop is stalled. It may then not learn in time of the leases
     /// granted to its clients.
     /// </summary>
-    public bool IsStalled => Raft.Role != Role.Leader && (Raft.LogHangs || _applyHangs);
+    public bool IsStalled => Raft.Role != Role.Leader && (Raft.IsLogStalled || _applyHangs);
 
     /// <summary>Whether this node is the leader and too few voters have disk space for new work.</summary>
     public bool VotersAreFull { get; private set; }
@@ -128,7 +128,7 @@ internal sealed class ShardReplica
     /// <summary>Whether other voters disagree about a checkpoint position that this node skipped.</summary>
     public bool OthersDiffer { get; set; }
 
-    /// <summary>See <see cref="CheckpointRoots.IsOpenElsewhere"/>.</summary>
+    /// <summary>See <see cref="CheckpointRoots.IsUndecidedElsewhere"/>.</summary>
     public bool IsOpenElsewhere { get; set; }
 
     /// <summary>The size of the entries written since the last checkpoint position that this node applied.</summary>
@@ -150,12 +150,12 @@ internal sealed class ShardReplica
     {
         if (Raft.NextDeadlineMs <= nowMicroseconds / 1000) Raft.Tick(nowMicroseconds / 1000);
         Invariant.That(Link.AppliedIndex <= Raft.CommitIndex, "only committed entries are applied");
-        Clock.Look();
+        Clock.DetectSleep();
         bool roleChanged;
         do
         {
-            ProposeOwnBeginning(nowMicroseconds);
-            if (Raft.Role == Role.Leader && Raft.Term == _clockTerm && !Raft.WantsTermStart && KnowsTheTime(nowMicroseconds))
+            ProposeRaftEntries(nowMicroseconds);
+            if (Raft.Role == Role.Leader && Raft.Term == _clockTerm && !Raft.WantsTermStart && IsClockTrusted(nowMicroseconds))
             {
                 _duties.Run(nowMicroseconds);
                 Proposals.Flush(nowMicroseconds);
@@ -167,7 +167,7 @@ internal sealed class ShardReplica
         while (roleChanged || !Raft.Effects.IsEmpty);
 
         Router.Forwarder.Flush(nowMicroseconds);
-        if (_getsBack) LookWhatIsBack();
+        if (_isRecoveringState) UpdateRecoveryTarget();
     }
 
     /// <summary>Returns when this shard must run again if there is no input, in monotonic microseconds.</summary>
@@ -200,13 +200,13 @@ internal sealed class ShardReplica
 
         Reads.Expire(nowMicroseconds);
         long unsyncedSince = _node.Wal.OldestUnsyncedMicroseconds;
-        Raft.LogHangs = unsyncedSince != 0 && nowMicroseconds - unsyncedSince > HangTimeouts * _node.Options.ElectionTimeoutMs * 1000L;
+        Raft.IsLogStalled = unsyncedSince != 0 && nowMicroseconds - unsyncedSince > HangTimeouts * _node.Options.ElectionTimeoutMs * 1000L;
         long stuckSince = Loop.ApplyWatch.StuckSinceMicroseconds;
         Raft.ApplyStuckSinceMs = stuckSince == 0 ? null : stuckSince / 1000;
         _applyHangs = stuckSince != 0 && nowMicroseconds - stuckSince > HangTimeouts * _node.Options.ElectionTimeoutMs * 1000L;
-        Raft.IsUnfit = _node.IsDiskFull || Raft.ApplyHangs;
-        Raft.WantsCheckpoint = _longFile.WantsCheckpoint();
-        SetVotersFull(!Raft.HasRoom);
+        Raft.IsUnfit = _node.IsDiskFull || Raft.IsApplyStalled;
+        Raft.WantsCheckpoint = _oversizedFile.WantsCheckpoint();
+        SetVotersFull(!Raft.HasCapacity);
         if (Raft.Role == Role.Leader) _duties.Sweep(nowMicroseconds);
     }
 
@@ -226,7 +226,7 @@ internal sealed class ShardReplica
         if (!inDoubt) return;
         if (Raft.Role == Role.Leader) Raft.StepDown("its state differs from other voters'", nowMicroseconds / 1000);
         Reads.LeaderChanged();
-        Router.DoubtBegan(nowMicroseconds);
+        Router.OnStateInDoubt(nowMicroseconds);
         Apply.Post(Apply.Abandon);
     }
 
@@ -240,7 +240,7 @@ internal sealed class ShardReplica
     /// On the leader, returns whether a member is connected, responded recently and appears to persist its entries. A member that
     /// is still catching up does not count, because it cannot help to commit entries.
     /// </summary>
-    public bool IsThere(NodeId peer, long nowMs) => Raft.DescribePeers().Any(each =>
+    public bool IsUpToDate(NodeId peer, long nowMs) => Raft.DescribePeers().Any(each =>
         each.Id == peer && Loop.IncarnationOf(peer) == each.Incarnation && nowMs - each.LastHeardMs < _node.Options.ElectionTimeoutMs / 2
         && each is { State: ProgressState.Replicate, IsUnfit: false } && Raft.CommitIndex.Value - each.Match.Value < NearbyEntries);
 
@@ -273,8 +273,8 @@ internal sealed class ShardReplica
     public void ConnectionLost(NodeId peer, long nowMicroseconds)
     {
         Raft.ConnectionClosed(peer, nowMicroseconds / 1000);
-        Reads.Forget(peer);
-        Apply.Post(() => Apply.Leases.ForgetFrom(peer));
+        Reads.RemovePeer(peer);
+        Apply.Post(() => Apply.Leases.RemoveFrom(peer));
         // Open requests must be resent even if the same leader reconnects in the same term.
         if (peer == _routedTo) _routedTo = NodeId.None;
     }
@@ -284,9 +284,9 @@ internal sealed class ShardReplica
     /// </summary>
     public ShardView Describe()
     {
-        _commitToHave.Note((Raft.Leader, Raft.Term), Raft.KnownCommit, _node.Clock.MonotonicMicroseconds);
+        _readinessIndex.Update((Raft.Leader, Raft.Term), Raft.KnownCommit, _node.Clock.MonotonicMicroseconds);
         return new ShardView(
-            Raft.Role, Raft.Term, Raft.Leader, Raft.CommitIndex, _commitToHave.Index, Raft.LastIndex, Raft.Membership, Raft.DescribePeers(), IsStateUnconfirmed,
+            Raft.Role, Raft.Term, Raft.Leader, Raft.CommitIndex, _readinessIndex.Index, Raft.LastIndex, Raft.Membership, Raft.DescribePeers(), IsStateUnconfirmed,
             Raft.LacksLog);
     }
 
@@ -305,15 +305,15 @@ internal sealed class ShardReplica
         Router.Abandon();
     }
 
-    private void ProposeOwnBeginning(long nowMicroseconds)
+    private void ProposeRaftEntries(long nowMicroseconds)
     {
         // Start the clock before the first entry of the term. Timers stamped with an older time would fall due too early.
         if (Raft.Role == Role.Leader && Raft.Term != _clockTerm && !TryStartClock(nowMicroseconds)) return;
-        if (Raft.WantsMembership is { } membership && !LetsLeave(nowMicroseconds))
+        if (Raft.WantsMembership is { } membership && !IsInRemovalGracePeriod(nowMicroseconds))
         {
-            bool isOfRestored = !Raft.HasBegun && Raft.LastIndex > LogIndex.Zero;
+            bool isRestored = !Raft.IsBootstrapped && Raft.LastIndex > LogIndex.Zero;
             Raft.Propose(
-                LogEntry.ForMembership(Shard, Raft.Term, Raft.LastIndex.Next, NextStampMs(), membership, isOfRestored), nowMicroseconds / 1000);
+                LogEntry.ForMembership(Shard, Raft.Term, Raft.LastIndex.Next, NextStampMs(), membership, isRestored), nowMicroseconds / 1000);
         }
 
         if (Raft.WantsTermStart)
@@ -329,11 +329,11 @@ internal sealed class ShardReplica
     /// Returns true during a short grace period in which a voter that is being removed still receives the log, so that it can
     /// complete its requests in flight.
     /// </summary>
-    private bool LetsLeave(long nowMicroseconds)
+    private bool IsInRemovalGracePeriod(long nowMicroseconds)
     {
         MembershipRecord membership = Raft.Membership!;
-        if (!membership.Outgoing.Any(old => Removal.IsGoing(membership, old.Id) && Loop.IncarnationOf(old.Id) == old.Incarnation)) return false;
-        if (_leavingIndex != Raft.MembershipIndex) (_leavingIndex, _leavesAt) = (Raft.MembershipIndex, nowMicroseconds + LeaveMicroseconds);
+        if (!membership.Outgoing.Any(old => Removal.IsLeaving(membership, old.Id) && Loop.IncarnationOf(old.Id) == old.Incarnation)) return false;
+        if (_leavingIndex != Raft.MembershipIndex) (_leavingIndex, _leavesAt) = (Raft.MembershipIndex, nowMicroseconds + RemovalGraceMicroseconds);
         return nowMicroseconds < _leavesAt;
     }
 
@@ -361,23 +361,23 @@ internal sealed class ShardReplica
     /// Returns false while a machine that may have been suspended samples its peers' clocks. A delay measured from before the
     /// suspension would expire with the clock step that follows.
     /// </summary>
-    private bool KnowsTheTime(long nowMicroseconds)
+    private bool IsClockTrusted(long nowMicroseconds)
     {
-        if (Clock.MayHaveSlept && Raft.LeaderReady) Reads.AskClocks(nowMicroseconds);
+        if (Clock.MayHaveSlept && Raft.LeaderReady) Reads.SampleClocks(nowMicroseconds);
         return !Clock.MayHaveSlept;
     }
 
     private bool AwaitsClockOf(IReadOnlyList<MemberInfo> voters) => voters.Any(voter =>
-        voter.Id != _node.Self && !Clock.HasHeard(voter.Id) && Loop.IncarnationOf(voter.Id) == voter.Incarnation);
+        voter.Id != _node.Self && !Clock.HasRecentSample(voter.Id) && Loop.IncarnationOf(voter.Id) == voter.Incarnation);
 
     /// <summary>
     /// Lowers the index that a state must reach after it started empty. A log that had uncommitted entries may never regain its
     /// former length, so it is sufficient that the entire current log is committed.
     /// </summary>
-    private void LookWhatIsBack()
+    private void UpdateRecoveryTarget()
     {
         if (Raft.LacksLog || Raft.Leader.IsNone || Raft.LastIndex == LogIndex.Zero || Raft.CommitIndex < Raft.LastIndex) return;
-        _getsBack = false;
+        _isRecoveringState = false;
         LogIndex all = Raft.CommitIndex;
         Apply.Post(() => Apply.HeldUpTo = LogIndex.Min(Apply.HeldUpTo, all));
     }

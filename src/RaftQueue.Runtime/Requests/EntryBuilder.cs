@@ -30,7 +30,7 @@ internal static class EntryBuilder
     public static LogEntry Build(
         ShardId shard, Term term, LogIndex index, long timestampMs, List<WaitingCommand> commands, int start, int count)
     {
-        if (count != 1 || !TryFindPlace(commands[start], out Memory<byte> entry)) entry = Copy(commands, start, count);
+        if (count != 1 || !TryBuildInPlace(commands[start], out Memory<byte> entry)) entry = Copy(commands, start, count);
         return LogEntry.Seal(shard, term, index, timestampMs, entry, count);
     }
 
@@ -53,10 +53,10 @@ internal static class EntryBuilder
 
     /// <summary>
     /// Turns a large forwarded command into an entry in place. Its buffer already contains the frame header and has space for the
-    /// entry header before it (see <see cref="MessageJoiner.RoomInFront"/>). This avoids a second copy on the leader, which holds
+    /// entry header before it (see <see cref="MessageJoiner.Headroom"/>). This avoids a second copy on the leader, which holds
     /// the commands of all nodes.
     /// </summary>
-    private static bool TryFindPlace(in WaitingCommand command, out Memory<byte> entry)
+    private static bool TryBuildInPlace(in WaitingCommand command, out Memory<byte> entry)
     {
         entry = default;
         if (!command.IsAlone || !MemoryMarshal.TryGetArray(command.Body, out ArraySegment<byte> body)) return false;

@@ -54,7 +54,7 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     public NodeId SentTo { get; private set; }
 
     /// <summary>For lease requests, whether the request was resent after its wait expired without a response.</summary>
-    public bool AskedAgain { get; set; }
+    public bool WasResent { get; set; }
 
     /// <summary>
     /// Whether the request was completed as not applied while it was queued. It must then never be proposed or sent.
@@ -72,7 +72,7 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     }
 
     /// <summary>Records that the only copy is known not to be in any log.</summary>
-    public void NotTaken() => Copies = 0;
+    public void MarkNotProposed() => Copies = 0;
 
     /// <summary>Completes with the outcome. Must be read before the request is passed to another thread.</summary>
     public Task<CommandOutcome> Task => _completion!.Task;

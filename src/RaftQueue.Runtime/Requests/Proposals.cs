@@ -13,15 +13,15 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     /// The limit on 64 MiB log segments that are not yet covered by a checkpoint. Above it, new work is held back until
     /// checkpoints catch up.
     /// </summary>
-    private const int MostPinnedSegments = 12;
+    private const int MaxPinnedSegments = 12;
 
     /// <summary>
     /// How long small commands are batched while an earlier entry is being replicated. An entry costs every node about the same
     /// regardless of its contents.
     /// </summary>
-    private const long GatherMicroseconds = 5_000;
+    private const long BatchMicroseconds = 5_000;
 
-    private const long MostGatheredBytes = 64 * 1024;
+    private const long MaxBatchBytes = 64 * 1024;
 
     /// <summary>The number of waiting commands above which new work from other nodes is rejected.</summary>
     public const int MaxWaitingCommands = 65_536;
@@ -29,13 +29,13 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     private readonly List<WaitingCommand> _waiting = [];
     private long _waitingBytes;
     private long _proposedAt; // monotonic microseconds
-    private long _gathersUntil;
+    private long _batchDeadline;
 
     /// <summary>
     /// The latest time until which a small command would be batched while waiting for a commit, or 0 if it would not wait, as of
     /// the loop's last iteration. Thread-safe.
     /// </summary>
-    public long GathersUntilMicroseconds => Volatile.Read(ref _gathersUntil);
+    public long BatchDeadlineMicroseconds => Volatile.Read(ref _batchDeadline);
 
     public bool IsEmpty => _waiting.Count == 0;
 
@@ -64,7 +64,7 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
         while (CommandFrame.TryTake(ref rest, out CommandFrame frame))
         {
             var type = (CommandType)frame.Type;
-            NotAppliedReason reason = leads ? WhyRefused(type) : NotAppliedReason.NoLeader;
+            NotAppliedReason reason = leads ? RejectionReason(type) : NotAppliedReason.NoLeader;
             ReadOnlyMemory<byte> body = payload.Slice(position + CommandFrame.HeaderSize, frame.Body.Length);
             bool isAlone = position == 0 && rest.IsEmpty;
             position += frame.Size;
@@ -78,26 +78,26 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     /// <summary>
     /// Returns when the batch is proposed even if the previous entry is not committed yet, in monotonic microseconds.
     /// </summary>
-    public long NextDeadline(long nowMicroseconds) => _waiting.Count > 0 && Gathers(nowMicroseconds) ? _proposedAt + GatherMicroseconds : long.MaxValue;
+    public long NextDeadline(long nowMicroseconds) => _waiting.Count > 0 && IsBatching(nowMicroseconds) ? _proposedAt + BatchMicroseconds : long.MaxValue;
 
     /// <summary>Publishes the batch deadline at the end of an iteration. Returns true if batching has just ended.</summary>
-    public bool PublishGathering(long nowMicroseconds)
+    public bool PublishBatchDeadline(long nowMicroseconds)
     {
-        long until = replica.Raft.Role == Role.Leader && Gathers(nowMicroseconds) ? _proposedAt + GatherMicroseconds : 0;
-        return Interlocked.Exchange(ref _gathersUntil, until) != 0 && until == 0;
+        long until = replica.Raft.Role == Role.Leader && IsBatching(nowMicroseconds) ? _proposedAt + BatchMicroseconds : 0;
+        return Interlocked.Exchange(ref _batchDeadline, until) != 0 && until == 0;
     }
 
-    private bool Gathers(long nowMicroseconds) =>
-        nowMicroseconds < _proposedAt + GatherMicroseconds && _waitingBytes < MostGatheredBytes && replica.Raft.LastIndex > replica.Raft.CommitIndex;
+    private bool IsBatching(long nowMicroseconds) =>
+        nowMicroseconds < _proposedAt + BatchMicroseconds && _waitingBytes < MaxBatchBytes && replica.Raft.LastIndex > replica.Raft.CommitIndex;
 
     /// <summary>Builds and proposes entries for as long as Raft accepts them.</summary>
     public void Flush(long nowMicroseconds)
     {
-        if (_waiting.Count == 0 || Gathers(nowMicroseconds)) return;
+        if (_waiting.Count == 0 || IsBatching(nowMicroseconds)) return;
         DropRefused();
         RaftNode raft = replica.Raft;
         int next = 0;
-        while (next < _waiting.Count && raft.TakesCommands)
+        while (next < _waiting.Count && raft.AcceptsCommands)
         {
             int count = EntryBuilder.CountFitting(_waiting, next);
             bool isAwaitedElsewhere = _waiting.FindIndex(next, count, command => command.OriginNode != node.Self) >= 0;
@@ -142,21 +142,21 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     /// Returns why the log accepts no new work, locally or on a majority. Commands that finish work are accepted as long as
     /// reserved space remains.
     /// </summary>
-    public NotAppliedReason LogRefuses()
+    public NotAppliedReason LogRejectionReason()
     {
         if (node.IsDiskFull || replica.VotersAreFull) return NotAppliedReason.DiskFull;
-        return node.Wal.SegmentsPinnedBy(replica.Shard) > MostPinnedSegments ? NotAppliedReason.Overloaded : NotAppliedReason.None;
+        return node.Wal.SegmentsPinnedBy(replica.Shard) > MaxPinnedSegments ? NotAppliedReason.Overloaded : NotAppliedReason.None;
     }
 
     /// <summary>
     /// Returns why a command is rejected, if it is. Commands that finish work have higher limits than new work and may use a full
     /// disk's reserved space.
     /// </summary>
-    private NotAppliedReason WhyRefused(CommandType type)
+    private NotAppliedReason RejectionReason(CommandType type)
     {
         if (node.StateOutOfSpace) return NotAppliedReason.DiskFull;
         bool finishing = type.IsFinishing();
-        if (!finishing && LogRefuses() is not NotAppliedReason.None and var reason) return reason;
+        if (!finishing && LogRejectionReason() is not NotAppliedReason.None and var reason) return reason;
         int factor = finishing ? ReplyTable.FinishingFactor : 1;
         bool full = _waitingBytes > ReplyTable.BytesFor(finishing, MaxWaitingBytes) || _waiting.Count > factor * MaxWaitingCommands;
         return full ? NotAppliedReason.Overloaded : NotAppliedReason.None;

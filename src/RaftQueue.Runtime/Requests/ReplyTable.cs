@@ -45,10 +45,10 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
     public bool TryAdd(PendingRequest request)
     {
         int factor = request.IsFinishing ? FinishingFactor : 1;
-        long mostBytes = BytesFor(request.IsFinishing, maxBytes);
+        long bytesLimit = BytesFor(request.IsFinishing, maxBytes);
         lock (_gate)
         {
-            if (IsClosed || _count >= maxRequests * factor || _bytes + request.Body.Length > mostBytes) return false;
+            if (IsClosed || _count >= maxRequests * factor || _bytes + request.Body.Length > bytesLimit) return false;
             if (!_shards.TryGetValue(request.Shard, out Dictionary<ulong, PendingRequest>? requests)) _shards.Add(request.Shard, requests = []);
             requests.Add(request.Number, request);
             _count++;

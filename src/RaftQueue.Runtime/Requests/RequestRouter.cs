@@ -11,7 +11,7 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
 {
-    private const int MostBodyBytes = EntryHeader.MaxEntryBytes - EntryHeader.Size - CommandFrame.HeaderSize;
+    private const int MaxBodyBytes = EntryHeader.MaxEntryBytes - EntryHeader.Size - CommandFrame.HeaderSize;
     private const int ShortBodyBytes = 4096;
 
     private readonly HashSet<PendingRequest> _unsent = [];
@@ -39,15 +39,15 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             WaitUntilMicroseconds = waitUntilMicroseconds,
             DeadlineMicroseconds = Math.Max(now, waitUntilMicroseconds) + (node.Options.RequestTimeoutMs * 1000L),
         };
-        Task<CommandOutcome> answer = request.Task;
-        NotAppliedReason reason = body.Length > MostBodyBytes ? NotAppliedReason.TooLarge
+        Task<CommandOutcome> completion = request.Task;
+        NotAppliedReason reason = body.Length > MaxBodyBytes ? NotAppliedReason.TooLarge
             : node.Replies.TryAdd(request) ? NotAppliedReason.None
             : node.Replies.IsClosed ? NotAppliedReason.Stopping : NotAppliedReason.Overloaded;
         if (reason is not NotAppliedReason.None) request.Complete(CommandOutcome.NotApplied(replica.Shard, reason));
         // a lease request goes to the apply loop first
         else if (request.IsLease || body.Length > ShortBodyBytes) replica.Loop.Post(at => Route(sent, at));
         else replica.Loop.PostCommand(replica, at => Route(sent, at));
-        return answer;
+        return completion;
     }
 
     /// <summary>
@@ -56,9 +56,9 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// </summary>
     public async Task<CommandOutcome> LeaseAsync(ReadOnlyMemory<byte> body, long waitUntilMicroseconds, CancellationToken callerGone)
     {
-        Task<CommandOutcome> answer = Submit(CommandType.Lease, body, out PendingRequest request, waitUntilMicroseconds);
+        Task<CommandOutcome> completion = Submit(CommandType.Lease, body, out PendingRequest request, waitUntilMicroseconds);
         CommandOutcome outcome;
-        using (callerGone.Register(() => replica.Loop.Post(_ => CancelLease(request)))) outcome = await answer.ConfigureAwait(false);
+        using (callerGone.Register(() => replica.Loop.Post(_ => CancelLease(request)))) outcome = await completion.ConfigureAwait(false);
         bool isGrant = outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok };
         if (isGrant && callerGone.IsCancellationRequested && !request.IsKeyedLease) Revoke(outcome.Result.Span);
         return outcome;
@@ -77,10 +77,10 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         if (_endsWaits) request.WaitUntilMicroseconds = Math.Min(request.WaitUntilMicroseconds, nowMicroseconds);
         NodeId leader = replica.Raft.Leader;
         if (request.IsLease && replica.IsStalled) Withdraw(request);
-        else if (leader.IsNone || replica.CannotServe || CannotAnswer) _unsent.Add(request);
+        else if (leader.IsNone || replica.CannotServe || CannotRespond) _unsent.Add(request);
         else if (leader != node.Self) Forwarder.Add(request);
         else if (request.IsLease) LeaseHere(request);
-        else if (!request.IsFinishing && request.Copies == 0 && replica.Proposals.LogRefuses() is not NotAppliedReason.None and var reason) Refuse(request, reason);
+        else if (!request.IsFinishing && request.Copies == 0 && replica.Proposals.LogRejectionReason() is not NotAppliedReason.None and var reason) Refuse(request, reason);
         else replica.Proposals.Add(request);
     }
 
@@ -89,7 +89,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     {
         _unsent.Clear();
         Forwarder.Clear();
-        foreach (PendingRequest request in Open()) Route(request, nowMicroseconds);
+        foreach (PendingRequest request in OpenRequests()) Route(request, nowMicroseconds);
     }
 
     /// <summary>
@@ -122,7 +122,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     {
         if (!node.Replies.TryGet(replica.Shard, number, out PendingRequest? request) || request.SentTo != from) return;
         bool onlyCopy = request.Copies == 1;
-        if (onlyCopy) request.NotTaken();
+        if (onlyCopy) request.MarkNotProposed();
         // While another copy may be in flight the outcome is not definite, so the request is resent.
         if (onlyCopy && reason is not NotAppliedReason.NoLeader) Refuse(request, reason);
         else _unsent.Add(request);
@@ -134,7 +134,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     public void Expire(long nowMicroseconds)
     {
         long leaderWait = node.Options.LeaderWaitMs * 1000L;
-        foreach (PendingRequest request in Open())
+        foreach (PendingRequest request in OpenRequests())
         {
             bool waitedTooLong = request.Copies == 0 && nowMicroseconds - request.ArrivedMicroseconds >= leaderWait
                 && nowMicroseconds - request.WaitUntilMicroseconds >= leaderWait;
@@ -144,7 +144,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             }
             else if (waitedTooLong)
             {
-                Refuse(request, WhyNotSent);
+                Refuse(request, UnsentReason);
             }
             else if (nowMicroseconds >= request.DeadlineMicroseconds)
             {
@@ -155,12 +155,12 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
                 && nowMicroseconds > Math.Max(request.WaitUntilMicroseconds, request.ArrivedMicroseconds) + 1_000_000)
             {
                 // There may be no leader left if all nodes stop at the same time.
-                if (_endsWaits) LeaveOpen(request);
-                else if (!request.AskedAgain)
+                if (_endsWaits) CompleteAsUnknown(request);
+                else if (!request.WasResent)
                 {
                     // The request or its empty response may have been lost. The leader recognizes a resent request as the same
                     // one.
-                    request.AskedAgain = true;
+                    request.WasResent = true;
                     Route(request, nowMicroseconds);
                 }
             }
@@ -173,7 +173,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// </summary>
     private void Withdraw(PendingRequest request)
     {
-        if (request.Copies > 0) LeaveOpen(request);
+        if (request.Copies > 0) CompleteAsUnknown(request);
         else Refuse(request, NotAppliedReason.CannotAnswer);
     }
 
@@ -183,7 +183,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// </summary>
     private void CancelLease(PendingRequest request)
     {
-        if (request.Copies > 0) LeaveOpen(request);
+        if (request.Copies > 0) CompleteAsUnknown(request);
         else Refuse(request, NotAppliedReason.Stopping);
     }
 
@@ -191,10 +191,10 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// Handles the leader's notice that a lease request expired without jobs. The leader may not know that a previous leader
     /// granted an earlier copy, so the entries up to <paramref name="index"/> are applied here first and take precedence.
     /// </summary>
-    public void FoundNothing(ulong number, LogIndex index)
+    public void OnLeaseEmpty(ulong number, LogIndex index)
     {
         if (node.Replies.TryGet(replica.Shard, number, out PendingRequest? request) && request.IsLease)
-            replica.Apply.AddReads([new EmptyLeaseAnswer(node, request, index)], index);
+            replica.Apply.AddReads([new EmptyLeaseResponse(node, request, index)], index);
     }
 
     /// <summary>
@@ -204,9 +204,9 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// </summary>
     public void EntriesSkipped()
     {
-        foreach (PendingRequest request in Open())
+        foreach (PendingRequest request in OpenRequests())
         {
-            if (request.IsLease && request.Copies > 0 && !request.IsKeyedLease) LeaveOpen(request);
+            if (request.IsLease && request.Copies > 0 && !request.IsKeyedLease) CompleteAsUnknown(request);
         }
     }
 
@@ -214,11 +214,11 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// Called when the local state is in doubt and may report wrong outcomes. Requests that were already sent complete as
     /// unknown. The others are held until the doubt is resolved, as if there were no leader.
     /// </summary>
-    public void DoubtBegan(long nowMicroseconds)
+    public void OnStateInDoubt(long nowMicroseconds)
     {
-        foreach (PendingRequest request in Open())
+        foreach (PendingRequest request in OpenRequests())
         {
-            if (request.Copies > 0) LeaveOpen(request);
+            if (request.Copies > 0) CompleteAsUnknown(request);
         }
 
         LeaderChanged(nowMicroseconds);
@@ -232,7 +232,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     {
         _endsWaits = true;
         replica.Apply.Post(replica.Apply.Enqueues.EndWaits);
-        foreach (PendingRequest request in Open())
+        foreach (PendingRequest request in OpenRequests())
         {
             if (request.IsLease) Route(request, nowMicroseconds);
         }
@@ -241,7 +241,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// <summary>Completes all open requests because the node has stopped.</summary>
     public void Abandon()
     {
-        foreach (PendingRequest request in Open())
+        foreach (PendingRequest request in OpenRequests())
         {
             if (request.Copies == 0) Refuse(request, NotAppliedReason.Stopping);
             else if (node.Replies.TryTake(request)) request.Complete(CommandOutcome.Unknown(replica.Shard));
@@ -249,7 +249,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>Returns all open requests, oldest first. The list is valid until the next call.</summary>
-    private List<PendingRequest> Open()
+    private List<PendingRequest> OpenRequests()
     {
         _open.Clear();
         node.Replies.CopyTo(replica.Shard, _open);
@@ -259,12 +259,12 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// <summary>
     /// Completes a request as unknown, because a copy may be in a log and this node cannot determine its outcome.
     /// </summary>
-    private void LeaveOpen(PendingRequest request)
+    private void CompleteAsUnknown(PendingRequest request)
     {
         if (!node.Replies.TryTake(request)) return;
         request.Refused = true;
         _unsent.Remove(request);
-        if (request.IsLease) GiveUpPlace(request);
+        if (request.IsLease) CancelAtLeader(request);
         request.Complete(CommandOutcome.Unknown(replica.Shard));
     }
 
@@ -272,13 +272,13 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// Whether this node cannot report outcomes. They are read from the local state, which requires that the state exists and
     /// that entries are being applied.
     /// </summary>
-    private bool CannotAnswer => replica.LacksState || replica.Link.AppliedIndex == LogIndex.Zero || node.StateOutOfSpace;
+    private bool CannotRespond => replica.LacksState || replica.Link.AppliedIndex == LogIndex.Zero || node.StateOutOfSpace;
 
     /// <summary>
     /// The reason why a request was never sent. A leader that has not proposed it within the timeout is blocked by its own disk
     /// or those of its followers.
     /// </summary>
-    private NotAppliedReason WhyNotSent => CannotAnswer ? NotAppliedReason.CannotAnswer
+    private NotAppliedReason UnsentReason => CannotRespond ? NotAppliedReason.CannotAnswer
         : replica.Raft.Role == Role.Leader && !replica.CannotServe ? NotAppliedReason.Overloaded
         : NotAppliedReason.NoLeader;
 
@@ -290,7 +290,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>Asks the leader that received a lease request to remove it from its wait list.</summary>
-    public void GiveUpPlace(PendingRequest request)
+    public void CancelAtLeader(PendingRequest request)
     {
         if (request.SentTo == node.Self)
         {

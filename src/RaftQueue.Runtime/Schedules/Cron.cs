@@ -33,52 +33,52 @@ public sealed class Cron
     private readonly SortedSet<int>[] _values;
     private readonly CronExpression[] _expressions;
     private readonly TimeZoneInfo _zone;
-    private readonly bool _isWhenever;
+    private readonly bool _isInterval;
 
-    private Cron(string[] texts, SortedSet<int>[] values, TimeZoneInfo zone)
+    private Cron(string[] parts, SortedSet<int>[] values, TimeZoneInfo zone)
     {
         _values = values;
         _zone = zone;
-        string hours = texts[2].Replace("0-23", "*", StringComparison.Ordinal);
-        _isWhenever = hours == "*" || (hours.StartsWith("*/", StringComparison.Ordinal) && !hours.Contains(','));
+        string hours = parts[2].Replace("0-23", "*", StringComparison.Ordinal);
+        _isInterval = hours == "*" || (hours.StartsWith("*/", StringComparison.Ordinal) && !hours.Contains(','));
         // Cronos rejects a step of a day or more, and leading zeros in a step.
-        if (_isWhenever) hours = values[2].Count == 1 ? "0-0" : $"*/{values[2].ElementAt(1)}";
-        string time = $"{List(0)} {List(1)} {(_isWhenever ? hours : List(2))}";
-        bool eitherDay = texts[3][0] != '*' && texts[5][0] != '*';
+        if (_isInterval) hours = values[2].Count == 1 ? "0-0" : $"*/{values[2].ElementAt(1)}";
+        string time = $"{List(0)} {List(1)} {(_isInterval ? hours : List(2))}";
+        bool eitherDay = parts[3][0] != '*' && parts[5][0] != '*';
         string[] days = eitherDay ? [$"{List(3)} {List(4)} *", $"* {List(4)} {List(5)}"] : [$"{List(3)} {List(4)} {List(5)}"];
         _expressions = [.. days.Select(day => CronExpression.Parse($"{time} {day}", CronFormat.IncludeSeconds))];
     }
 
     /// <summary>Parses a cron expression.</summary>
-    /// <param name="wrong">
+    /// <param name="error">
     /// On failure, a user-facing message with the field, its value and the allowed values. Empty on success.
     /// </param>
-    public static bool TryParse(string text, TimeZoneInfo zone, [NotNullWhen(true)] out Cron? cron, out string wrong)
+    public static bool TryParse(string text, TimeZoneInfo zone, [NotNullWhen(true)] out Cron? cron, out string error)
     {
         ArgumentNullException.ThrowIfNull(text);
         cron = null;
         if (text.StartsWith('@') && !Macros.TryGetValue(text, out text!))
         {
-            wrong = $"Unknown macro. The supported macros are {string.Join(", ", Macros.Keys)}.";
+            error = $"Unknown macro. The supported macros are {string.Join(", ", Macros.Keys)}.";
             return false;
         }
 
-        string[] texts = text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
-        if (texts.Length == 5) texts = ["0", .. texts];
-        if (texts.Length != 6)
+        string[] parts = text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        if (parts.Length == 5) parts = ["0", .. parts];
+        if (parts.Length != 6)
         {
-            wrong = $"Has {texts.Length} fields, but must have five (minute, hour, day of the month, month, day of the week) or six with seconds first.";
+            error = $"Has {parts.Length} fields, but must have five (minute, hour, day of the month, month, day of the week) or six with seconds first.";
             return false;
         }
 
         var values = new SortedSet<int>[Fields.Length];
         for (int i = 0; i < Fields.Length; i++)
         {
-            if (!Fields[i].TryRead(texts[i], out values[i], out wrong)) return false;
+            if (!Fields[i].TryRead(parts[i], out values[i], out error)) return false;
         }
 
-        cron = new Cron(texts, values, zone);
-        wrong = "";
+        cron = new Cron(parts, values, zone);
+        error = "";
         return true;
     }
 
@@ -102,14 +102,14 @@ public sealed class Cron
         while (expression.GetNextOccurrence(after, _zone) is { } next)
         {
             // Cronos moves a time in a skipped hour to after the gap, even for intervals, so such results are filtered out.
-            if (!_isWhenever || IsShown(next)) return next.ToUnixTimeMilliseconds();
+            if (!_isInterval || Matches(next)) return next.ToUnixTimeMilliseconds();
             after = next;
         }
 
         return null;
     }
 
-    private bool IsShown(DateTimeOffset local) =>
+    private bool Matches(DateTimeOffset local) =>
         _values[0].Contains(local.Second) && _values[1].Contains(local.Minute) && _values[2].Contains(local.Hour);
 
     private string List(int field) => string.Join(',', _values[field]);

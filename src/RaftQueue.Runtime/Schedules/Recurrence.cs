@@ -7,7 +7,7 @@ namespace RaftQueue.Runtime;
 /// </summary>
 public sealed class Recurrence
 {
-    private const int LongestZoneName = 64;
+    private const int MaxZoneNameLength = 64;
 
     private readonly Cron? _cron;
     private readonly long _everyMs;
@@ -19,9 +19,9 @@ public sealed class Recurrence
     }
 
     /// <summary>Creates a recurrence from a cron expression. On failure, returns false and a user-facing error message.</summary>
-    public static bool TryOfCron(string expression, TimeZoneInfo zone, [NotNullWhen(true)] out Recurrence? recurrence, out string wrong)
+    public static bool TryFromCron(string expression, TimeZoneInfo zone, [NotNullWhen(true)] out Recurrence? recurrence, out string error)
     {
-        bool isCron = Cron.TryParse(expression, zone, out Cron? cron, out wrong);
+        bool isCron = Cron.TryParse(expression, zone, out Cron? cron, out error);
         recurrence = isCron ? new Recurrence(cron, 0) : null;
         return isCron;
     }
@@ -35,7 +35,7 @@ public sealed class Recurrence
     public static bool TryFindZone(string? name, [NotNullWhen(true)] out TimeZoneInfo? zone)
     {
         zone = TimeZoneInfo.Utc;
-        return name is null || (name.Length <= LongestZoneName && TimeZoneInfo.TryFindSystemTimeZoneById(name, out zone));
+        return name is null || (name.Length <= MaxZoneNameLength && TimeZoneInfo.TryFindSystemTimeZoneById(name, out zone));
     }
 
     /// <summary>

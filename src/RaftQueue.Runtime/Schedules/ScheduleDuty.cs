@@ -13,10 +13,10 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
 {
-    private const int MostSchedules = 64;
+    private const int MaxSchedules = 64;
     private const long RetryMicroseconds = 1_000_000;
 
-    private readonly HashSet<ulong> _told = []; // schedules whose error was logged; apply loop only
+    private readonly HashSet<ulong> _logged = []; // schedules whose error was logged; apply loop only
     private byte[]? _times;
     private bool _isComputing;
     private long _notBefore;
@@ -69,7 +69,7 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
             List<long> times = TimesOf(schedule, nowMs);
             if (times.Count == 0) continue;
             ScheduleTimesItem.Write(new MessagePackWriter(items), schedule.Name, schedule.Number, schedule.AfterMs, times.ToArray());
-            if (++count == MostSchedules) break;
+            if (++count == MaxSchedules) break;
         }
 
         if (count == 0) return null;
@@ -81,19 +81,19 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
 
     private List<long> TimesOf(ScheduleTiming schedule, long nowMs)
     {
-        string wrong = $"the time zone {schedule.TimeZone} is unknown on this node";
+        string error = $"the time zone {schedule.TimeZone} is unknown on this node";
         Recurrence? recurrence = null;
         if (schedule.EveryMs is { } everyMs) recurrence = Recurrence.Every(everyMs);
-        else if (Recurrence.TryFindZone(schedule.TimeZone, out TimeZoneInfo? zone)) Recurrence.TryOfCron(schedule.Cron!, zone, out recurrence, out wrong);
+        else if (Recurrence.TryFindZone(schedule.TimeZone, out TimeZoneInfo? zone)) Recurrence.TryFromCron(schedule.Cron!, zone, out recurrence, out error);
         if (recurrence is null)
         {
-            if (_told.Add(schedule.Number))
-                node.Log.Error($"schedule {System.Text.Encoding.UTF8.GetString(schedule.Name)} cannot advance while this node is the leader: {wrong}");
+            if (_logged.Add(schedule.Number))
+                node.Log.Error($"schedule {System.Text.Encoding.UTF8.GetString(schedule.Name)} cannot advance while this node is the leader: {error}");
             return [];
         }
 
         // After a long outage, skip the missed times unless the schedule fires all of them.
         long after = schedule.Missed == MissedChoice.All ? schedule.AfterMs : recurrence.BeforeLast(schedule.AfterMs, nowMs - JobLimits.MissedScheduleMs);
-        return recurrence.Next(after, schedule.Room);
+        return recurrence.Next(after, schedule.FreeCapacity);
     }
 }

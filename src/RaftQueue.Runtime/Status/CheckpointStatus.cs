@@ -11,6 +11,6 @@ namespace RaftQueue.Runtime;
 /// The longest time for which any checkpoint blocked applying, either for the freeze or for one cleanup step afterward.
 /// </param>
 /// <param name="FetchedBytes">The bytes of pages and page table fetched from peers by finished transfers.</param>
-/// <param name="MendedPages">The number of corrupt pages that were repaired from peers.</param>
+/// <param name="RepairedPages">The number of corrupt pages that were repaired from peers.</param>
 public sealed record CheckpointStatus(
-    LogIndex Index, long Microseconds, long Bytes, long FileBytes, long LongestPauseMicroseconds, long FetchedBytes, long MendedPages);
+    LogIndex Index, long Microseconds, long Bytes, long FileBytes, long LongestPauseMicroseconds, long FetchedBytes, long RepairedPages);

@@ -9,7 +9,7 @@ internal sealed record ShardView(
     Term Term,
     NodeId Leader,
     LogIndex CommitIndex,
-    LogIndex CommitToHave,
+    LogIndex ReadinessIndex,
     LogIndex LastIndex,
     MembershipRecord? Membership,
     IReadOnlyList<PeerProgress> Peers,

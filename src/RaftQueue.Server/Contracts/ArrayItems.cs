@@ -1,7 +1,7 @@
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>Iterates over the items of an array in a request. An item's errors are reported at its index.</summary>
-public struct ArrayItems(RequestErrors errors, string name, int least, int most, int left)
+public struct ArrayItems(RequestErrors errors, string name, int min, int max, int left)
 {
     private int _left = left;
 
@@ -12,10 +12,10 @@ public struct ArrayItems(RequestErrors errors, string name, int least, int most,
     /// Opens the array that is the value of the member <paramref name="name"/>. If the value is not an array, records an error
     /// and returns false.
     /// </summary>
-    public static bool TryOpen(scoped ref ValueReader reader, RequestErrors errors, string name, int least, int most, out ArrayItems items)
+    public static bool TryOpen(scoped ref ValueReader reader, RequestErrors errors, string name, int min, int max, out ArrayItems items)
     {
         bool isArray = reader.TryOpenArray(out int left);
-        items = new ArrayItems(errors, name, least, most, left);
+        items = new ArrayItems(errors, name, min, max, left);
         if (isArray) errors.Enter(name);
         else FieldReading.Refuse(ref reader, errors, name, "Must be an array.");
         return isArray;
@@ -30,7 +30,7 @@ public struct ArrayItems(RequestErrors errors, string name, int least, int most,
         if (Count > 0) errors.Leave();
         while (reader.NextItem(ref _left))
         {
-            if (Count++ < most)
+            if (Count++ < max)
             {
                 errors.Enter(Count - 1);
                 return true;
@@ -40,7 +40,7 @@ public struct ArrayItems(RequestErrors errors, string name, int least, int most,
         }
 
         errors.Leave();
-        if (Count < least || Count > most) errors.Add(name, $"Must have {least} to {most} items, but has {Count}.");
+        if (Count < min || Count > max) errors.Add(name, $"Must have {min} to {max} items, but has {Count}.");
         return false;
     }
 }

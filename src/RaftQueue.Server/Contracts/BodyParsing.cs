@@ -14,9 +14,9 @@ public static class BodyParsing
     {
         scratch.Errors.Clear();
         ReadOnlySpan<byte> body = scratch.Body.WrittenSpan;
-        if (format == BodyFormat.Json && TextRules.Check(body, out int at) is { } wrong)
+        if (format == BodyFormat.Json && TextRules.Check(body, out int at) is { } error)
         {
-            return Problem.Invalid(PointerAt(body, at), $"The text at byte {Text(at)} of the body {wrong}.");
+            return Problem.Invalid(PointerAt(body, at), $"The text at byte {Text(at)} of the body {error}.");
         }
 
         try
@@ -28,9 +28,9 @@ public static class BodyParsing
         }
         catch (JsonException exception)
         {
-            return Problem.Invalid("", $"The body is not valid JSON: {Plain(exception)}");
+            return Problem.Invalid("", $"The body is not valid JSON: {MessageOf(exception)}");
         }
-        catch (BrokenBodyException exception)
+        catch (MalformedBodyException exception)
         {
             string name = format == BodyFormat.Json ? "JSON" : "MessagePack";
             return Problem.Invalid("", $"The body is not valid {name}: it {exception.Message}.");
@@ -49,7 +49,7 @@ public static class BodyParsing
         }
         catch (JsonException exception)
         {
-            return $"must be JSON text: {Plain(exception)}";
+            return $"must be JSON text: {MessageOf(exception)}";
         }
     }
 
@@ -78,7 +78,7 @@ public static class BodyParsing
         switch (reader.TokenType)
         {
             case JsonTokenType.PropertyName:
-                path[^1] = (reader.ValueSpan.Length <= Fields.ShownBytes ? reader.GetString() : Fields.Shown(reader.ValueSpan), 0, false);
+                path[^1] = (reader.ValueSpan.Length <= Fields.MaxDisplayBytes ? reader.GetString() : Fields.ForDisplay(reader.ValueSpan), 0, false);
                 return;
             case JsonTokenType.StartObject:
                 path.Add((null, 0, false));
@@ -99,7 +99,7 @@ public static class BodyParsing
         .Select(part => "/" + (part.IsArray ? Text(part.Index) : RequestErrors.Escape(part.Name!))));
 
     /// <summary>Returns the reader's message with its position suffix replaced by a one-based line and byte.</summary>
-    private static string Plain(JsonException exception)
+    private static string MessageOf(JsonException exception)
     {
         string message = exception.Message;
         int cut = message.IndexOf(" LineNumber:", StringComparison.Ordinal);

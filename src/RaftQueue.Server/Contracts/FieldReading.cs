@@ -45,13 +45,13 @@ public static class FieldReading
     public static ReadOnlySpan<byte> String(scoped ref ValueReader reader, RequestErrors errors, string? name, int maxBytes)
     {
         if (!TryTakeText(ref reader, errors, name, out ReadOnlySpan<byte> text)) return default;
-        if (WrongLength(text, maxBytes) is not { } wrong) return text;
-        errors.Add(name, wrong);
+        if (CheckLength(text, maxBytes) is not { } error) return text;
+        errors.Add(name, error);
         return default;
     }
 
     /// <summary>Returns an error message unless the text has 1 to <paramref name="maxBytes"/> bytes.</summary>
-    public static string? WrongLength(ReadOnlySpan<byte> text, int maxBytes) => text.Length switch
+    public static string? CheckLength(ReadOnlySpan<byte> text, int maxBytes) => text.Length switch
     {
         0 => "Must not be empty.",
         int length when length > maxBytes => $"Must be at most {maxBytes} bytes of UTF-8, but is {length}.",
@@ -72,12 +72,12 @@ public static class FieldReading
     public static long? Time(scoped ref ValueReader reader, RequestErrors errors, string? name)
     {
         if (!TryTakeText(ref reader, errors, name, out ReadOnlySpan<byte> text)) return null;
-        if (WrongTime(text, out long? unixMs) is { } wrong) errors.Add(name, wrong);
+        if (CheckTime(text, out long? unixMs) is { } error) errors.Add(name, error);
         return unixMs;
     }
 
     /// <summary>Parses a time into <paramref name="unixMs"/>. Returns an error message, or null on success.</summary>
-    public static string? WrongTime(ReadOnlySpan<byte> text, out long? unixMs)
+    public static string? CheckTime(ReadOnlySpan<byte> text, out long? unixMs)
     {
         bool isTime = Rfc3339.TryParse(text, out long time);
         unixMs = isTime ? time : null;
@@ -102,7 +102,7 @@ public static class FieldReading
     }
 
     /// <summary>Rejects a field that the API defines but this version does not implement.</summary>
-    public static void NotYet(scoped ref ValueReader reader, RequestErrors errors, string? name)
+    public static void NotImplemented(scoped ref ValueReader reader, RequestErrors errors, string? name)
     {
         if (reader.TryTakeNull()) return;
         errors.Add(ProblemCode.NotImplemented, name, $"\"{name}\" is not available yet in this version.");

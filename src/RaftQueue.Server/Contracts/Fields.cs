@@ -8,7 +8,7 @@ namespace RaftQueue.Server.Contracts;
 public sealed class Fields
 {
     /// <summary>The maximum length of a name in an error message.</summary>
-    public const int ShownBytes = 128;
+    public const int MaxDisplayBytes = 128;
 
     private const int MaxLength = 32;
     private readonly string[] _names;
@@ -31,7 +31,7 @@ public sealed class Fields
     public string? Remark { get; init; }
 
     /// <summary>The error message for an unknown member.</summary>
-    public string NoSuchField { get; init; } = "Unknown field";
+    public string UnknownFieldMessage { get; init; } = "Unknown field";
 
     /// <summary>The part of an error message that lists the allowed names.</summary>
     public string Hint => _names.Length == 0 ? "this request has no fields" : $"{Remark}the allowed fields are {this}";
@@ -67,5 +67,5 @@ public sealed class Fields
     }
 
     /// <summary>Returns a name for an error message, truncated if it is long.</summary>
-    public static string Shown(ReadOnlySpan<byte> name) => Encoding.UTF8.GetString(TextRules.Cut(name, ShownBytes));
+    public static string ForDisplay(ReadOnlySpan<byte> name) => Encoding.UTF8.GetString(TextRules.Truncate(name, MaxDisplayBytes));
 }

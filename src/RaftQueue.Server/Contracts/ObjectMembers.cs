@@ -32,7 +32,7 @@ public struct ObjectMembers(Fields fields, RequestErrors errors, bool isNested, 
             }
 
             if (errors.IsFull) errors.Add("");
-            else errors.Add(Fields.Shown(utf8), field >= 0 ? "Duplicate field." : $"{fields.NoSuchField}; {fields.Hint}.");
+            else errors.Add(Fields.ForDisplay(utf8), field >= 0 ? "Duplicate field." : $"{fields.UnknownFieldMessage}; {fields.Hint}.");
             reader.Skip();
         }
 

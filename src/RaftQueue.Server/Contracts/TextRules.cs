@@ -45,7 +45,7 @@ public static class TextRules
     }
 
     /// <summary>Truncates UTF-8 text to at most <paramref name="maxBytes"/> at a character boundary.</summary>
-    public static ReadOnlySpan<byte> Cut(ReadOnlySpan<byte> utf8, int maxBytes)
+    public static ReadOnlySpan<byte> Truncate(ReadOnlySpan<byte> utf8, int maxBytes)
     {
         if (utf8.Length <= maxBytes) return utf8;
         int length = maxBytes;

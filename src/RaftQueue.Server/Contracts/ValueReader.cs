@@ -9,11 +9,11 @@ namespace RaftQueue.Server.Contracts;
 /// Reads a request body in either format directly from its bytes. The reader is positioned at a value, which the caller must
 /// consume in exactly one way: with a Take method, with <see cref="Skip"/>, or by iterating over its members or items. A Take
 /// method that returns false consumes nothing, so the caller must then skip the value. A malformed body throws
-/// <see cref="BrokenBodyException"/> or <see cref="JsonException"/>, which <see cref="BodyParsing"/> converts to a problem.
+/// <see cref="MalformedBodyException"/> or <see cref="JsonException"/>, which <see cref="BodyParsing"/> converts to a problem.
 /// </summary>
 public ref struct ValueReader
 {
-    private const double MostExactInteger = 1L << 53;
+    private const double MaxExactInteger = 1L << 53;
 
     private readonly ReadOnlySpan<byte> _body;
     private readonly bool _isPack;
@@ -30,7 +30,7 @@ public ref struct ValueReader
         if (_isPack)
         {
             _pack = new MessagePackReader(body);
-            if (body.IsEmpty) throw new BrokenBodyException("is empty");
+            if (body.IsEmpty) throw new MalformedBodyException("is empty");
             return;
         }
 
@@ -54,11 +54,11 @@ public ref struct ValueReader
     {
         if (_isPack)
         {
-            if (!_pack.IsAtEnd) throw new BrokenBodyException($"has {_pack.Remaining} trailing bytes");
+            if (!_pack.IsAtEnd) throw new MalformedBodyException($"has {_pack.Remaining} trailing bytes");
         }
         else if (_json.Read())
         {
-            throw new BrokenBodyException("has more than one value");
+            throw new MalformedBodyException("has more than one value");
         }
     }
 
@@ -77,8 +77,8 @@ public ref struct ValueReader
         if (_isPack)
         {
             if (membersLeft-- == 0) return false;
-            if (!_pack.TryReadString(out name)) throw Broken("has a map key that is not a string");
-            if (!Utf8.IsValid(name)) throw Broken("has a map key that is not valid UTF-8");
+            if (!_pack.TryReadString(out name)) throw Malformed("has a map key that is not a string");
+            if (!Utf8.IsValid(name)) throw Malformed("has a map key that is not valid UTF-8");
             return true;
         }
 
@@ -133,7 +133,7 @@ public ref struct ValueReader
     private bool TryTakeLongFloat(out long value)
     {
         MessagePackReader before = _pack;
-        bool isTaken = _pack.TryReadDouble(out double number) && double.IsInteger(number) && Math.Abs(number) is > int.MaxValue and <= MostExactInteger;
+        bool isTaken = _pack.TryReadDouble(out double number) && double.IsInteger(number) && Math.Abs(number) is > int.MaxValue and <= MaxExactInteger;
         value = isTaken ? (long)number : 0;
         if (!isTaken) _pack = before;
         return isTaken;
@@ -180,19 +180,19 @@ public ref struct ValueReader
 
     /// <summary>
     /// Reads a value that is stored verbatim as JSON text: any value in a JSON body, or a str that contains JSON in a MessagePack
-    /// body. On failure, <paramref name="wrong"/> gives the reason.
+    /// body. On failure, <paramref name="error"/> gives the reason.
     /// </summary>
-    public bool TryTakeJsonText(out ReadOnlySpan<byte> text, out string? wrong)
+    public bool TryTakeJsonText(out ReadOnlySpan<byte> text, out string? error)
     {
-        wrong = null;
-        if (_isPack) return TryTakePackedJson(out text, out wrong);
+        error = null;
+        if (_isPack) return TryTakePackedJson(out text, out error);
         int start = (int)_json.TokenStartIndex;
         Utf8JsonReader before = _json;
         if (SkipAndCountLevels() > RequestLimits.MaxDepth)
         {
             _json = before;
             text = default;
-            wrong = $"must not be nested more than {RequestLimits.MaxDepth} levels deep";
+            error = $"must not be nested more than {RequestLimits.MaxDepth} levels deep";
             return false;
         }
 
@@ -204,16 +204,16 @@ public ref struct ValueReader
     public readonly ReadOnlySpan<byte> Peek()
     {
         int start = _isPack ? _pack.Position : (int)_json.TokenStartIndex;
-        ValueReader behind = this;
-        behind.Skip();
-        return _body[start..(_isPack ? behind._pack.Position : (int)behind._json.BytesConsumed)];
+        ValueReader ahead = this;
+        ahead.Skip();
+        return _body[start..(_isPack ? ahead._pack.Position : (int)ahead._json.BytesConsumed)];
     }
 
     /// <summary>Skips the current value.</summary>
     public void Skip()
     {
         if (!_isPack) _json.Skip();
-        else if (!_pack.TrySkip()) throw Broken("is truncated or nested too deeply");
+        else if (!_pack.TrySkip()) throw Malformed("is truncated or nested too deeply");
     }
 
     /// <summary>Skips the current value and returns its nesting depth, which is 0 for a scalar.</summary>
@@ -230,25 +230,25 @@ public ref struct ValueReader
         return levels;
     }
 
-    private bool TryTakePackedJson(out ReadOnlySpan<byte> text, out string? wrong)
+    private bool TryTakePackedJson(out ReadOnlySpan<byte> text, out string? error)
     {
-        wrong = "must be a str that contains JSON text";
+        error = "must be a str that contains JSON text";
         MessagePackReader before = _pack;
         if (!_pack.TryReadString(out text)) return false;
-        wrong = TextRules.Check(text, out _) ?? BodyParsing.SyntaxError(text);
-        if (wrong is null) return true;
+        error = TextRules.Check(text, out _) ?? BodyParsing.SyntaxError(text);
+        if (error is null) return true;
         _pack = before;
         return false;
     }
 
     private readonly byte[] Unescaped()
     {
-        byte[] room = new byte[_json.ValueSpan.Length];
-        int length = _json.CopyString(room);
-        return room[..length];
+        byte[] buffer = new byte[_json.ValueSpan.Length];
+        int length = _json.CopyString(buffer);
+        return buffer[..length];
     }
 
-    private readonly BrokenBodyException Broken(string what) =>
+    private readonly MalformedBodyException Malformed(string what) =>
         new($"{what}, at byte {_pack.Position.ToString(CultureInfo.InvariantCulture)}");
 
     private static ValueKind JsonKind(JsonTokenType token) => token switch

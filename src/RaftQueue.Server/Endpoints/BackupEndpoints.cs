@@ -11,9 +11,9 @@ namespace RaftQueue.Server.Endpoints;
 /// <summary><c>POST /v1/cluster/checkpoint</c>, and <c>GET /v1/cluster/backup</c>, which starts by taking a checkpoint.</summary>
 internal static class BackupEndpoints
 {
-    private const long PatienceMs = 10 * 60_000;
+    private const long TimeoutMs = 10 * 60_000;
     private const long PollMs = 50;
-    private const long AgainMs = 5_000;
+    private const long RetryMs = 5_000;
 
     private static readonly Problem NoCheckpoint = new(
         ProblemCode.OutcomeUnknown, "A node did not write a checkpoint in time. Its disk may be full or its state in doubt. See GET /v1/cluster on each node for details.");
@@ -30,16 +30,16 @@ internal static class BackupEndpoints
 
     private static async Task<Problem?> CheckpointAsync(RequestContext context)
     {
-        Problem? wrong = await context.ReceiveNoFieldsAsync().ConfigureAwait(false) ?? context.TryReadKey(out _);
-        if (wrong is not null) return wrong;
+        Problem? error = await context.ReceiveNoFieldsAsync().ConfigureAwait(false) ?? context.TryReadKey(out _);
+        if (error is not null) return error;
         context.ReleaseScratch();
-        if (await MakeAsync(context).ConfigureAwait(false) is { } problem) return problem;
+        if (await TakeCheckpointsAsync(context).ConfigureAwait(false) is { } problem) return problem;
         return await context.WriteAsync(StatusCodes.Status200OK, new { }).ConfigureAwait(false);
     }
 
     private static async Task<Problem?> BackUpAsync(RequestContext context)
     {
-        if (context.RefuseQuery() is { } wrong) return wrong;
+        if (context.RefuseQuery() is { } error) return error;
         HttpResponse response = context.Http.Response;
         void SetHeaders()
         {
@@ -54,7 +54,7 @@ internal static class BackupEndpoints
         }
 
         // If the node stops or cannot continue, it aborts the connection, and the partial backup lacks its end marker.
-        using var ends = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);
         try
         {
             NotAppliedReason failure = await context.Node.WriteBackupAsync(
@@ -64,7 +64,7 @@ internal static class BackupEndpoints
                     context.SetIndexes(positions);
                     SetHeaders();
                 },
-                ends.Token).ConfigureAwait(false);
+                cancellation.Token).ConfigureAwait(false);
             return failure switch
             {
                 NotAppliedReason.None => null,
@@ -85,28 +85,28 @@ internal static class BackupEndpoints
     /// position, so the request is repeated.
     /// </summary>
     /// <returns>Null once all checkpoints are written. Their positions are then in the response header.</returns>
-    private static async Task<Problem?> MakeAsync(RequestContext context)
+    private static async Task<Problem?> TakeCheckpointsAsync(RequestContext context)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);
-        patience.CancelAfter(TimeSpan.FromMilliseconds(PatienceMs));
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);
+        timeout.CancelAfter(TimeSpan.FromMilliseconds(TimeoutMs));
         var positions = new (ShardId Shard, LogIndex Index)[context.Server.Shards];
         try
         {
             for (int i = 0; i < positions.Length; i++)
             {
                 var shard = new ShardId((ushort)i);
-                CommandOutcome named = await context.Node.NameCheckpointAsync(shard).ConfigureAwait(false);
-                if (Outcomes.Undecided(named) is { } problem) return problem;
-                positions[i] = (shard, named.Index);
+                CommandOutcome requested = await context.Node.RequestCheckpointAsync(shard).ConfigureAwait(false);
+                if (Outcomes.Undecided(requested) is { } problem) return problem;
+                positions[i] = (shard, requested.Index);
             }
 
             foreach ((ShardId shard, LogIndex index) in positions)
             {
-                Task<bool> IsWrittenAsync() => context.Node.IsCheckpointedAsync(shard, index).WaitAsync(patience.Token);
+                Task<bool> IsWrittenAsync() => context.Node.IsCheckpointedAsync(shard, index).WaitAsync(timeout.Token);
                 for (long waited = PollMs; !await IsWrittenAsync().ConfigureAwait(false); waited += PollMs)
                 {
-                    await Task.Delay(TimeSpan.FromMilliseconds(PollMs), patience.Token).ConfigureAwait(false);
-                    if (waited % AgainMs == 0) await context.Node.NameCheckpointAsync(shard).ConfigureAwait(false);
+                    await Task.Delay(TimeSpan.FromMilliseconds(PollMs), timeout.Token).ConfigureAwait(false);
+                    if (waited % RetryMs == 0) await context.Node.RequestCheckpointAsync(shard).ConfigureAwait(false);
                 }
             }
         }

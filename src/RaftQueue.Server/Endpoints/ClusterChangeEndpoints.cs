@@ -24,7 +24,7 @@ internal static class ClusterChangeEndpoints
 
     private static async Task<Problem?> LeadAsync(RequestContext context)
     {
-        if (await context.ReceiveAsync().ConfigureAwait(false) is { } unreceived) return unreceived;
+        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError) return receiveError;
         var request = new LeaderRequest(context.Scratch, context.Server.Shards);
         if (context.Parse(request) is { } invalid) return invalid;
         context.ReleaseScratch();
@@ -37,7 +37,7 @@ internal static class ClusterChangeEndpoints
 
     private static async Task<Problem?> AddAsync(RequestContext context)
     {
-        if (await context.ReceiveAsync().ConfigureAwait(false) is { } unreceived) return unreceived;
+        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError) return receiveError;
         var request = new MemberRequest(context.Scratch);
         if (context.Parse(request) is { } invalid) return invalid;
         context.ReleaseScratch();
@@ -50,7 +50,7 @@ internal static class ClusterChangeEndpoints
     {
         if (context.RefuseQuery() is { } unknown) return unknown;
         string text = context.Http.Request.RouteValues["id"] as string ?? "";
-        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int id) || id < 1) return NoMember(context, text);
+        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int id) || id < 1) return NotAMember(context, text);
         var change = new ClusterChange(ClusterChangeKind.Remove, new NodeId(id));
         if (await ChangeAsync(context, context.Node.Shards, change).ConfigureAwait(false) is { } refused) return refused;
         return await context.WriteAsync(StatusCodes.Status202Accepted, new { id }).ConfigureAwait(false);
@@ -61,11 +61,11 @@ internal static class ClusterChangeEndpoints
     {
         ClusterChangeResult[] results = await Task.WhenAll(shards.Select(shard => context.Node.ChangeAsync(shard, change))).ConfigureAwait(false);
         // An earlier removal may have succeeded in only some shards.
-        bool isRest = change.Kind == ClusterChangeKind.Remove && results.Contains(ClusterChangeResult.Done);
-        ClusterChangeResult worst = results.Where(result => !isRest || result != ClusterChangeResult.NotAMember).Max();
+        bool completesEarlierRemoval = change.Kind == ClusterChangeKind.Remove && results.Contains(ClusterChangeResult.Done);
+        ClusterChangeResult worst = results.Where(result => !completesEarlierRemoval || result != ClusterChangeResult.NotAMember).Max();
         Problem? refused = Refusal(context, change, worst);
-        bool hasBegun = Array.Exists(results, result => result is ClusterChangeResult.Done or ClusterChangeResult.UnderWay);
-        if (refused is null || !hasBegun || worst == ClusterChangeResult.UnderWay) return refused;
+        bool hasBegun = Array.Exists(results, result => result is ClusterChangeResult.Done or ClusterChangeResult.InProgress);
+        if (refused is null || !hasBegun || worst == ClusterChangeResult.InProgress) return refused;
         string open = string.Join(", ", shards.Where((_, i) => results[i] == worst).Select(shard => shard.Value));
         return new Problem(ProblemCode.OutcomeUnknown, $"Some shards have changed, but shard {open} has not: {refused.Detail} Then repeat the request, which is safe.");
     }
@@ -73,31 +73,31 @@ internal static class ClusterChangeEndpoints
     private static Problem? Refusal(RequestContext context, ClusterChange change, ClusterChangeResult result) => result switch
     {
         ClusterChangeResult.Done => null,
-        ClusterChangeResult.UnderWay => new Problem(
+        ClusterChangeResult.InProgress => new Problem(
             ProblemCode.OutcomeUnknown, "The cluster started the change but did not finish it in time. Check /v1/cluster or repeat the request, which is safe."),
-        ClusterChangeResult.NotAMember when change.Kind == ClusterChangeKind.Lead => Problem.Invalid("/to", NoMember(context, $"{change.Node}").Detail),
-        ClusterChangeResult.NotAMember => NoMember(context, $"{change.Node}"),
-        ClusterChangeResult.IsLearner => Wrong($"Node {change.Node} is a learner and cannot be the leader. It becomes a voter when it has caught up."),
-        ClusterChangeResult.CannotLead => Wrong(
+        ClusterChangeResult.NotAMember when change.Kind == ClusterChangeKind.Lead => Problem.Invalid("/to", NotAMember(context, $"{change.Node}").Detail),
+        ClusterChangeResult.NotAMember => NotAMember(context, $"{change.Node}"),
+        ClusterChangeResult.IsLearner => WrongState($"Node {change.Node} is a learner and cannot be the leader. It becomes a voter when it has caught up."),
+        ClusterChangeResult.CannotLead => WrongState(
             $"Node {change.Node} cannot become the leader now: it is unresponsive, is lagging or has a full disk. The leader is unchanged."),
-        ClusterChangeResult.IsTaken => Wrong(
+        ClusterChangeResult.IsTaken => WrongState(
             $"A member with the id {change.Node} or the peer address {change.Peer} already exists. Use an id that no node has had, and remove the existing member if it is permanently gone."),
-        ClusterChangeResult.TooMany => Wrong($"The cluster already has the maximum of {NodeOptions.MostMembers} members."),
-        ClusterChangeResult.LastVoter => Wrong($"Node {change.Node} is the only voter. Add another node first, or stop this one to shut down the cluster."),
-        ClusterChangeResult.NoMajority => Wrong(
+        ClusterChangeResult.TooMany => WrongState($"The cluster already has the maximum of {NodeOptions.MaxMembers} members."),
+        ClusterChangeResult.LastVoter => WrongState($"Node {change.Node} is the only voter. Add another node first, or stop this one to shut down the cluster."),
+        ClusterChangeResult.NoMajority => WrongState(
             $"Removing node {change.Node} would leave no reachable majority{Silent(context, change.Node)}. First restart or remove the nodes that are down, or add a node."),
         _ => Outcomes.NotApplied(NotAppliedReason.NoLeader),
     };
 
-    private static Problem Wrong(string detail) => new(ProblemCode.WrongState, detail);
+    private static Problem WrongState(string detail) => new(ProblemCode.WrongState, detail);
 
-    private static Problem NoMember(RequestContext context, string id) => new(
+    private static Problem NotAMember(RequestContext context, string id) => new(
         ProblemCode.NotFound, $"Node {id} is not in the cluster. The members are {string.Join(", ", Members(context).Select(member => member.Id))}.");
 
     /// <summary>Describes the other voters that this node cannot reach, for an error message.</summary>
-    private static string Silent(RequestContext context, NodeId but)
+    private static string Silent(RequestContext context, NodeId except)
     {
-        NodeId[] silent = [.. Members(context).Where(member => member is { IsVoter: true, Reachable: false } && member.Id != but).Select(member => member.Id)];
+        NodeId[] silent = [.. Members(context).Where(member => member is { IsVoter: true, Reachable: false } && member.Id != except).Select(member => member.Id)];
         return silent.Length == 0 ? "" : $": node {string.Join(", node ", silent)} {(silent.Length == 1 ? "is" : "are")} unreachable";
     }
 

@@ -25,7 +25,7 @@ internal static class ClusterEndpoints
         var query = new QueryParameters(context.Http.Request);
         long? hashAt = query.Integer("hashAt", 0, long.MaxValue);
         query.Consistency();
-        if (query.End() is { } wrong) return wrong;
+        if (query.End() is { } error) return error;
         NodeStatus status = context.Node.Status();
         var hashes = new Dictionary<ushort, (LogIndex Index, ulong Hash)?>();
         foreach (ShardStatus shard in status.Shards)
@@ -109,7 +109,7 @@ internal static class ClusterEndpoints
         longestEvictionUs = pages.LongestEvictionMicroseconds,
         longestPauseUs = checkpoint.LongestPauseMicroseconds,
         fetchedBytes = checkpoint.FetchedBytes,
-        mendedPages = checkpoint.MendedPages,
+        repairedPages = checkpoint.RepairedPages,
         checkpoint = checkpoint.Index == LogIndex.Zero ? null : new
         {
             index = checkpoint.Index.Value,

@@ -28,21 +28,21 @@ internal static class DeadReasonsEndpoint
         var criteria = new JobFilterReader(context.Server.Limits, context.Scratch);
         criteria.Add("state", "dead"u8);
         JobListing.ReadCriteria(query, criteria, Criteria);
-        if (query.End() is { } wrong) return wrong;
+        if (query.End() is { } error) return error;
         if (context.Http.Request.RouteValues["queue"] is string queue && criteria.Add("queue", Encoding.UTF8.GetBytes(queue)) is not null)
             return Outcomes.Refused(ResultCode.QueueNotFound);
-        var what = new JobQuery(criteria.Encode(), criteria.Queue, JobParts.Error);
+        var jobQuery = new JobQuery(criteria.Encode(), criteria.Queue, JobParts.Error);
         context.ReleaseScratch();
         JobLists lists = context.Server.JobLists;
-        if (context.MarkRead(await lists.CatchUpAsync(what, consistency).ConfigureAwait(false)) is { } undecided) return undecided;
-        DeadReasons? counted = await DeadReasons.CountAsync(lists, what, text, context.Http.RequestAborted).ConfigureAwait(false);
+        if (context.MarkRead(await lists.CatchUpAsync(jobQuery, consistency).ConfigureAwait(false)) is { } undecided) return undecided;
+        DeadReasons? counted = await DeadReasons.CountAsync(lists, jobQuery, text, context.Http.RequestAborted).ConfigureAwait(false);
         if (counted is null) return Outcomes.WithoutState;
         return await context.WriteAsync(StatusCodes.Status200OK, new
         {
             reasons = counted.Reasons.Select(static reason => new
             {
                 error = reason.Error.Length > 0 ? reason.Error : null,
-                reason = reason.Error.Length > 0 ? null : reason.Why.Text(),
+                reason = reason.Error.Length > 0 ? null : reason.Reason.Text(),
                 count = reason.Count,
                 lastAt = JsonReply.Time(reason.LastAtMs),
                 lastJob = $"{reason.LastJob}",

@@ -18,10 +18,10 @@ internal static class EnqueueEndpoint
 
     public static async Task<Problem?> EnqueueAsync(RequestContext context)
     {
-        if (await context.ReceiveBodyAsync(withPack: true).ConfigureAwait(false) is { } unreceived) return unreceived;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } wrongKey) return wrongKey;
-        if (TryReadWait(context, out long waitMs) is { } wrongQuery) return wrongQuery;
-        if (context.TryReadQueue(out byte[] queue) is { } wrongName) return wrongName;
+        if (await context.ReceiveBodyAsync(allowMessagePack: true).ConfigureAwait(false) is { } receiveError) return receiveError;
+        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError) return keyError;
+        if (TryReadWait(context, out long waitMs) is { } queryError) return queryError;
+        if (context.TryReadQueue(out byte[] queue) is { } nameError) return nameError;
         ReadOnlyMemory<byte> trace = TraceParent(context.Http.Request);
         var request = new EnqueueRequest(context.Server.Limits, context.Scratch, queue, key, trace);
         if (context.Parse(request) is { } invalid) return invalid;
@@ -38,11 +38,11 @@ internal static class EnqueueEndpoint
 
         // A request that waits on a full queue keeps its body in memory. If there is no capacity for the body, the request does
         // not wait.
-        if (context.Node.LetsWait(shard, queue) && !context.TryKeepBody()) waitMs = 0;
+        if (context.Node.WaitsWhenFull(shard, queue) && !context.TryRetainBody()) waitMs = 0;
         ValueTask<CommandOutcome> sent = context.Node.EnqueueAsync(shard, queue, context.Scratch.Command.Detach(), waitMs, context.Http.RequestAborted);
         context.ReleaseScratch();
         CommandOutcome outcome = await sent.ConfigureAwait(false);
-        if (Outcomes.Undecided(outcome) is { } open) return open;
+        if (Outcomes.Undecided(outcome) is { } unresolved) return unresolved;
         context.MarkDecided(outcome);
         return EnqueueRefusals.Of(request.IsSingle, outcome, missing) ?? await WriteAsync(context, request.IsSingle, outcome).ConfigureAwait(false);
     }

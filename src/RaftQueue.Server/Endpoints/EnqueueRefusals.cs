@@ -39,7 +39,7 @@ internal static class EnqueueRefusals
         var jobs = new List<(int Job, JobId? Other)>();
         if (CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result) && result.Body.TryReadArrayHeader(out int count))
         {
-            for (int i = 0; i < count && RefusalRow.TryRead(ref result.Body, out RefusalRow row); i++)
+            for (int i = 0; i < count && RejectionRow.TryRead(ref result.Body, out RejectionRow row); i++)
             {
                 JobId? other = row is { HolderSequence: { } sequence, HolderSlot: { } slot } ? new JobId(sequence, outcome.Shard, slot) : null;
                 int elsewhere = row.HolderSequence == DependencyParser.NoJob.Sequence ? missing.FindIndex(one => one.Job == row.JobIndex) : -1;

@@ -16,7 +16,7 @@ namespace RaftQueue.Server.Endpoints;
 /// </summary>
 internal static class EventEndpoint
 {
-    private const int LookAgainMs = 100;
+    private const int PollMs = 100;
     private const long CommentMicroseconds = 15_000_000;
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
@@ -30,14 +30,14 @@ internal static class EventEndpoint
         if (queue.Length > 0 && !QueueName.IsValid(queue)) return Problem.Invalid($"{LeaseRequest.NameRule}.");
         var feed = new EventFeed(context.Node, queue);
         string last = context.Http.Request.Headers["Last-Event-ID"].ToString();
-        if (last.Length > 0 && !feed.TryGoOnFrom(last)) return Problem.Invalid("Last-Event-ID must be the id of an event of this stream.");
+        if (last.Length > 0 && !feed.TryResumeFrom(last)) return Problem.Invalid("Last-Event-ID must be the id of an event of this stream.");
 
         HttpResponse response = context.Http.Response;
         response.ContentType = "text/event-stream";
         response.Headers.CacheControl = "no-store";
         response.Headers["X-Accel-Buffering"] = "no"; // disables response buffering in proxies
         await feed.StartAsync().ConfigureAwait(false);
-        await response.BodyWriter.WriteAsync(Encoding.ASCII.GetBytes($": events follow\nretry: 1000\n{Mark(feed)}")).ConfigureAwait(false);
+        await response.BodyWriter.WriteAsync(Encoding.ASCII.GetBytes($": events follow\nretry: 1000\n{PositionMarker(feed)}")).ConfigureAwait(false);
         if (!HttpMethods.IsHead(context.Http.Request.Method)) await SendAsync(context, feed).ConfigureAwait(false);
         return null;
     }
@@ -45,44 +45,44 @@ internal static class EventEndpoint
     /// <summary>Streams events until the client disconnects or the node stops.</summary>
     private static async Task SendAsync(RequestContext context, EventFeed feed)
     {
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);
         using var text = new PooledBuffer();
         using var json = new ReplyWriter();
         var events = new List<(JobEvent? Event, string Position)>();
         long sentAt = context.Server.Clock.MonotonicMicroseconds;
-        while (!over.IsCancellationRequested)
+        while (!cancellation.IsCancellationRequested)
         {
             events.Clear();
-            bool isMore = await feed.ReadAsync(events).ConfigureAwait(false);
-            foreach ((JobEvent? happened, string position) in events)
+            bool hasMore = await feed.ReadAsync(events).ConfigureAwait(false);
+            foreach ((JobEvent? jobEvent, string position) in events)
             {
-                if (happened is { } known) WriteJson(json, known);
-                Write(text, happened is null ? "gap"u8 : default, position, happened is null ? "{}"u8 : json.Written.Span);
+                if (jobEvent is { } known) WriteJson(json, known);
+                Write(text, jobEvent is null ? "gap"u8 : default, position, jobEvent is null ? "{}"u8 : json.Written.Span);
             }
 
             long now = context.Server.Clock.MonotonicMicroseconds;
-            if (text.Length == 0 && now - sentAt >= CommentMicroseconds) text.Write(Encoding.ASCII.GetBytes($":\n{Mark(feed)}"));
+            if (text.Length == 0 && now - sentAt >= CommentMicroseconds) text.Write(Encoding.ASCII.GetBytes($":\n{PositionMarker(feed)}"));
             if (text.Length > 0)
             {
-                await context.Http.Response.BodyWriter.WriteAsync(text.WrittenMemory, over.Token).ConfigureAwait(false);
+                await context.Http.Response.BodyWriter.WriteAsync(text.WrittenMemory, cancellation.Token).ConfigureAwait(false);
                 text.Clear();
                 sentAt = now;
             }
 
-            if (!isMore) await Task.Delay(LookAgainMs, over.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!hasMore) await Task.Delay(PollMs, cancellation.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private static void WriteJson(ReplyWriter json, in JobEvent happened)
+    private static void WriteJson(ReplyWriter json, in JobEvent jobEvent)
     {
         json.Start(BodyFormat.Json);
         json.BeginObject();
-        json.Member("job"u8, happened.Job.ToString());
-        json.Member("queue"u8, happened.Queue);
-        if (happened.From is { } from) json.Member("from"u8, from.Text());
-        if (happened.To is { } to) json.Member("to"u8, to.Text());
+        json.Member("job"u8, jobEvent.Job.ToString());
+        json.Member("queue"u8, jobEvent.Queue);
+        if (jobEvent.From is { } from) json.Member("from"u8, from.Text());
+        if (jobEvent.To is { } to) json.Member("to"u8, to.Text());
         json.Name("at"u8);
-        json.Time(happened.AtMs);
+        json.Time(jobEvent.AtMs);
         json.EndObject();
         json.Finish();
     }
@@ -106,5 +106,5 @@ internal static class EventEndpoint
     /// Returns an event with an id but no data, which clients do not dispatch. A reconnecting client resumes from it instead of
     /// from the last real event, which may be old.
     /// </summary>
-    private static string Mark(EventFeed feed) => feed.Position is { } position ? $"id: {position}\n\n" : "\n";
+    private static string PositionMarker(EventFeed feed) => feed.Position is { } position ? $"id: {position}\n\n" : "\n";
 }

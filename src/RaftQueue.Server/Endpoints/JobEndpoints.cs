@@ -21,11 +21,11 @@ internal static class JobEndpoints
     private const string NotRetriable = "The job cannot be retried: it is not finished, it has moved to another queue (see movedTo), "
         + "or one of its dependencies was deleted or expired before it succeeded (see dependencies).";
 
-    private static readonly CommandEndpoint<JobId> Cancel = new(CommandType.Cancel, BodyKind.None) { Parse = ParseSteer, Write = WriteJobAsync };
+    private static readonly CommandEndpoint<JobId> Cancel = new(CommandType.Cancel, BodyKind.None) { Parse = ParseCancelOrRetry, Write = WriteJobAsync };
 
     private static readonly CommandEndpoint<JobId> Retry = new(CommandType.Retry, BodyKind.NoFields)
     {
-        Parse = ParseSteer,
+        Parse = ParseCancelOrRetry,
         Refusal = static (_, outcome) => outcome.Code == ResultCode.WrongState
             ? new Problem(ProblemCode.WrongState, NotRetriable)
             : Outcomes.Refused(outcome.Code),
@@ -55,13 +55,13 @@ internal static class JobEndpoints
         var query = new QueryParameters(context.Http.Request);
         long waitMs = query.Integer("waitMs", 0, context.Server.Limits.WaitMs) ?? 0;
         ReadConsistency consistency = query.Consistency();
-        if (query.End() is { } wrong) return wrong;
+        if (query.End() is { } error) return error;
         if (!TryReadId(context, out JobId id)) return Outcomes.Refused(ResultCode.JobNotFound);
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);
-        ReadOutcome read = await context.Node.ReadJobAsync(id, true, waitMs, consistency, waitMs > 0 ? over.Token : default).ConfigureAwait(false);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);
+        ReadOutcome read = await context.Node.ReadJobAsync(id, true, waitMs, consistency, waitMs > 0 ? cancellation.Token : default).ConfigureAwait(false);
         context.Http.RequestAborted.ThrowIfCancellationRequested();
         // If the node is stopping, respond with the job's current state.
-        if (over.IsCancellationRequested && !read.Decided)
+        if (cancellation.IsCancellationRequested && !read.Decided)
             read = await context.Node.ReadJobAsync(id, true, 0, consistency).ConfigureAwait(false);
         if (context.MarkRead(read) is { } undecided) return undecided;
         if (!read.Found) return Outcomes.Refused(ResultCode.JobNotFound);
@@ -79,7 +79,7 @@ internal static class JobEndpoints
         int limit = query.Limit();
         int first = (int)(query.Integer("cursor", 0, JobLimits.MaxDependencies) ?? 0);
         ReadConsistency consistency = query.Consistency();
-        if (query.End() is { } wrong) return wrong;
+        if (query.End() is { } error) return error;
         if (!TryReadId(context, out JobId id)) return Outcomes.Refused(ResultCode.JobNotFound);
         ReadOutcome read = await context.Server.Dependencies.ReadAsync(id, first, limit, consistency).ConfigureAwait(false);
         if (context.MarkRead(read) is { } undecided) return undecided;
@@ -88,7 +88,7 @@ internal static class JobEndpoints
             JobReplies.TryWriteDependencyPage(reply, page.read.Result.Span, page.first)).ConfigureAwait(false);
     }
 
-    private static Problem? ParseSteer(RequestContext context, IdempotencyKey? key, out ShardId shard, out JobId id)
+    private static Problem? ParseCancelOrRetry(RequestContext context, IdempotencyKey? key, out ShardId shard, out JobId id)
     {
         shard = default;
         id = default;

@@ -19,16 +19,16 @@ internal static class JobListing
         int limit = query.Limit();
         ReadConsistency consistency = query.Consistency();
         bool newestFirst = query.OneOf("order", "oldest", "newest") == "newest";
-        var behind = new ListPlace(ReadCursor(query) ?? (newestFirst ? JobPlace.End : default), newestFirst);
+        var after = new JobListCursor(ReadCursor(query) ?? (newestFirst ? JobPosition.End : default), newestFirst);
         JobFields? fields = ReadFields(query);
         var criteria = new JobFilterReader(context.Server.Limits, context.Scratch);
         ReadCriteria(query, criteria, JobFilterReader.Names);
-        if (query.End() is { } wrongQuery) return wrongQuery;
-        var what = new JobQuery(criteria.Encode(), criteria.Queue, fields?.Parts ?? (JobParts.All & ~JobParts.Dependencies));
+        if (query.End() is { } queryError) return queryError;
+        var jobQuery = new JobQuery(criteria.Encode(), criteria.Queue, fields?.Parts ?? (JobParts.All & ~JobParts.Dependencies));
         context.ReleaseScratch();
         JobLists lists = context.Server.JobLists;
-        if (context.MarkRead(await lists.CatchUpAsync(what, consistency).ConfigureAwait(false)) is { } undecided) return undecided;
-        JobPage? page = await lists.ReadAsync(what, behind, limit, context.Http.RequestAborted).ConfigureAwait(false);
+        if (context.MarkRead(await lists.CatchUpAsync(jobQuery, consistency).ConfigureAwait(false)) is { } undecided) return undecided;
+        JobPage? page = await lists.ReadAsync(jobQuery, after, limit, context.Http.RequestAborted).ConfigureAwait(false);
         if (page is null) return Outcomes.WithoutState;
         return await context.WriteAsync(StatusCodes.Status200OK, (page, fields), TryWrite).ConfigureAwait(false);
     }
@@ -38,10 +38,10 @@ internal static class JobListing
     {
         foreach (string name in names)
         {
-            IEnumerable<string> texts = name is "state" or "tag" ? query.Texts(name) : query.Text(name) is { } one ? [one] : [];
-            foreach (string text in texts)
+            IEnumerable<string> values = name is "state" or "tag" ? query.Values(name) : query.Text(name) is { } one ? [one] : [];
+            foreach (string text in values)
             {
-                if (criteria.Add(name, Encoding.UTF8.GetBytes(text)) is { } wrong) query.Errors.AddAt($"?{name}", wrong);
+                if (criteria.Add(name, Encoding.UTF8.GetBytes(text)) is { } error) query.Errors.AddAt($"?{name}", error);
             }
         }
     }
@@ -49,7 +49,7 @@ internal static class JobListing
     private static JobFields? ReadFields(QueryParameters query)
     {
         if (query.Text("fields") is not { } text) return null;
-        if (JobFields.TryParse(text, out JobFields fields) is { } wrong) query.Errors.AddAt("?fields", wrong);
+        if (JobFields.TryParse(text, out JobFields fields) is { } error) query.Errors.AddAt("?fields", error);
         return fields;
     }
 
@@ -74,10 +74,10 @@ internal static class JobListing
         return true;
     }
 
-    private static JobPlace? ReadCursor(QueryParameters query)
+    private static JobPosition? ReadCursor(QueryParameters query)
     {
         if (query.Text("cursor") is not { } text) return null;
-        if (JobPlace.TryParse(text, out JobPlace place)) return place;
+        if (JobPosition.TryParse(text, out JobPosition place)) return place;
         query.Errors.AddAt("?cursor", "Is not a valid cursor for this listing.");
         return null;
     }

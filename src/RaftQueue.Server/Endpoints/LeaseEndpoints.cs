@@ -17,15 +17,15 @@ internal static class LeaseEndpoints
 
     private static async Task<Problem?> LeaseAsync(RequestContext context)
     {
-        if (await context.ReceiveAsync(withPack: true).ConfigureAwait(false) is { } unreceived) return unreceived;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } wrongKey) return wrongKey;
+        if (await context.ReceiveAsync(allowMessagePack: true).ConfigureAwait(false) is { } receiveError) return receiveError;
+        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError) return keyError;
         using var request = new LeaseRequest(context.Server.Limits, context.Scratch, context.Server.Shards, key);
         if (context.Parse(request) is { } invalid) return invalid;
         // A new request should go to another node. One with an idempotency key is still served, because it may be a retry of a
         // granted request.
         if (key is null && context.Server.Stopping.IsCancellationRequested) return Outcomes.NotApplied(NotAppliedReason.Stopping);
 
-        long waitMs = request.Finish is null || context.TryKeepBody() ? request.WaitMs : 0;
+        long waitMs = request.Finish is null || context.TryRetainBody() ? request.WaitMs : 0;
         CancellationToken clientLeft = context.Http.RequestAborted;
         Task<LeaseOutcome> sent = context.Server.Leases.LeaseAsync(request.ToOrder(context.Server.Limits.LeaseBytes, waitMs), clientLeft);
         context.ReleaseScratch();
@@ -35,27 +35,27 @@ internal static class LeaseEndpoints
         CommandOutcome leased = outcome.Leased;
         context.MarkDecided([.. outcome.Finished.SelectMany(verb => verb.Decided), .. leased.Kind == OutcomeKind.Applied ? [leased] : Array.Empty<CommandOutcome>()]);
         Problem? refused = Outcomes.Undecided(leased) ?? Outcomes.Refused(leased.Code);
-        if (!outcome.IsGrant && ProblemOfAll(outcome.Finished, refused) is { } whole) return whole;
-        return await context.WriteAsync(StatusCodes.Status200OK, new Answer(outcome, request.Finish, refused?.RetryAfterMs), TryWrite).ConfigureAwait(false);
+        if (!outcome.IsGrant && RequestProblem(outcome.Finished, refused) is { } problem) return problem;
+        return await context.WriteAsync(StatusCodes.Status200OK, new LeaseResponseBody(outcome, request.Finish, refused?.RetryAfterMs), TryWrite).ConfigureAwait(false);
     }
 
     /// <summary>
     /// Returns the problem for an entire request that was granted no jobs. Returns null if the request finished any tokens,
     /// because their results must be reported.
     /// </summary>
-    private static Problem? ProblemOfAll(IReadOnlyList<TokenResults> finished, Problem? refused)
+    private static Problem? RequestProblem(IReadOnlyList<TokenResults> finished, Problem? refused)
     {
         // A retry with the same key returns the results.
         if (refused?.Code == ProblemCode.OutcomeUnknown) return refused;
         if (refused?.Code == ProblemCode.IdempotencyConflict && finished.All(verb => verb.AreReplayed)) return refused;
-        return finished.All(verb => verb.ForAll is not null) ? finished.Select(Outcomes.Refused).FirstOrDefault() ?? refused : null;
+        return finished.All(verb => verb.CommonFailure is not null) ? finished.Select(Outcomes.Refused).FirstOrDefault() ?? refused : null;
     }
 
-    private static bool TryWrite(ReplyWriter reply, Answer answer)
+    private static bool TryWrite(ReplyWriter reply, LeaseResponseBody response)
     {
         reply.BeginObject();
-        CommandOutcome leased = answer.Outcome.Leased;
-        if (answer.Outcome.IsGrant)
+        CommandOutcome leased = response.Outcome.Leased;
+        if (response.Outcome.IsGrant)
         {
             if (!CommandResultReader.TryRead(leased.Result.Span, out CommandResultReader result)) return false;
             if (!JobReplies.TryWriteGrants(reply, leased.Shard, ref result.Body)) return false;
@@ -66,8 +66,8 @@ internal static class LeaseEndpoints
             reply.EndArray();
         }
 
-        if (answer.Finish is { } requests) TokenReplies.Write(reply, requests.Zip(answer.Outcome.Finished));
-        if (answer.RetryAfterMs is { } milliseconds) reply.Member("retryAfterMs"u8, milliseconds);
+        if (response.Finish is { } requests) TokenReplies.Write(reply, requests.Zip(response.Outcome.Finished));
+        if (response.RetryAfterMs is { } milliseconds) reply.Member("retryAfterMs"u8, milliseconds);
         reply.EndObject();
         return true;
     }
@@ -75,5 +75,5 @@ internal static class LeaseEndpoints
     /// <param name="Outcome">The outcome of leasing and finishing.</param>
     /// <param name="Finish">Null if the request had nothing to finish.</param>
     /// <param name="RetryAfterMs">Set if leasing was temporarily rejected.</param>
-    private readonly record struct Answer(LeaseOutcome Outcome, IReadOnlyList<TokensRequest>? Finish, long? RetryAfterMs);
+    private readonly record struct LeaseResponseBody(LeaseOutcome Outcome, IReadOnlyList<TokensRequest>? Finish, long? RetryAfterMs);
 }

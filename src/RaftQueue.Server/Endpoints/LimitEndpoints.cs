@@ -38,7 +38,7 @@ internal static class LimitEndpoints
 
     private static async Task<Problem?> GetAsync(RequestContext context)
     {
-        if (context.TryReadConsistency(out ReadConsistency consistency) is { } wrong) return wrong;
+        if (context.TryReadConsistency(out ReadConsistency consistency) is { } error) return error;
         ReadOutcome[] reads = await context.Server.LimitService.ReadAsync(NameOf(context), consistency).ConfigureAwait(false);
         if (context.MarkRead(reads) is { } undecided) return undecided;
         if (!Array.Exists(reads, read => read.Found)) return NotFound;
@@ -47,16 +47,16 @@ internal static class LimitEndpoints
 
     private static async Task<Problem?> PutAsync(RequestContext context)
     {
-        if (await context.ReceiveAsync().ConfigureAwait(false) is { } unreceived) return unreceived;
+        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError) return receiveError;
         byte[] name = NameOf(context);
-        if (!LimitName.CanBeSet(name)) return Problem.Invalid($"{NameRule}.");
+        if (!LimitName.IsValidSettingName(name)) return Problem.Invalid($"{NameRule}.");
         var request = new LimitRequest(context.Scratch.Errors);
         if (context.Parse(request) is { } invalid) return invalid;
         context.ReleaseScratch();
         ShardOutcomes outcomes = await context.Server.LimitService.PutAsync(name, request.Limit).ConfigureAwait(false);
         context.MarkDecided(outcomes.Decided);
         if (Outcomes.Refused(outcomes) is { } refused) return refused;
-        int status = NameListing.IsCreated(outcomes.Decisive) ? StatusCodes.Status201Created : StatusCodes.Status200OK;
+        int status = NameListing.IsCreated(outcomes.Overall) ? StatusCodes.Status201Created : StatusCodes.Status200OK;
         return await context.WriteAsync(status, context.Server.Clock.WallUnixMs, (reply, _) =>
         {
             var row = new MessagePackReader(LimitService.ViewAfterPut(outcomes));
@@ -68,7 +68,7 @@ internal static class LimitEndpoints
     {
         if (context.RefuseQuery() is { } unknown) return unknown;
         byte[] name = NameOf(context);
-        if (!LimitName.CanBeSet(name)) return NotFound;
+        if (!LimitName.IsValidSettingName(name)) return NotFound;
         ShardOutcomes outcomes = await context.Server.LimitService.PutAsync(name, null).ConfigureAwait(false);
         context.MarkDecided(outcomes.Decided);
         if (Outcomes.Refused(outcomes) is { } refused) return refused;

@@ -31,7 +31,7 @@ internal sealed class NameListing(
         int limit = query.Limit();
         byte[] after = ReadCursor(query);
         ReadConsistency consistency = query.Consistency();
-        if (query.End() is { } wrong) return wrong;
+        if (query.End() is { } error) return error;
         ReadOutcome[] reads = await rows.ReadAsync(context.Node, consistency, after, limit).ConfigureAwait(false);
         if (context.MarkRead(reads) is { } undecided) return undecided;
         (IReadOnlyList<NamedRows.Row> page, bool hasMore) = NamedRows.Merge(combine?.Invoke(reads) ?? reads, limit);
@@ -84,10 +84,10 @@ internal sealed class NameListing(
     private static byte[] ReadCursor(QueryParameters query)
     {
         if (query.Text("cursor") is not { } text) return [];
-        byte[] room = new byte[Base64Url.GetMaxDecodedLength(text.Length)];
+        byte[] buffer = new byte[Base64Url.GetMaxDecodedLength(text.Length)];
         // Use the overload that returns a status, because TryDecodeFromChars throws on invalid base64url.
-        OperationStatus status = Base64Url.DecodeFromChars(text, room, out _, out int length);
-        if (status == OperationStatus.Done && LimitName.CanBeSet(room.AsSpan(0, length))) return room[..length];
+        OperationStatus status = Base64Url.DecodeFromChars(text, buffer, out _, out int length);
+        if (status == OperationStatus.Done && LimitName.IsValidSettingName(buffer.AsSpan(0, length))) return buffer[..length];
         query.Errors.AddAt("?cursor", "Is not a valid cursor for this listing.");
         return [];
     }

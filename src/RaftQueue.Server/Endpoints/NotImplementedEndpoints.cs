@@ -22,7 +22,7 @@ internal static class NotImplementedEndpoints
         foreach (string address in Addresses)
         {
             string[] parts = address.Split(' ');
-            RequestDelegate handler = server.Handle(WorkLane.Status, _ => Task.FromResult<Problem?>(Problem.NotYet(address)));
+            RequestDelegate handler = server.Handle(WorkLane.Status, _ => Task.FromResult<Problem?>(Problem.NotImplemented(address)));
             if (HttpMethods.IsGet(parts[0])) routes.MapGetAndHead(parts[1], handler);
             else routes.MapMethods(parts[1], [parts[0]], handler);
         }

@@ -27,17 +27,17 @@ internal static class OperationEndpoints
 
     private static async Task<Problem?> BeginAsync(RequestContext context, CommandType type)
     {
-        if (context.TryReadQueue(out byte[] queue) is { } wrongName) return wrongName;
-        if (await context.ReceiveNoFieldsAsync().ConfigureAwait(false) is { } unreceived) return unreceived;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } wrongKey) return wrongKey;
+        if (context.TryReadQueue(out byte[] queue) is { } nameError) return nameError;
+        if (await context.ReceiveNoFieldsAsync().ConfigureAwait(false) is { } receiveError) return receiveError;
+        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError) return keyError;
         QueueCommand.Write(new MessagePackWriter(context.Scratch.Command), key is null ? default : key.Envelope, queue);
         return await SendAsync(context, type, queue).ConfigureAwait(false);
     }
 
     private static async Task<Problem?> BeginBulkAsync(RequestContext context)
     {
-        if (await context.ReceiveAsync().ConfigureAwait(false) is { } unreceived) return unreceived;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } wrongKey) return wrongKey;
+        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError) return receiveError;
+        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError) return keyError;
         var request = new BulkRequest(context.Server.Limits, context.Scratch, key);
         return context.Parse(request) ?? await SendAsync(context, CommandType.Bulk, request.Queue).ConfigureAwait(false);
     }
@@ -54,7 +54,7 @@ internal static class OperationEndpoints
 
     private static async Task<Problem?> GetAsync(RequestContext context)
     {
-        if (context.TryReadConsistency(out ReadConsistency consistency) is { } wrong) return wrong;
+        if (context.TryReadConsistency(out ReadConsistency consistency) is { } error) return error;
         string text = context.Http.Request.RouteValues["id"] as string ?? "";
         if (OperationName.Parse(text, context.Server.Shards) is not { } name) return NotFound;
         ReadOutcome[] reads = await context.Server.Operations.ReadAsync(name, consistency).ConfigureAwait(false);

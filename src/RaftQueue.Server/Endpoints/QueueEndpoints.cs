@@ -30,7 +30,7 @@ internal static class QueueEndpoints
             shard = default;
             var query = new QueryParameters(context.Http.Request);
             isForced = query.Bool("force");
-            if (query.End() is { } wrong) return wrong;
+            if (query.End() is { } error) return error;
             if (context.TryReadQueue(out byte[] queue) is not null) return Outcomes.Refused(ResultCode.QueueNotFound);
             shard = QueueName.ShardOf(queue, context.Server.Shards);
             DeleteQueueCommand.Write(new MessagePackWriter(context.Scratch.Command), default, queue, isForced);
@@ -59,7 +59,7 @@ internal static class QueueEndpoints
 
     private static async Task<Problem?> GetAsync(RequestContext context)
     {
-        if (context.TryReadConsistency(out ReadConsistency consistency) is { } wrong) return wrong;
+        if (context.TryReadConsistency(out ReadConsistency consistency) is { } error) return error;
         if (context.TryReadQueue(out byte[] queue) is not null) return Outcomes.Refused(ResultCode.QueueNotFound);
         ReadOutcome read = await context.Node.ReadAsync(
             QueueName.ShardOf(queue, context.Server.Shards), consistency, queue, static (store, name, into) => store.TryWriteQueue(name, new MessagePackWriter(into)))

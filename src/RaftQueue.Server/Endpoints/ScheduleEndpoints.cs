@@ -26,9 +26,9 @@ internal static class ScheduleEndpoints
         routes.MapGetAndHead("/v1/schedules/{name}", server.Handle(WorkLane.NewWork, GetAsync));
         routes.MapPut("/v1/schedules/{name}", server.Handle(WorkLane.NewWork, PutAsync));
         routes.MapDelete("/v1/schedules/{name}", server.Handle(WorkLane.Finishing, DeleteAsync));
-        routes.MapPost("/v1/schedules/{name}/pause", server.Handle(WorkLane.Finishing, context => SteerAsync(context, CommandType.PauseSchedule)));
-        routes.MapPost("/v1/schedules/{name}/resume", server.Handle(WorkLane.NewWork, context => SteerAsync(context, CommandType.ResumeSchedule)));
-        routes.MapPost("/v1/schedules/{name}/run", server.Handle(WorkLane.NewWork, context => SteerAsync(context, CommandType.RunSchedule)));
+        routes.MapPost("/v1/schedules/{name}/pause", server.Handle(WorkLane.Finishing, context => ControlAsync(context, CommandType.PauseSchedule)));
+        routes.MapPost("/v1/schedules/{name}/resume", server.Handle(WorkLane.NewWork, context => ControlAsync(context, CommandType.ResumeSchedule)));
+        routes.MapPost("/v1/schedules/{name}/run", server.Handle(WorkLane.NewWork, context => ControlAsync(context, CommandType.RunSchedule)));
     }
 
     private static Problem NotFound => Outcomes.Refused(ResultCode.ScheduleNotFound)!;
@@ -37,7 +37,7 @@ internal static class ScheduleEndpoints
 
     private static async Task<Problem?> GetAsync(RequestContext context)
     {
-        if (context.TryReadConsistency(out ReadConsistency consistency) is { } wrong) return wrong;
+        if (context.TryReadConsistency(out ReadConsistency consistency) is { } error) return error;
         byte[] name = NameOf(context);
         ReadOutcome[] reads = await context.Server.Schedules.ReadAsync(name, consistency).ConfigureAwait(false);
         if (context.MarkRead(reads) is { } undecided) return undecided;
@@ -48,7 +48,7 @@ internal static class ScheduleEndpoints
 
     private static async Task<Problem?> PutAsync(RequestContext context)
     {
-        if (await context.ReceiveAsync().ConfigureAwait(false) is { } unreceived) return unreceived;
+        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError) return receiveError;
         byte[] name = NameOf(context);
         if (!QueueName.IsValid(name)) return Problem.Invalid($"{LeaseRequest.NameRule}; the same applies to a schedule's name.");
         var request = new ScheduleRequest(context.Server.Limits, context.Scratch, name);
@@ -58,9 +58,9 @@ internal static class ScheduleEndpoints
         ShardOutcomes outcomes = await context.Server.Schedules.PutAsync(name, request.Queue, command).ConfigureAwait(false);
         if (Outcomes.Refused(outcomes) is { } refused) return refused;
         context.MarkDecided(outcomes.Decided);
-        bool isMoved = outcomes.Effects > 1;
-        int status = !isMoved && NameListing.IsCreated(outcomes.Decisive) ? StatusCodes.Status201Created : StatusCodes.Status200OK;
-        return await Listing.WriteAsync(context, status, outcomes.Decisive).ConfigureAwait(false);
+        bool isMoved = outcomes.AppliedCount > 1;
+        int status = !isMoved && NameListing.IsCreated(outcomes.Overall) ? StatusCodes.Status201Created : StatusCodes.Status200OK;
+        return await Listing.WriteAsync(context, status, outcomes.Overall).ConfigureAwait(false);
     }
 
     private static async Task<Problem?> DeleteAsync(RequestContext context)
@@ -75,14 +75,14 @@ internal static class ScheduleEndpoints
         return null;
     }
 
-    private static async Task<Problem?> SteerAsync(RequestContext context, CommandType type)
+    private static async Task<Problem?> ControlAsync(RequestContext context, CommandType type)
     {
-        if (await context.ReceiveNoFieldsAsync().ConfigureAwait(false) is { } unreceived) return unreceived;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } wrongKey) return wrongKey;
+        if (await context.ReceiveNoFieldsAsync().ConfigureAwait(false) is { } receiveError) return receiveError;
+        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError) return keyError;
         byte[] name = NameOf(context);
         if (!QueueName.IsValid(name)) return NotFound;
         context.ReleaseScratch();
-        CommandOutcome outcome = await context.Server.Schedules.SteerAsync(type, name, key).ConfigureAwait(false);
+        CommandOutcome outcome = await context.Server.Schedules.ControlAsync(type, name, key).ConfigureAwait(false);
         if (Outcomes.Undecided(outcome) is { } undecided) return undecided;
         context.MarkDecided(outcome);
         if (Outcomes.Refused(outcome.Code) is { } refused) return refused;

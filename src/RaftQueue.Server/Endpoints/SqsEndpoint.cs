@@ -20,13 +20,13 @@ internal static class SqsEndpoint
     private const string CredentialStart = "Credential=";
 
     private static readonly ClientProtocol Protocol = new(
-        static (request, token, _) => token.Is(AccessKeyId(request.Headers.Authorization.ToString())),
-        static (http, problem) => WriteAsync(http, SqsDoor.Refuse(TargetOf(http), http.TraceIdentifier, ErrorOf(problem))));
+        static (request, token, _) => token.Matches(AccessKeyId(request.Headers.Authorization.ToString())),
+        static (http, problem) => WriteAsync(http, SqsFrontEnd.Refuse(TargetOf(http), http.TraceIdentifier, ErrorOf(problem))));
 
     public static void Map(WebApplication app, ServerContext server)
     {
         RequestLimits limits = server.Limits;
-        var most = new SqsLimits
+        var sqsLimits = new SqsLimits
         {
             MessageBytes = limits.PayloadBytes,
             Messages = Math.Min(limits.BatchJobs, limits.LeaseJobs),
@@ -35,12 +35,12 @@ internal static class SqsEndpoint
             MinLeaseMs = limits.MinLeaseMs,
             MaxLeaseMs = limits.MaxLeaseMs,
         };
-        var door = new SqsDoor(server.Node, server.Leases, server.Clock, most, server.Stopping);
-        RequestDelegate answer = server.Handle(Protocol, LaneOfAsync, context => AnswerAsync(context, door));
-        app.MapPost("/", answer);
+        var frontEnd = new SqsFrontEnd(server.Node, server.Leases, server.Clock, sqsLimits, server.Stopping);
+        RequestDelegate handler = server.Handle(Protocol, LaneOfAsync, context => HandleAsync(context, frontEnd));
+        app.MapPost("/", handler);
         // Use middleware instead of a route. A route with this pattern would also match HTTP API paths, which could then no
         // longer report their allowed methods.
-        app.Use(next => http => HttpMethods.IsPost(http.Request.Method) && QueueOf(http.Request.Path) is not null ? answer(http) : next(http));
+        app.Use(next => http => HttpMethods.IsPost(http.Request.Method) && QueueOf(http.Request.Path) is not null ? handler(http) : next(http));
     }
 
     /// <summary>Returns the queue name that follows a twelve-digit account in the path, or null for any other path.</summary>
@@ -77,13 +77,13 @@ internal static class SqsEndpoint
             await context.ReadBodyAsync().ConfigureAwait(false);
         }
 
-        return SqsDoor.IsFinishing(target, context.Scratch.Body.WrittenSpan) ? WorkLane.Finishing : WorkLane.NewWork;
+        return SqsFrontEnd.IsFinishing(target, context.Scratch.Body.WrittenSpan) ? WorkLane.Finishing : WorkLane.NewWork;
     }
 
-    private static async Task<Problem?> AnswerAsync(RequestContext context, SqsDoor door)
+    private static async Task<Problem?> HandleAsync(RequestContext context, SqsFrontEnd frontEnd)
     {
         HttpRequest http = context.Http.Request;
-        if (context.Scratch.Body.Length == 0 && await context.ReadBodyAsync().ConfigureAwait(false) is { } unread) return unread;
+        if (context.Scratch.Body.Length == 0 && await context.ReadBodyAsync().ConfigureAwait(false) is { } readError) return readError;
         var request = new SqsRequest
         {
             Target = TargetOf(context.Http),
@@ -95,7 +95,7 @@ internal static class SqsEndpoint
             RequestId = context.Http.TraceIdentifier,
         };
         context.ReleaseScratch();
-        await WriteAsync(context.Http, await door.AnswerAsync(request, context.Http.RequestAborted).ConfigureAwait(false)).ConfigureAwait(false);
+        await WriteAsync(context.Http, await frontEnd.HandleAsync(request, context.Http.RequestAborted).ConfigureAwait(false)).ConfigureAwait(false);
         return null;
     }
 

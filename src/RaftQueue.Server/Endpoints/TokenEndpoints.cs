@@ -22,8 +22,8 @@ internal static class TokenEndpoints
 
     private static async Task<Problem?> HandleAsync(RequestContext context, CommandType verb)
     {
-        if (await context.ReceiveAsync(withPack: true).ConfigureAwait(false) is { } unreceived) return unreceived;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } wrongKey) return wrongKey;
+        if (await context.ReceiveAsync(allowMessagePack: true).ConfigureAwait(false) is { } receiveError) return receiveError;
+        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError) return keyError;
         using var request = new TokensRequest(context.Server.Limits, context.Scratch, verb, context.Server.Shards, key);
         if (context.Parse(request) is { } invalid) return invalid;
 

@@ -10,7 +10,7 @@ namespace RaftQueue.Server.Endpoints;
 internal static class WaitingEndpoint
 {
     /// <summary>The clients of a connected node that does not respond within this time are omitted.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PeerTimeout = TimeSpan.FromSeconds(1);
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
         routes.MapGetAndHead("/v1/leases/waiting", server.Handle(WorkLane.Status, GetAsync));
@@ -18,9 +18,9 @@ internal static class WaitingEndpoint
     private static async Task<Problem?> GetAsync(RequestContext context)
     {
         if (context.RefuseQuery() is { } unknown) return unknown;
-        using var patience = new CancellationTokenSource(Patience);
-        SortedDictionary<string, SortedSet<string>> workers = await WaitingWorkers.ReadAsync(context.Node, patience.Token).ConfigureAwait(false);
-        var told = workers.Select(static worker => new { worker = worker.Key.Length > 0 ? worker.Key : null, queues = worker.Value });
-        return await context.WriteAsync(StatusCodes.Status200OK, new { workers = told }).ConfigureAwait(false);
+        using var timeout = new CancellationTokenSource(PeerTimeout);
+        SortedDictionary<string, SortedSet<string>> workers = await WaitingWorkers.ReadAsync(context.Node, timeout.Token).ConfigureAwait(false);
+        var rows = workers.Select(static worker => new { worker = worker.Key.Length > 0 ? worker.Key : null, queues = worker.Value });
+        return await context.WriteAsync(StatusCodes.Status200OK, new { workers = rows }).ConfigureAwait(false);
     }
 }

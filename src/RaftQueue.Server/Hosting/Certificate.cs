@@ -24,8 +24,8 @@ internal static class Certificate
         SettingsSection certificate = certificates.Section("Default");
         kestrel.RefuseUnknown();
         certificates.RefuseUnknown();
-        string path = certificate.Text("Path", "a PEM or PFX file", static _ => true, absent: "");
-        string subject = certificate.Text("Subject", "the subject of a certificate in a store", static _ => true, absent: "");
+        string path = certificate.Text("Path", "a PEM or PFX file", static _ => true, defaultValue: "");
+        string subject = certificate.Text("Subject", "the subject of a certificate in a store", static _ => true, defaultValue: "");
         certificate.Allow("KeyPath", "Password", "Store", "Location", "AllowInvalid");
         certificate.RefuseUnknown();
         if (!http.IsHttps || path.Length + subject.Length > 0) return;

@@ -62,10 +62,10 @@ internal static class ConfigurationSources
         }
         catch (Exception exception) when (exception is InvalidDataException or FormatException or IOException or UnauthorizedAccessException)
         {
-            string why = exception.GetBaseException().Message.ReplaceLineEndings(" ");
+            string reason = exception.GetBaseException().Message.ReplaceLineEndings(" ");
             // The message starts with the offending text, which may be an unquoted secret token.
-            if (why.StartsWith('\'')) why = $"The value{why[(why.IndexOf("' ", 1, StringComparison.Ordinal) + 1)..]}";
-            throw new SettingsException($"--config is \"{file}\", which cannot be read as JSON: {why}", exception);
+            if (reason.StartsWith('\'')) reason = $"The value{reason[(reason.IndexOf("' ", 1, StringComparison.Ordinal) + 1)..]}";
+            throw new SettingsException($"--config is \"{file}\", which cannot be read as JSON: {reason}", exception);
         }
 
         SettingsReader.RefuseUnknownSections(root, file);

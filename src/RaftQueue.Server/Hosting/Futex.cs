@@ -15,7 +15,7 @@ internal static unsafe partial class Futex
     private const long MicrosecondsPerSecond = 1_000_000;
 
     /// <summary>The system call number, which depends on the architecture, or 0 if it is unknown.</summary>
-    private static readonly nint Call = !Platform.IsLinux || !Environment.Is64BitProcess ? 0
+    private static readonly nint SyscallNumber = !Platform.IsLinux || !Environment.Is64BitProcess ? 0
         : RuntimeInformation.ProcessArchitecture switch
         {
             Architecture.X64 => 202,
@@ -24,7 +24,7 @@ internal static unsafe partial class Futex
         };
 
     [SupportedOSPlatformGuard("linux")]
-    public static bool IsSupported => Call != 0;
+    public static bool IsSupported => SyscallNumber != 0;
 
     /// <summary>
     /// Sleeps while <paramref name="word"/> equals <paramref name="value"/>, until <see cref="Wake"/> is called or the timeout
@@ -34,12 +34,12 @@ internal static unsafe partial class Futex
     public static void Wait(int* word, int value, long microseconds)
     {
         var time = new TimeSpec(microseconds / MicrosecondsPerSecond, microseconds % MicrosecondsPerSecond * 1000);
-        SystemCall(Call, word, WaitPrivate, value, &time);
+        SystemCall(SyscallNumber, word, WaitPrivate, value, &time);
     }
 
     /// <summary>Wakes one thread that is sleeping on the word.</summary>
     [SupportedOSPlatform("linux")]
-    public static void Wake(int* word) => SystemCall(Call, word, WakePrivate, 1, null);
+    public static void Wake(int* word) => SystemCall(SyscallNumber, word, WakePrivate, 1, null);
 
     [SupportedOSPlatform("linux")]
     [LibraryImport("libc", EntryPoint = "syscall")]

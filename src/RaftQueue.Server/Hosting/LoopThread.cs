@@ -7,7 +7,7 @@ namespace RaftQueue.Server.Hosting;
 /// Runs one loop on a dedicated thread, or for a single iteration on a caller's thread. Waking is free while the loop runs and
 /// costs one signal while it sleeps.
 /// </summary>
-internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Action<string, Exception> failed, bool givesWay) : ILoopHandle
+internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Action<string, Exception> failed, bool lowPriority) : ILoopHandle
 {
     private const int Running = 0;
     private const int Woken = 1;
@@ -15,7 +15,7 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
     private const int StackBytes = 1 << 20;
     private const int WordsPerCacheLine = 16;
     private const long MicrosecondsPerMs = 1000;
-    private const long LongestSleep = 3_600_000_000;
+    private const long MaxSleepMicroseconds = 3_600_000_000;
 
     private readonly object _gate = new();
 
@@ -53,7 +53,7 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
         if (Volatile.Read(ref _nextTurnAt) > microseconds) Wake();
     }
 
-    public void RunHere()
+    public void RunInline()
     {
         if (!_turn.TryEnter())
         {
@@ -81,7 +81,7 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
 
     private void Run()
     {
-        if (givesWay) ThreadWeight.Lower();
+        if (lowPriority) ThreadWeight.Lower();
         while (!_stopping)
         {
             Interlocked.Exchange(ref State, Running);
@@ -117,7 +117,7 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
 
     private void Sleep(long due)
     {
-        long wait = due == ILoopBody.Never ? LongestSleep : Math.Min(due - clock.MonotonicMicroseconds, LongestSleep);
+        long wait = due == ILoopBody.Never ? MaxSleepMicroseconds : Math.Min(due - clock.MonotonicMicroseconds, MaxSleepMicroseconds);
         if (wait <= 0) return;
         if (Futex.IsSupported)
         {

@@ -24,5 +24,5 @@ public sealed class OpenConnection(ConnectionContext connection, long opened)
     public void End(long now) => Volatile.Write(ref _idleSince, now);
 
     /// <summary>Aborts the connection, which releases its resources shortly afterward.</summary>
-    public void Close(string why) => connection.Abort(new ConnectionAbortedException(why));
+    public void Close(string reason) => connection.Abort(new ConnectionAbortedException(reason));
 }

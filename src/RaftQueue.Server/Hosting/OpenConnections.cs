@@ -8,8 +8,8 @@ namespace RaftQueue.Server.Hosting;
 /// longest. If none is idle, up to <see cref="Extra"/> more are accepted, which serve only health checks and requests that finish
 /// work. Thread-safe.
 /// </summary>
-/// <param name="most">The connection limit.</param>
-public sealed class OpenConnections(int most, IClock clock)
+/// <param name="maxConnections">The connection limit.</param>
+public sealed class OpenConnections(int maxConnections, IClock clock)
 {
     /// <summary>The number of connections allowed beyond the limit.</summary>
     public const int Extra = 200;
@@ -20,7 +20,7 @@ public sealed class OpenConnections(int most, IClock clock)
     /// </summary>
     private const long IdleMicroseconds = 1_000_000;
 
-    private const string ClosedForAnother = "The idle connection was closed to make space for another one.";
+    private const string EvictionReason = "The idle connection was closed to make space for another one.";
 
     private readonly Lock _gate = new();
     private readonly HashSet<OpenConnection> _all = [];
@@ -66,14 +66,14 @@ public sealed class OpenConnections(int most, IClock clock)
         lock (_gate)
         {
             // The connection is missing if it was evicted just as its request arrived.
-            if (_all.Contains(connection) && (_all.Count - _extra < most || TryTakeIdle(extra: false, out idle)))
+            if (_all.Contains(connection) && (_all.Count - _extra < maxConnections || TryTakeIdle(extra: false, out idle)))
             {
                 connection.IsExtra = false;
                 _extra--;
             }
         }
 
-        idle?.Close(ClosedForAnother);
+        idle?.Close(EvictionReason);
         return !connection.IsExtra;
     }
 
@@ -83,13 +83,13 @@ public sealed class OpenConnections(int most, IClock clock)
         OpenConnection? idle = null;
         lock (_gate)
         {
-            connection.IsExtra = _all.Count - _extra >= most && !TryTakeIdle(extra: false, out idle);
+            connection.IsExtra = _all.Count - _extra >= maxConnections && !TryTakeIdle(extra: false, out idle);
             if (connection.IsExtra && _extra >= Extra && !TryTakeIdle(extra: true, out idle)) return false;
             if (connection.IsExtra) _extra++;
             _all.Add(connection);
         }
 
-        idle?.Close(ClosedForAnother);
+        idle?.Close(EvictionReason);
         return true;
     }
 

@@ -12,7 +12,7 @@ public sealed class PeerCertificate
 {
     private readonly SettingsSection _settings;
     private readonly (string Name, string Path)[] _files;
-    private string[] _texts = [];
+    private string[] _contents = [];
     private volatile PeerTls _tls;
 
     /// <exception cref="SettingsException">A file cannot be used, or other nodes would not trust the certificate.</exception>
@@ -26,7 +26,7 @@ public sealed class PeerCertificate
             File("CertificateAuthority", "with the certificate of the authority that issued all nodes' certificates"),
         ];
         settings.RefuseUnknown();
-        _texts = ReadTexts();
+        _contents = ReadContents();
         _tls = Load();
 
         (string, string) File(string name, string what) => (name, settings.Text(name, $"a PEM file {what}", path => path.Length > 0));
@@ -40,20 +40,20 @@ public sealed class PeerCertificate
     public bool TryRenew()
     {
         // Compare the contents, because Kubernetes secrets are symbolic links, whose modification time is meaningless.
-        string[] texts = ReadTexts();
-        if (texts.SequenceEqual(_texts, StringComparer.Ordinal)) return false;
-        _texts = texts;
+        string[] contents = ReadContents();
+        if (contents.SequenceEqual(_contents, StringComparer.Ordinal)) return false;
+        _contents = contents;
         _tls = Load();
         return true;
     }
 
-    private string[] ReadTexts() => [.. _files.Select((file, index) => Try(index, () => System.IO.File.ReadAllText(file.Path)))];
+    private string[] ReadContents() => [.. _files.Select((file, index) => Try(index, () => System.IO.File.ReadAllText(file.Path)))];
 
     private PeerTls Load()
     {
-        X509Certificate2Collection authorities = Try(2, () => All(_texts[2]));
-        var tls = new PeerTls(Try(1, () => WithKey(_texts[0], _texts[1])), Try(0, () => All(_texts[0])), authorities);
-        if (tls.FindFault() is not { } fault) return tls;
+        X509Certificate2Collection authorities = Try(2, () => All(_contents[2]));
+        var tls = new PeerTls(Try(1, () => WithKey(_contents[0], _contents[1])), Try(0, () => All(_contents[0])), authorities);
+        if (tls.FindValidationError() is not { } fault) return tls;
         throw new SettingsException(
             $"{_settings.PathOf(_files[0].Name)} (\"{_files[0].Path}\") would not be trusted by other nodes with this {_settings.PathOf(_files[2].Name)}: {fault}");
     }

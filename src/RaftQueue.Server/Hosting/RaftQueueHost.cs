@@ -16,9 +16,9 @@ namespace RaftQueue.Server.Hosting;
 /// <summary>A running node together with its HTTP API.</summary>
 public sealed class RaftQueueHost : IAsyncDisposable
 {
-    private static readonly TimeSpan SaysRemovedFor = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan ReadsCertificateEvery = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan TellsOfExpiryFor = TimeSpan.FromDays(30);
+    private static readonly TimeSpan RemovalGracePeriod = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan CertificateCheckInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ExpiryWarningPeriod = TimeSpan.FromDays(30);
 
     private readonly WebApplication _app;
     private readonly ServerContext _server;
@@ -47,7 +47,7 @@ public sealed class RaftQueueHost : IAsyncDisposable
     public Node Node => _server.Node;
 
     /// <summary>The number of requests in flight, including waiting ones.</summary>
-    public int RequestsUnderWay => _server.UnderWay;
+    public int RequestsInFlight => _server.InFlight;
 
     /// <summary>The state shared by the endpoints, exposed for tests that start a stop without completing it.</summary>
     internal ServerContext Server => _server;
@@ -85,7 +85,7 @@ public sealed class RaftQueueHost : IAsyncDisposable
         Node? node = null;
         try
         {
-            node = NodeStarting.Start(options, logger, clock, exception => ended.TrySetResult(exception));
+            node = NodeStartup.Start(options, logger, clock, exception => ended.TrySetResult(exception));
             var server = new ServerContext(node, options, clock, logger, connections);
             WebHosting.MapRoutes(app, server);
             faktory.Open(server);
@@ -145,9 +145,9 @@ public sealed class RaftQueueHost : IAsyncDisposable
 
     private async Task WatchAsync()
     {
-        Exception? why = await Node.Completion.ConfigureAwait(false);
-        if (why is not null) ServerLog.NodeFailed(_server.Logger, why, why.Message);
-        _ended.TrySetResult(why);
+        Exception? failure = await Node.Completion.ConfigureAwait(false);
+        if (failure is not null) ServerLog.NodeFailed(_server.Logger, failure, failure.Message);
+        _ended.TrySetResult(failure);
     }
 
     /// <summary>
@@ -160,7 +160,7 @@ public sealed class RaftQueueHost : IAsyncDisposable
         _server.BeginRemoval();
         Node.EndWaits();
         await Node.Removed.ConfigureAwait(false);
-        await Task.Delay(SaysRemovedFor).ConfigureAwait(false);
+        await Task.Delay(RemovalGracePeriod).ConfigureAwait(false);
         _ended.TrySetResult(null);
     }
 
@@ -170,7 +170,7 @@ public sealed class RaftQueueHost : IAsyncDisposable
     private async Task WatchCertificateAsync(PeerCertificate certificate)
     {
         CancellationToken stopping = _server.Stopping;
-        DateTimeOffset told = default;
+        DateTimeOffset warnedAt = default;
         while (!stopping.IsCancellationRequested)
         {
             try
@@ -183,13 +183,13 @@ public sealed class RaftQueueHost : IAsyncDisposable
             }
 
             DateTimeOffset now = DateTimeOffset.UtcNow;
-            if (certificate.Tls.ExpiresAt - now < TellsOfExpiryFor && now - told >= TimeSpan.FromDays(1))
+            if (certificate.Tls.ExpiresAt - now < ExpiryWarningPeriod && now - warnedAt >= TimeSpan.FromDays(1))
             {
                 ServerLog.CertificateExpires(_server.Logger, certificate.Tls.ExpiresAt);
-                told = now;
+                warnedAt = now;
             }
 
-            await Task.Delay(ReadsCertificateEvery, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(CertificateCheckInterval, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -33,7 +33,7 @@ public static class RaftQueueRestore
         bool isEmpty = !Directory.Exists(directory) || Directory.EnumerateFileSystemEntries(directory).All(entry => Path.GetFileName(entry) == "lost+found");
         if (!isEmpty) throw new NodeStartException($"DataDirectory '{directory}' is not empty; nothing was changed. Move it aside or choose another directory.");
         using BackupFile backup = BackupFile.Open(file);
-        long jobs = BackupRestore.Run(backup, NodeStarting.ToNodeOptions(options), SystemDisk.Create(), new SystemClock(), new SystemRandomSource());
+        long jobs = BackupRestore.Run(backup, NodeStartup.ToNodeOptions(options), SystemDisk.Create(), new SystemClock(), new SystemRandomSource());
         DateTimeOffset taken = DateTimeOffset.FromUnixTimeMilliseconds(backup.TakenAtMs);
         string next = options.Members.Count == 1 ? "Start it."
             : $"Run this with the same file for each of the nodes {string.Join(", ", options.Members.Select(member => member.Id))}, then start them.";

@@ -7,18 +7,18 @@ namespace RaftQueue.Server.Hosting;
 public static class RaftQueueServer
 {
     /// <summary>The exit code for a failure that a restart repairs; see <see cref="NodeFailure"/>.</summary>
-    public const int WantsStart = 4;
+    public const int NeedsRestart = 4;
 
     /// <summary>The stop reason that a node logs after it has been removed from the cluster.</summary>
     public const string RemovedReason = "it was removed from the cluster";
 
     private const int Done = 0;
     private const int Failed = 1;
-    private const int WrongUsage = 2;
+    private const int UsageError = 2;
 
     /// <summary>
     /// Runs until a signal arrives, <paramref name="stop"/> is canceled or the node stops. Returns the exit code: 0 after a
-    /// requested stop, 1 on failure, <see cref="WantsStart"/> if a restart is needed, or 2 for an invalid setting, another node's
+    /// requested stop, 1 on failure, <see cref="NeedsRestart"/> if a restart is needed, or 2 for an invalid setting, another node's
     /// data directory or a node that is already running. Errors are printed as one line on standard error.
     /// </summary>
     /// <param name="args"><c>--config FILE</c> and settings (<c>--RaftQueue:NodeId=2</c>).</param>
@@ -26,42 +26,42 @@ public static class RaftQueueServer
     {
         ArgumentNullException.ThrowIfNull(args);
         // Register before the node starts, so that a signal during startup is handled like any other.
-        using var asked = new StopRequest(stop);
+        using var stopRequest = new StopRequest(stop);
         try
         {
             IConfiguration configuration = ConfigurationSources.Build(args);
             ServerOptions options = SettingsReader.Read(configuration);
             RaftQueueHost host = await RaftQueueHost.StartAsync(options, configuration).ConfigureAwait(false);
-            return await RunAsync(host, asked.Reason).ConfigureAwait(false);
+            return await RunAsync(host, stopRequest.Reason).ConfigureAwait(false);
         }
         catch (Exception exception) when (exception is SettingsException or NodeStartException)
         {
-            return await EndAsync(WrongUsage, exception.Message).ConfigureAwait(false);
+            return await ExitAsync(UsageError, exception.Message).ConfigureAwait(false);
         }
         catch (IOException exception)
         {
-            return await EndAsync(Failed, exception.Message).ConfigureAwait(false);
+            return await ExitAsync(Failed, exception.Message).ConfigureAwait(false);
         }
     }
 
-    private static async Task<int> RunAsync(RaftQueueHost host, Task<string> asked)
+    private static async Task<int> RunAsync(RaftQueueHost host, Task<string> stopRequest)
     {
-        await Task.WhenAny(asked, host.Ended).ConfigureAwait(false);
-        if (!asked.IsCompleted && await host.Ended.ConfigureAwait(false) is { } why)
+        await Task.WhenAny(stopRequest, host.Ended).ConfigureAwait(false);
+        if (!stopRequest.IsCompleted && await host.Ended.ConfigureAwait(false) is { } reason)
         {
-            if (why is NodeStartException) return await EndAsync(WrongUsage, why.Message).ConfigureAwait(false);
+            if (reason is NodeStartException) return await ExitAsync(UsageError, reason.Message).ConfigureAwait(false);
             // Exit without a graceful stop. This process must not serve any more requests, and a stuck loop would block the stop.
-            return await EndAsync(NodeFailure.IsMendedByStart(why) ? WantsStart : Failed, $"the node failed and is stopping: {why.Message}").ConfigureAwait(false);
+            return await ExitAsync(NodeFailure.IsRepairedByRestart(reason) ? NeedsRestart : Failed, $"the node failed and is stopping: {reason.Message}").ConfigureAwait(false);
         }
 
-        await host.StopAsync(asked.IsCompleted ? await asked.ConfigureAwait(false) : RemovedReason).ConfigureAwait(false);
+        await host.StopAsync(stopRequest.IsCompleted ? await stopRequest.ConfigureAwait(false) : RemovedReason).ConfigureAwait(false);
         return Done;
     }
 
     /// <summary>Prints the reason for exiting as one line and returns the exit code.</summary>
-    private static async Task<int> EndAsync(int exitCode, string why)
+    private static async Task<int> ExitAsync(int exitCode, string reason)
     {
-        await Console.Error.WriteLineAsync($"raftqueue: {why.ReplaceLineEndings(" ")}").ConfigureAwait(false);
+        await Console.Error.WriteLineAsync($"raftqueue: {reason.ReplaceLineEndings(" ")}").ConfigureAwait(false);
         return exitCode;
     }
 }

@@ -101,7 +101,7 @@ public sealed record ServerOptions
 
     // The leader writes the following settings to the log if they differ from the replicated ones. The idempotency window also
     // deduplicates messages between shards, so it must outlast an election and a backup's delivery pause.
-    [Range(Jobs.JobLimits.LeastIdempotencyMs, RequestLimits.MaxDurationMs)]
+    [Range(Jobs.JobLimits.MinIdempotencyMs, RequestLimits.MaxDurationMs)]
     public long IdempotencyWindowMs { get; init; } = 3_600_000;
 
     [Range(0, 1_000_000_000)]

@@ -44,11 +44,11 @@ internal static class SettingsReader
             PeerTls = settings.Has("PeerTls") ? new PeerCertificate(settings.Section("PeerTls")) : null,
             ClusterSecret = ReadClusterSecret(settings),
             AdminToken = adminToken is null ? null : new AdminToken(adminToken),
-            AllowAnonymous = settings.Bool("AllowAnonymous", absent: false),
+            AllowAnonymous = settings.Bool("AllowAnonymous", defaultValue: false),
             AllowedHosts = ReadAllowedHosts(settings),
             TrustedProxies = ReadProxies(settings),
             Members = ReadMembers(settings),
-            Join = settings.Bool("Join", absent: false),
+            Join = settings.Bool("Join", defaultValue: false),
             HeartbeatMs = heartbeat,
             ElectionTimeoutMs = settings.Integer("ElectionTimeoutMs", 3 * heartbeat, 120_000, Math.Max(300, 3 * heartbeat)),
             QuorumMemory = ReadDurability(settings),
@@ -56,19 +56,19 @@ internal static class SettingsReader
             Limits = settings.Section("Limits").FillAll(new RequestLimits()),
         });
         settings.RefuseUnknown();
-        if (listens) CheckWhoMayCome(settings, options);
-        CheckTogether(settings, options);
+        if (listens) CheckAccessControl(settings, options);
+        CheckConsistency(settings, options);
         Certificate.Check(configuration, options.Http);
         return options;
     }
 
     /// <summary>Rejects unknown top-level sections in the settings file or on the command line.</summary>
-    public static void RefuseUnknownSections(IConfiguration configuration, string where)
+    public static void RefuseUnknownSections(IConfiguration configuration, string source)
     {
         foreach (IConfigurationSection section in configuration.GetChildren())
         {
             if (TopLevel.Contains(section.Key, StringComparer.OrdinalIgnoreCase)) continue;
-            throw new SettingsException($"{section.Key}{SettingsSection.Shown(section)} in {where} is not a setting; the valid sections are {string.Join(", ", TopLevel)}.");
+            throw new SettingsException($"{section.Key}{SettingsSection.FormatValue(section)} in {source} is not a setting; the valid sections are {string.Join(", ", TopLevel)}.");
         }
     }
 
@@ -82,7 +82,7 @@ internal static class SettingsReader
     private static HttpAddress? ReadFaktory(SettingsSection settings, HttpAddress http)
     {
         const string Rule = "ADDRESS:PORT with an IP address, localhost or * (any), such as 127.0.0.1:7419";
-        string text = settings.Text("Faktory", Rule, text => text.Length == 0 || Parse(text) is not null, absent: "");
+        string text = settings.Text("Faktory", Rule, text => text.Length == 0 || Parse(text) is not null, defaultValue: "");
         return text.Length == 0 ? null : Parse(text)! with { Text = text };
 
         HttpAddress? Parse(string text) =>
@@ -101,7 +101,7 @@ internal static class SettingsReader
     private static string[] ReadAllowedHosts(SettingsSection settings)
     {
         const string Rule = "comma-separated host names, such as queue.example.org, *.example.org; or * for all";
-        return Hosts(settings.Text("AllowedHosts", Rule, text => Hosts(text).All(IsHost), absent: ""));
+        return Hosts(settings.Text("AllowedHosts", Rule, text => Hosts(text).All(IsHost), defaultValue: ""));
 
         static string[] Hosts(string text) => text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
@@ -111,7 +111,7 @@ internal static class SettingsReader
     private static List<IPNetwork> ReadProxies(SettingsSection settings)
     {
         const string Rule = "comma-separated IP addresses or networks, such as 10.0.0.5, 10.1.0.0/16";
-        return Networks(settings.Text("TrustedProxies", Rule, text => Networks(text) is not null, absent: ""))!;
+        return Networks(settings.Text("TrustedProxies", Rule, text => Networks(text) is not null, defaultValue: ""))!;
     }
 
     /// <summary>Returns null if any entry is invalid.</summary>
@@ -120,8 +120,8 @@ internal static class SettingsReader
         var networks = new List<IPNetwork>();
         foreach (string part in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
-            string whole = part.Contains('/') ? part : part.Contains(':') ? $"{part}/128" : $"{part}/32";
-            if (!IPNetwork.TryParse(whole, out IPNetwork network)) return null;
+            string cidr = part.Contains('/') ? part : part.Contains(':') ? $"{part}/128" : $"{part}/32";
+            if (!IPNetwork.TryParse(cidr, out IPNetwork network)) return null;
             networks.Add(network);
         }
 
@@ -150,10 +150,10 @@ internal static class SettingsReader
     }
 
     /// <summary>Requires authentication on every address that other machines can reach.</summary>
-    private static void CheckWhoMayCome(SettingsSection settings, ServerOptions options)
+    private static void CheckAccessControl(SettingsSection settings, ServerOptions options)
     {
-        CheckWhoMayCome(settings, options, "Http", options.Http, "http://127.0.0.1:8080");
-        if (options.Faktory is not null) CheckWhoMayCome(settings, options, "Faktory", options.Faktory, "127.0.0.1:7419");
+        CheckAccessControl(settings, options, "Http", options.Http, "http://127.0.0.1:8080");
+        if (options.Faktory is not null) CheckAccessControl(settings, options, "Faktory", options.Faktory, "127.0.0.1:7419");
 
         if (!IsLoopback(options.Peer) && options.ClusterSecret is null && options.PeerTls is null)
         {
@@ -164,7 +164,7 @@ internal static class SettingsReader
         }
     }
 
-    private static void CheckWhoMayCome(SettingsSection settings, ServerOptions options, string name, HttpAddress address, string example)
+    private static void CheckAccessControl(SettingsSection settings, ServerOptions options, string name, HttpAddress address, string example)
     {
         if (address.IsLoopback || options.AdminToken is not null || options.AllowAnonymous) return;
         throw new SettingsException(
@@ -173,7 +173,7 @@ internal static class SettingsReader
             + $"or use a loopback address such as {example}.");
     }
 
-    private static void CheckTogether(SettingsSection settings, ServerOptions options)
+    private static void CheckConsistency(SettingsSection settings, ServerOptions options)
     {
         if (options.MemoryBudgetMiB < 2 * NodeOptions.ShardMiB * options.Shards)
         {
@@ -181,9 +181,9 @@ internal static class SettingsReader
                 $"{settings.PathOf("MemoryBudgetMiB")} is {options.MemoryBudgetMiB}; it must be at least {2 * NodeOptions.ShardMiB} for each of the {options.Shards} shards.");
         }
 
-        if (options.Members.Count is 0 or > NodeOptions.MostMembers)
+        if (options.Members.Count is 0 or > NodeOptions.MaxMembers)
         {
-            throw new SettingsException($"{settings.PathOf("Members")} has {options.Members.Count} members; it must be {MembersRule} with 1 to {NodeOptions.MostMembers} members.");
+            throw new SettingsException($"{settings.PathOf("Members")} has {options.Members.Count} members; it must be {MembersRule} with 1 to {NodeOptions.MaxMembers} members.");
         }
 
         for (int i = 0; i < options.Members.Count; i++)

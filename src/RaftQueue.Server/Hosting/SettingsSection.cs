@@ -18,29 +18,29 @@ internal sealed class SettingsSection(IConfigurationSection section)
 
     public bool Has(string name) => Find(name) is { } found && (found.Value is not null || found.GetChildren().Any());
 
-    public string Text(string name, string mayBe, Predicate<string> isValid, string? absent = null)
+    public string Text(string name, string expected, Predicate<string> isValid, string? defaultValue = null)
     {
-        string? value = Scalar(name, mayBe) ?? absent;
-        if (value is null) throw new SettingsException($"{PathOf(name)} is missing; it must be {mayBe}.");
-        return isValid(value) ? value : throw Wrong(name, value, mayBe);
+        string? value = Scalar(name, expected) ?? defaultValue;
+        if (value is null) throw new SettingsException($"{PathOf(name)} is missing; it must be {expected}.");
+        return isValid(value) ? value : throw Invalid(name, value, expected);
     }
 
     /// <summary>Reads a string that is never included in error messages. Returns null if it is absent.</summary>
-    public string? Secret(string name, string mayBe, Predicate<string> isValid)
+    public string? Secret(string name, string expected, Predicate<string> isValid)
     {
-        string? value = Scalar(name, mayBe);
-        return value is null || isValid(value) ? value : throw new SettingsException($"{PathOf(name)} has an invalid value, which is not shown; it must be {mayBe}.");
+        string? value = Scalar(name, expected);
+        return value is null || isValid(value) ? value : throw new SettingsException($"{PathOf(name)} has an invalid value, which is not shown; it must be {expected}.");
     }
 
-    public int Integer(string name, int min, int max, int? absent = null) => (int)Long(name, min, max, absent);
+    public int Integer(string name, int min, int max, int? defaultValue = null) => (int)Long(name, min, max, defaultValue);
 
-    public long Long(string name, long min, long max, long? absent = null)
+    public long Long(string name, long min, long max, long? defaultValue = null)
     {
-        string mayBe = $"an integer from {min} to {max}";
-        string? value = Scalar(name, mayBe);
-        if (value is null) return absent ?? throw new SettingsException($"{PathOf(name)} is missing; it must be {mayBe}.");
+        string expected = $"an integer from {min} to {max}";
+        string? value = Scalar(name, expected);
+        if (value is null) return defaultValue ?? throw new SettingsException($"{PathOf(name)} is missing; it must be {expected}.");
         bool isNumber = long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number);
-        return isNumber && number >= min && number <= max ? number : throw Wrong(name, value, mayBe);
+        return isNumber && number >= min && number <= max ? number : throw Invalid(name, value, expected);
     }
 
     /// <summary>
@@ -71,11 +71,11 @@ internal sealed class SettingsSection(IConfigurationSection section)
         return options;
     }
 
-    public bool Bool(string name, bool absent)
+    public bool Bool(string name, bool defaultValue)
     {
         string? value = Scalar(name, "true or false");
-        if (value is null) return absent;
-        return bool.TryParse(value, out bool truth) ? truth : throw Wrong(name, value, "true or false");
+        if (value is null) return defaultValue;
+        return bool.TryParse(value, out bool flag) ? flag : throw Invalid(name, value, "true or false");
     }
 
     /// <summary>Returns a reader for a subsection.</summary>
@@ -83,21 +83,21 @@ internal sealed class SettingsSection(IConfigurationSection section)
     {
         _known.Add(name);
         IConfigurationSection child = section.GetSection(name);
-        if (child.Value is { Length: > 0 } value) throw Wrong(name, value, "a section with nested settings");
+        if (child.Value is { Length: > 0 } value) throw Invalid(name, value, "a section with nested settings");
         return new SettingsSection(child);
     }
 
     /// <summary>Returns the elements of an array, in order.</summary>
-    public IReadOnlyList<SettingsSection> Items(string name, string mayBe)
+    public IReadOnlyList<SettingsSection> Items(string name, string expected)
     {
         _known.Add(name);
         IConfigurationSection child = section.GetSection(name);
-        if (child.Value is { Length: > 0 } value) throw Wrong(name, value, mayBe);
+        if (child.Value is { Length: > 0 } value) throw Invalid(name, value, expected);
         var items = child.GetChildren().ToList();
         foreach (IConfigurationSection item in items)
         {
             if (!int.TryParse(item.Key, NumberStyles.None, CultureInfo.InvariantCulture, out _))
-                throw new SettingsException($"{item.Path} is not a setting; {PathOf(name)} is {mayBe}.");
+                throw new SettingsException($"{item.Path} is not a setting; {PathOf(name)} is {expected}.");
         }
 
         return [.. items.OrderBy(item => int.Parse(item.Key, CultureInfo.InvariantCulture)).Select(item => new SettingsSection(item))];
@@ -115,12 +115,12 @@ internal sealed class SettingsSection(IConfigurationSection section)
         foreach (IConfigurationSection child in section.GetChildren())
         {
             if (_known.Contains(child.Key)) continue;
-            throw new SettingsException($"{child.Path}{Shown(child)} is not a setting; the valid settings in {section.Path} are {string.Join(", ", _known)}.");
+            throw new SettingsException($"{child.Path}{FormatValue(child)} is not a setting; the valid settings in {section.Path} are {string.Join(", ", _known)}.");
         }
     }
 
     /// <summary>Formats the value of an unknown setting for an error message, unless it may be a secret.</summary>
-    public static string Shown(IConfigurationSection setting) => setting.Value is { } value && !IsSecret(setting.Path) ? $" (\"{value}\")" : "";
+    public static string FormatValue(IConfigurationSection setting) => setting.Value is { } value && !IsSecret(setting.Path) ? $" (\"{value}\")" : "";
 
     /// <summary>
     /// Returns whether a name suggests a token, password or secret. Errors never show such a value, even if the setting is
@@ -130,17 +130,17 @@ internal sealed class SettingsSection(IConfigurationSection section)
         name.Contains("Token", StringComparison.OrdinalIgnoreCase) || name.Contains("Password", StringComparison.OrdinalIgnoreCase)
         || name.Contains("Secret", StringComparison.OrdinalIgnoreCase);
 
-    public SettingsException Wrong(string name, string value, string mayBe) => new($"{PathOf(name)} is \"{value}\"; it must be {mayBe}.");
+    public SettingsException Invalid(string name, string value, string expected) => new($"{PathOf(name)} is \"{value}\"; it must be {expected}.");
 
     private IConfigurationSection? Find(string name) =>
         section.GetChildren().FirstOrDefault(child => string.Equals(child.Key, name, StringComparison.OrdinalIgnoreCase));
 
-    private string? Scalar(string name, string mayBe)
+    private string? Scalar(string name, string expected)
     {
         _known.Add(name);
         IConfigurationSection? found = Find(name);
         if (found is null) return null;
-        if (found.GetChildren().Any()) throw new SettingsException($"{PathOf(name)} is a section or a list; it must be {mayBe}.");
+        if (found.GetChildren().Any()) throw new SettingsException($"{PathOf(name)} is a section or a list; it must be {expected}.");
         return found.Value ?? "";
     }
 }

@@ -10,10 +10,10 @@ namespace RaftQueue.Server.Hosting;
 /// </param>
 public sealed class ThreadLoopHost(IClock clock, Action<string, Exception> failed) : ILoopHost
 {
-    public ILoopHandle Start(string name, ILoopBody body, bool givesWay = false)
+    public ILoopHandle Start(string name, ILoopBody body, bool lowPriority = false)
     {
         ArgumentNullException.ThrowIfNull(body);
-        var loop = new LoopThread(name, body, clock, failed, givesWay);
+        var loop = new LoopThread(name, body, clock, failed, lowPriority);
         loop.Start();
         return loop;
     }

@@ -20,5 +20,5 @@ internal static partial class ThreadWeight
 
     [SupportedOSPlatform("linux")]
     [LibraryImport("libc", EntryPoint = "nice")]
-    private static partial int Nice(int more);
+    private static partial int Nice(int increment);
 }

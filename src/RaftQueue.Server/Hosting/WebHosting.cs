@@ -20,7 +20,7 @@ namespace RaftQueue.Server.Hosting;
 internal static class WebHosting
 {
     private const int MaxRequestLineBytes = 8 * 1024;
-    private const int MaxHeadBytes = 8 * 1024;
+    private const int MaxHeaderBytes = 8 * 1024;
 
     private const int MaxHeaders = 100;
 
@@ -44,7 +44,7 @@ internal static class WebHosting
         builder.Logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None);
         builder.Services.AddRoutingCore();
         builder.Services.AddSingleton(services => Metrics.Collect(options, services.GetRequiredService<IMeterFactory>()));
-        builder.Services.AddSingleton<IHostLifetime, CallersLifetime>();
+        builder.Services.AddSingleton<IHostLifetime, CallerControlledLifetime>();
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromMilliseconds(options.DrainMs + 1000));
         builder.WebHost.UseKestrelCore();
         // Handle each request on the socket's thread. No code on that path blocks, and every thread hop costs a wakeup.
@@ -67,7 +67,7 @@ internal static class WebHosting
     {
         if (server.Options.TrustedProxies.Count > 0) app.UseForwardedHeaders(ForwardedBy(server.Options.TrustedProxies));
         SqsEndpoint.Map(app, server);
-        RequestHandler.UseForUnknownAddresses(app, server);
+        RequestHandler.UseForUnmatchedRoutes(app, server);
         JobEndpoints.Map(app, server);
         DeadReasonsEndpoint.Map(app, server);
         LeaseEndpoints.Map(app, server);
@@ -105,7 +105,7 @@ internal static class WebHosting
         kestrel.AllowSynchronousIO = false;
         kestrel.Limits.MaxConcurrentUpgradedConnections = 0;
         kestrel.Limits.MaxRequestLineSize = MaxRequestLineBytes;
-        kestrel.Limits.MaxRequestHeadersTotalSize = MaxHeadBytes;
+        kestrel.Limits.MaxRequestHeadersTotalSize = MaxHeaderBytes;
         kestrel.Limits.MaxRequestHeaderCount = MaxHeaders;
         kestrel.Limits.MaxRequestBodySize = null; // the endpoints enforce this limit and return a descriptive error
         kestrel.Limits.MinRequestBodyDataRate =
@@ -121,8 +121,8 @@ internal static class WebHosting
 
     /// <summary>Adds a listen address.</summary>
     /// <param name="configuration">Provides the certificate.</param>
-    /// <param name="instead">The handler for connections that do not use HTTP.</param>
-    private static void Listen(KestrelServerOptions kestrel, HttpAddress address, IConfiguration configuration, ConnectionDelegate? instead = null)
+    /// <param name="handler">The handler for connections that do not use HTTP.</param>
+    private static void Listen(KestrelServerOptions kestrel, HttpAddress address, IConfiguration configuration, ConnectionDelegate? handler = null)
     {
         if (address.Address is null && address.Port != 0) kestrel.ListenLocalhost(address.Port, Configure);
         else kestrel.Listen(address.Address ?? IPAddress.Loopback, address.Port, Configure);
@@ -130,12 +130,12 @@ internal static class WebHosting
         void Configure(ListenOptions listen)
         {
             if (address.IsHttps) Certificate.Use(listen, configuration);
-            if (instead is not null) listen.Use(_ => instead);
+            if (handler is not null) listen.Use(_ => handler);
         }
     }
 
     /// <summary>A host lifetime that does not listen for signals. The caller that starts the host also stops it.</summary>
-    private sealed class CallersLifetime : IHostLifetime
+    private sealed class CallerControlledLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

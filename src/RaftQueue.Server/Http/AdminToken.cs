@@ -24,16 +24,16 @@ public sealed class AdminToken
     /// Returns whether the Authorization header carries this token. The time taken is the same for all wrong tokens of a given
     /// length.
     /// </summary>
-    public bool IsIn(StringValues authorization)
+    public bool MatchesHeader(StringValues authorization)
     {
         if (authorization.Count != 1 || authorization[0] is not { } text || !text.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)) return false;
-        return Is(text.AsSpan(Scheme.Length).Trim(' '));
+        return Matches(text.AsSpan(Scheme.Length).Trim(' '));
     }
 
     /// <summary>
     /// Returns whether the text is this token. The time taken is the same for all wrong tokens of a given length.
     /// </summary>
-    public bool Is(ReadOnlySpan<char> text)
+    public bool Matches(ReadOnlySpan<char> text)
     {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
         Hash(text, hash);

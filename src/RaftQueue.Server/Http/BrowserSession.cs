@@ -13,7 +13,7 @@ namespace RaftQueue.Server.Http;
 /// </summary>
 internal sealed class BrowserSession(AdminToken token, IClock clock)
 {
-    private static readonly TimeSpan Longest = TimeSpan.FromDays(30); // or until the browser is closed
+    private static readonly TimeSpan MaxLifetime = TimeSpan.FromDays(30); // or until the browser is closed
 
     private readonly byte[] _key = token.DeriveKey("browser session");
 
@@ -24,16 +24,16 @@ internal sealed class BrowserSession(AdminToken token, IClock clock)
 
     public void Begin(HttpContext http)
     {
-        string end = (clock.WallUnixMs + (long)Longest.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
-        http.Response.Cookies.Append(_cookie, $"{end}.{Seal(end)}", new CookieOptions { HttpOnly = true, SameSite = SameSiteMode.Strict, Secure = http.Request.IsHttps });
+        string expiry = (clock.WallUnixMs + (long)MaxLifetime.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
+        http.Response.Cookies.Append(_cookie, $"{expiry}.{Sign(expiry)}", new CookieOptions { HttpOnly = true, SameSite = SameSiteMode.Strict, Secure = http.Request.IsHttps });
     }
 
-    public bool IsIn(HttpRequest request)
+    public bool IsValid(HttpRequest request)
     {
-        if (request.Headers.Cookie.Count == 0 || request.Cookies[_cookie]?.Split('.') is not [string end, string seal]) return false;
-        return CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(seal), Encoding.UTF8.GetBytes(Seal(end)))
-            && long.Parse(end, CultureInfo.InvariantCulture) > clock.WallUnixMs;
+        if (request.Headers.Cookie.Count == 0 || request.Cookies[_cookie]?.Split('.') is not [string expiry, string signature]) return false;
+        return CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(signature), Encoding.UTF8.GetBytes(Sign(expiry)))
+            && long.Parse(expiry, CultureInfo.InvariantCulture) > clock.WallUnixMs;
     }
 
-    private string Seal(string end) => Convert.ToHexStringLower(HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes(end)));
+    private string Sign(string expiry) => Convert.ToHexStringLower(HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes(expiry)));
 }

@@ -10,7 +10,7 @@ internal sealed record ClientProtocol(Func<HttpRequest, AdminToken, BrowserSessi
 {
     /// <summary>The protocol of the HTTP API.</summary>
     public static readonly ClientProtocol Api = new(
-        static (request, token, sessions) => token.IsIn(request.Headers.Authorization) || sessions.IsIn(request),
+        static (request, token, sessions) => token.MatchesHeader(request.Headers.Authorization) || sessions.IsValid(request),
         static (http, problem) =>
         {
             if (problem.Code == ProblemCode.Unauthorized) http.Response.Headers.WWWAuthenticate = "Bearer";

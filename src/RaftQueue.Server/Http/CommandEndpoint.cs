@@ -47,8 +47,8 @@ internal sealed record CommandEndpoint<TRequest>(CommandType Command, BodyKind B
     private async Task<Problem?> RunAsync(RequestContext context)
     {
         IdempotencyKey? key = null;
-        if (await ReceiveAsync(context).ConfigureAwait(false) is { } unreceived) return unreceived;
-        if (Body != BodyKind.None && context.TryReadKey(out key) is { } wrongKey) return wrongKey;
+        if (await ReceiveAsync(context).ConfigureAwait(false) is { } receiveError) return receiveError;
+        if (Body != BodyKind.None && context.TryReadKey(out key) is { } keyError) return keyError;
         if (Parse(context, key, out ShardId shard, out TRequest request) is { } invalid) return invalid;
         ValueTask<CommandOutcome> sent = context.Node.SubmitAsync(shard, Command, context.Scratch.Command);
         context.ReleaseScratch();

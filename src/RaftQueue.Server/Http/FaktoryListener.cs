@@ -11,23 +11,23 @@ namespace RaftQueue.Server.Http;
 internal sealed class FaktoryListener : IDisposable
 {
     private ServerContext? _server;
-    private FaktoryDoor? _door;
+    private FaktoryFrontEnd? _frontEnd;
 
     /// <summary>Initializes the listener. Must be called before any address is bound.</summary>
     public void Open(ServerContext server)
     {
         RequestLimits limits = server.Limits;
-        var most = new FaktoryLimits { ArgumentBytes = limits.PayloadBytes, BatchBytes = limits.BodyBytes, BatchJobs = limits.BatchJobs };
-        var requests = new HeldRequests(server.Node, server.Leases, server.Clock, server.Stopping);
+        var faktoryLimits = new FaktoryLimits { ArgumentBytes = limits.PayloadBytes, BatchBytes = limits.BodyBytes, BatchJobs = limits.BatchJobs };
+        var requests = new RetryingRequests(server.Node, server.Leases, server.Clock, server.Stopping);
         _server = server;
-        _door = new FaktoryDoor(requests, server.JobLists, server.Clock, most, server.Options.FaktoryPassword, server.Stopping);
+        _frontEnd = new FaktoryFrontEnd(requests, server.JobLists, server.Clock, faktoryLimits, server.Options.FaktoryPassword, server.Stopping);
     }
 
     public async Task ServeAsync(ConnectionContext connection)
     {
         try
         {
-            await _door!.ServeAsync(new Client(_server!, connection)).ConfigureAwait(false);
+            await _frontEnd!.ServeAsync(new Client(_server!, connection)).ConfigureAwait(false);
         }
         catch (Exception exception)
         {
@@ -36,11 +36,11 @@ internal sealed class FaktoryListener : IDisposable
         }
     }
 
-    public void Dispose() => _door?.Dispose();
+    public void Dispose() => _frontEnd?.Dispose();
 
     private sealed class Client(ServerContext server, ConnectionContext connection) : IFaktoryConnection
     {
-        private readonly OpenConnection? _place = connection.Features.Get<OpenConnection>();
+        private readonly OpenConnection? _tracked = connection.Features.Get<OpenConnection>();
 
         public System.IO.Pipelines.IDuplexPipe Transport => connection.Transport;
 
@@ -49,18 +49,18 @@ internal sealed class FaktoryListener : IDisposable
         public void Begin()
         {
             server.Enter();
-            _place?.Begin();
+            _tracked?.Begin();
         }
 
         public void End()
         {
-            _place?.End(server.Clock.MonotonicMicroseconds);
+            _tracked?.End(server.Clock.MonotonicMicroseconds);
             server.Leave();
         }
 
-        public bool MayBeginWork() => _place is null || server.Connections.MayBeginWork(_place);
+        public bool MayBeginWork() => _tracked is null || server.Connections.MayBeginWork(_tracked);
 
-        public ValueTask<IDisposable?> RoomForAsync(int bytes, bool isFinishing) =>
+        public ValueTask<IDisposable?> ReserveBufferAsync(int bytes, bool isFinishing) =>
             server.Limiter.AcquireAsync(bytes, isFinishing ? WorkLane.Finishing : WorkLane.NewWork, Closed);
     }
 }

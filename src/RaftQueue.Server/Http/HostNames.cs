@@ -22,23 +22,23 @@ internal sealed class HostNames(ServerOptions options, Func<NodeStatus> status)
         .. options.Members.SelectMany(static member => new[] { new Uri(member.Http).Host, new Uri($"tcp://{member.Peer}").Host }).Select(static name => new StringSegment(name)),
     ];
 
-    private string _newest = "";
+    private string _lastAllowed = "";
 
     /// <summary>
     /// Returns whether the request's host is allowed. If a proxy forwarded the browser's host name, the name that the proxy
     /// itself used must be allowed too, because a web page can forge the forwarded one.
     /// </summary>
-    public bool HaveOf(HttpRequest request) =>
-        Has(request.Host) && (!request.Headers.TryGetValue(ForwardedHeadersDefaults.XOriginalHostHeaderName, out StringValues before) || Has(new HostString(before.ToString())));
+    public bool Allows(HttpRequest request) =>
+        IsAllowed(request.Host) && (!request.Headers.TryGetValue(ForwardedHeadersDefaults.XOriginalHostHeaderName, out StringValues original) || IsAllowed(new HostString(original.ToString())));
 
-    private bool Has(HostString host)
+    private bool IsAllowed(HostString host)
     {
         // browsers always send a host
-        if (!host.HasValue || string.Equals(host.Value, _newest, StringComparison.Ordinal)) return true;
+        if (!host.HasValue || string.Equals(host.Value, _lastAllowed, StringComparison.Ordinal)) return true;
         string name = host.Host;
-        bool isOwn = IPAddress.TryParse(name.Trim('[', ']'), out _) || HostString.MatchesAny(name, _allowed) || IsMember(name);
-        if (isOwn) _newest = host.Value;
-        return isOwn;
+        bool isAllowed = IPAddress.TryParse(name.Trim('[', ']'), out _) || HostString.MatchesAny(name, _allowed) || IsMember(name);
+        if (isAllowed) _lastAllowed = host.Value;
+        return isAllowed;
     }
 
     /// <summary>

@@ -13,8 +13,8 @@ internal static class MediaTypes
     private const string MergePatch = "application/merge-patch+json";
 
     /// <summary>Returns the body's format, or null if the endpoint does not support it.</summary>
-    /// <param name="withPack">Whether the endpoint accepts MessagePack.</param>
-    public static BodyFormat? FormatOf(HttpRequest request, bool withPack)
+    /// <param name="allowMessagePack">Whether the endpoint accepts MessagePack.</param>
+    public static BodyFormat? FormatOf(HttpRequest request, bool allowMessagePack)
     {
         if (request.Headers.ContentEncoding.Count > 0 && request.Headers.ContentEncoding != "identity") return null;
         string? text = request.ContentType;
@@ -22,7 +22,7 @@ internal static class MediaTypes
         if (!MediaTypeHeaderValue.TryParse(text, out MediaTypeHeaderValue? type)) return null;
         if (type.Charset.HasValue && !HeaderUtilities.RemoveQuotes(type.Charset).Equals("utf-8", StringComparison.OrdinalIgnoreCase)) return null;
         if (type.MediaType.Equals(Json, StringComparison.OrdinalIgnoreCase)) return BodyFormat.Json;
-        if (withPack && type.MediaType.Equals(MessagePack, StringComparison.OrdinalIgnoreCase)) return BodyFormat.MessagePack;
+        if (allowMessagePack && type.MediaType.Equals(MessagePack, StringComparison.OrdinalIgnoreCase)) return BodyFormat.MessagePack;
         bool isPatch = HttpMethods.IsPatch(request.Method) && type.MediaType.Equals(MergePatch, StringComparison.OrdinalIgnoreCase);
         return isPatch ? BodyFormat.Json : null;
     }

@@ -23,7 +23,7 @@ internal sealed class QueryParameters(HttpRequest request)
     }
 
     /// <summary>Returns all values of a repeatable parameter.</summary>
-    public IEnumerable<string> Texts(string name)
+    public IEnumerable<string> Values(string name)
     {
         _known.Add(name);
         return request.Query[name].OfType<string>();
@@ -42,10 +42,10 @@ internal sealed class QueryParameters(HttpRequest request)
     public int Limit() => (int)(Integer("limit", 1, 1000) ?? 100);
 
     /// <summary>Reads one of two values; the first is the default.</summary>
-    public string OneOf(string name, string usual, string other)
+    public string OneOf(string name, string defaultValue, string other)
     {
-        string text = Text(name) ?? usual;
-        if (text != usual && text != other) Errors.AddAt($"?{name}", $"Must be {usual} or {other}.");
+        string text = Text(name) ?? defaultValue;
+        if (text != defaultValue && text != other) Errors.AddAt($"?{name}", $"Must be {defaultValue} or {other}.");
         return text;
     }
 
@@ -65,8 +65,8 @@ internal sealed class QueryParameters(HttpRequest request)
         foreach (string name in request.Query.Keys)
         {
             if (_known.Contains(name)) continue;
-            string may = _known.Count == 0 ? "this endpoint takes none" : $"the allowed parameters are {string.Join(", ", _known)}";
-            Errors.AddAt($"?{name}", $"Unknown parameter; {may}.");
+            string hint = _known.Count == 0 ? "this endpoint takes none" : $"the allowed parameters are {string.Join(", ", _known)}";
+            Errors.AddAt($"?{name}", $"Unknown parameter; {hint}.");
         }
 
         return Errors.Any ? Problem.Invalid(Errors) : null;

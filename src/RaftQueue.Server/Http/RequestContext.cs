@@ -20,7 +20,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     private const string ReplayedHeader = "Idempotency-Replayed";
 
     private RequestScratch? _scratch;
-    private int _keptBytes;
+    private int _retainedBytes;
 
     public HttpContext Http => http;
 
@@ -40,25 +40,25 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
         http.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody ?? http.Request.ContentLength is > 0;
 
     /// <summary>Same as <see cref="ReceiveBodyAsync"/>, but also rejects any query parameters.</summary>
-    public ValueTask<Problem?> ReceiveAsync(bool withPack = false) =>
-        RefuseQuery() is { } unknown ? ValueTask.FromResult<Problem?>(unknown) : ReceiveBodyAsync(withPack);
+    public ValueTask<Problem?> ReceiveAsync(bool allowMessagePack = false) =>
+        RefuseQuery() is { } unknown ? ValueTask.FromResult<Problem?>(unknown) : ReceiveBodyAsync(allowMessagePack);
 
     /// <summary>
     /// Receives a required body into <see cref="RequestScratch.Body"/>. Returns null on success, or else the problem to respond
     /// with. Propagates the HTTP server's exception if the client stalls or disconnects.
     /// </summary>
-    /// <param name="withPack">Whether the endpoint also accepts MessagePack.</param>
-    public ValueTask<Problem?> ReceiveBodyAsync(bool withPack)
+    /// <param name="allowMessagePack">Whether the endpoint also accepts MessagePack.</param>
+    public ValueTask<Problem?> ReceiveBodyAsync(bool allowMessagePack)
     {
         if (!HasBody(http)) return ValueTask.FromResult<Problem?>(Problem.Invalid("", "A request body with Content-Type: application/json is required."));
-        if (MediaTypes.FormatOf(http.Request, withPack) is not { } format)
+        if (MediaTypes.FormatOf(http.Request, allowMessagePack) is not { } format)
         {
-            string types = withPack ? $"{MediaTypes.Json} or {MediaTypes.MessagePack}" : MediaTypes.Json;
+            string types = allowMessagePack ? $"{MediaTypes.Json} or {MediaTypes.MessagePack}" : MediaTypes.Json;
             return ValueTask.FromResult<Problem?>(new Problem(ProblemCode.UnsupportedMediaType, $"Content-Type must be {types}, without Content-Encoding."));
         }
 
         BodyFormat = format;
-        ReplyFormat = withPack ? MediaTypes.ReplyFormat(http.Request, format) : BodyFormat.Json;
+        ReplyFormat = allowMessagePack ? MediaTypes.ReplyFormat(http.Request, format) : BodyFormat.Json;
         return ReadBodyAsync();
     }
 
@@ -68,10 +68,10 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     public async ValueTask<Problem?> ReadBodyAsync()
     {
         int maxBytes = server.Limits.BodyBytes;
-        long announced = http.Request.ContentLength ?? 0;
-        if (announced > maxBytes) return TooLarge(maxBytes);
+        long contentLength = http.Request.ContentLength ?? 0;
+        if (contentLength > maxBytes) return TooLarge(maxBytes);
         PooledBuffer body = Scratch.Body;
-        body.Reserve((int)announced);
+        body.Reserve((int)contentLength);
         PipeReader reader = http.Request.BodyReader;
         while (true)
         {
@@ -133,7 +133,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     /// <summary>
     /// Tries to reserve capacity for holding the body during a long wait. The reservation lasts until the request completes.
     /// </summary>
-    public bool TryKeepBody() => server.Limiter.TryKeep(http, out _keptBytes);
+    public bool TryRetainBody() => server.Limiter.TryRetain(http, out _retainedBytes);
 
     /// <summary>Returns the buffers to the pool, for example before a long wait.</summary>
     public void ReleaseScratch()
@@ -206,7 +206,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     public void Dispose()
     {
         ReleaseScratch();
-        if (_keptBytes > 0) server.Limiter.LetGo(_keptBytes);
+        if (_retainedBytes > 0) server.Limiter.Release(_retainedBytes);
     }
 
     private static Problem TooLarge(int maxBytes) =>

@@ -22,11 +22,11 @@ internal static class RequestHandler
     private static readonly Problem WrongToken = new(
         ProblemCode.Unauthorized, "The token in 'Authorization: Bearer TOKEN' does not match this node's AdminToken setting.");
 
-    private static readonly Problem Foreign = new(ProblemCode.Forbidden, "Cross-origin requests are not allowed: the Origin header names a different site.");
+    private static readonly Problem CrossOrigin = new(ProblemCode.Forbidden, "Cross-origin requests are not allowed: the Origin header names a different site.");
 
-    private static readonly Problem ManyBodies = new(ProblemCode.Overloaded, "This node has reached its memory limit for request bodies. Retry later.");
+    private static readonly Problem BodyLimitReached = new(ProblemCode.Overloaded, "This node has reached its memory limit for request bodies. Retry later.");
 
-    private static readonly Problem ManyConnections = new(
+    private static readonly Problem ConnectionLimitReached = new(
         ProblemCode.Overloaded, "Connection limit reached. Retry later or use another node. Requests that finish work, such as acks, are still accepted.");
 
     /// <summary>
@@ -53,7 +53,7 @@ internal static class RequestHandler
             {
                 // Only authenticated requests protect a connection from eviction. Otherwise unauthenticated clients could occupy
                 // every connection.
-                if (!IsOpenToAll(http)) connection = http.Features.Get<OpenConnection>();
+                if (!AllowsAnonymous(http)) connection = http.Features.Get<OpenConnection>();
                 connection?.Begin();
                 problem = await AdmitAsync(context, await laneOf(context).ConfigureAwait(false), connection, handler).ConfigureAwait(false);
             }
@@ -62,7 +62,7 @@ internal static class RequestHandler
         }
         catch (Exception exception)
         {
-            await AnswerAsync(http, server, protocol, exception).ConfigureAwait(false);
+            await HandleExceptionAsync(http, server, protocol, exception).ConfigureAwait(false);
         }
         finally
         {
@@ -72,7 +72,7 @@ internal static class RequestHandler
     };
 
     /// <summary>Adds an error body for requests that match no endpoint, because ASP.NET Core only sets the status code.</summary>
-    public static void UseForUnknownAddresses(IApplicationBuilder app, ServerContext server) => app.Use(next =>
+    public static void UseForUnmatchedRoutes(IApplicationBuilder app, ServerContext server) => app.Use(next =>
     {
         RequestDelegate unknown = server.Handle(WorkLane.Status, async context =>
         {
@@ -91,15 +91,15 @@ internal static class RequestHandler
     {
         if (server.Options.AdminToken is not { } token)
         {
-            if (!server.HostNames.HaveOf(http.Request) && !http.Request.Path.StartsWithSegments("/healthz", StringComparison.Ordinal))
+            if (!server.HostNames.Allows(http.Request) && !http.Request.Path.StartsWithSegments("/healthz", StringComparison.Ordinal))
                 return new Problem(ProblemCode.Forbidden, $"The host name '{http.Request.Host.Host}' is not allowed. To allow it, add it to this node's AllowedHosts setting.");
         }
-        else if (!IsOpenToAll(http) && !protocol.HasToken(http.Request, token, server.Sessions!))
+        else if (!AllowsAnonymous(http) && !protocol.HasToken(http.Request, token, server.Sessions!))
         {
             return http.Request.Headers.Authorization.Count == 0 ? NoToken : WrongToken;
         }
 
-        return IsForeign(http.Request) ? Foreign : null;
+        return IsCrossOrigin(http.Request) ? CrossOrigin : null;
     }
 
     private static async Task<Problem?> AdmitAsync(RequestContext context, WorkLane lane, OpenConnection? connection, Func<RequestContext, Task<Problem?>> handler)
@@ -109,17 +109,17 @@ internal static class RequestHandler
         if (lane == WorkLane.NewWork && connection is { IsExtra: true } && !server.Connections.MayBeginWork(connection))
         {
             context.Http.Response.Headers.Connection = "close";
-            return ManyConnections;
+            return ConnectionLimitReached;
         }
 
-        using IDisposable? room = await server.Limiter.AcquireAsync(context.Http, lane).ConfigureAwait(false);
-        return room is null ? ManyBodies : await handler(context).ConfigureAwait(false);
+        using IDisposable? permit = await server.Limiter.AcquireAsync(context.Http, lane).ConfigureAwait(false);
+        return permit is null ? BodyLimitReached : await handler(context).ConfigureAwait(false);
     }
 
-    private static bool IsOpenToAll(HttpContext http) => http.GetEndpoint()?.Metadata.GetMetadata<IAllowAnonymous>() is not null;
+    private static bool AllowsAnonymous(HttpContext http) => http.GetEndpoint()?.Metadata.GetMetadata<IAllowAnonymous>() is not null;
 
     /// <summary>Returns whether the request comes from a web page that a different host served.</summary>
-    private static bool IsForeign(HttpRequest request)
+    private static bool IsCrossOrigin(HttpRequest request)
     {
         if (request.Headers.Origin.Count == 0) return false;
         if (!Uri.TryCreate(request.Headers.Origin.ToString(), UriKind.Absolute, out Uri? origin) || origin.Scheme is not ("http" or "https")) return true;
@@ -128,7 +128,7 @@ internal static class RequestHandler
         return port != origin.Port || !string.Equals(origin.Host, request.Host.Host, StringComparison.OrdinalIgnoreCase);
     }
 
-    private static async Task AnswerAsync(HttpContext http, ServerContext server, ClientProtocol protocol, Exception exception)
+    private static async Task HandleExceptionAsync(HttpContext http, ServerContext server, ClientProtocol protocol, Exception exception)
     {
         if (http.RequestAborted.IsCancellationRequested || exception is ConnectionResetException or ConnectionAbortedException)
         {

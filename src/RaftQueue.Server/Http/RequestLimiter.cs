@@ -21,21 +21,21 @@ internal enum WorkLane
 /// Requests that hold their body while waiting for something else may use only half of the remainder. Thread-safe.
 /// </summary>
 /// <param name="maxBytes">The limit for all bodies together. A body of the maximum size always fits.</param>
-/// <param name="longestBody">The maximum size of one body, which is also assumed for a body of unknown length.</param>
+/// <param name="maxBodyBytes">The maximum size of one body, which is also assumed for a body of unknown length.</param>
 /// <param name="waitMs">
 /// How long a request waits for capacity. A worker that finishes a job waits five times as long, because its lease would
 /// otherwise expire.
 /// </param>
-internal sealed class RequestLimiter(long maxBytes, int longestBody, int waitMs = 2_000) : IDisposable
+internal sealed class RequestLimiter(long maxBytes, int maxBodyBytes, int waitMs = 2_000) : IDisposable
 {
     /// <summary>Bodies up to this size are not counted, because the connection limit already bounds them.</summary>
     private const int UnlimitedBytes = 16 * 1024;
     private const int BytesPerPermit = 1024;
 
-    private readonly ConcurrencyLimiter _newWork = Limiter(Math.Max(maxBytes / 4 * 3, longestBody));
-    private readonly ConcurrencyLimiter _finishing = Limiter(Math.Max(maxBytes / 4, longestBody));
-    private readonly long _mostKeptBytes = maxBytes / 8 * 3;
-    private long _keptBytes;
+    private readonly ConcurrencyLimiter _newWork = Limiter(Math.Max(maxBytes / 4 * 3, maxBodyBytes));
+    private readonly ConcurrencyLimiter _finishing = Limiter(Math.Max(maxBytes / 4, maxBodyBytes));
+    private readonly long _maxRetainedBytes = maxBytes / 8 * 3;
+    private long _retainedBytes;
 
     /// <summary>
     /// Acquires capacity for the request's body, or returns null on timeout. Dispose the result after the response has been sent.
@@ -48,23 +48,23 @@ internal sealed class RequestLimiter(long maxBytes, int longestBody, int waitMs 
     }
 
     /// <summary>Acquires capacity for the given number of bytes, or returns null on timeout.</summary>
-    public ValueTask<IDisposable?> AcquireAsync(int bytes, WorkLane lane, CancellationToken clientLeft) =>
-        WaitAsync(lane, PermitsFor(Math.Min(bytes, longestBody)), clientLeft);
+    public ValueTask<IDisposable?> AcquireAsync(int bytes, WorkLane lane, CancellationToken requestAborted) =>
+        WaitAsync(lane, PermitsFor(Math.Min(bytes, maxBodyBytes)), requestAborted);
 
     /// <summary>
     /// Returns whether an admitted request may hold its body while it waits for something else. The caller must release
     /// <paramref name="bytes"/> afterwards.
     /// </summary>
-    public bool TryKeep(HttpContext http, out int bytes)
+    public bool TryRetain(HttpContext http, out int bytes)
     {
         bytes = LimitedBytes(http);
-        if (Interlocked.Add(ref _keptBytes, bytes) <= _mostKeptBytes || bytes == 0) return true;
-        LetGo(bytes);
+        if (Interlocked.Add(ref _retainedBytes, bytes) <= _maxRetainedBytes || bytes == 0) return true;
+        Release(bytes);
         bytes = 0;
         return false;
     }
 
-    public void LetGo(int bytes) => Interlocked.Add(ref _keptBytes, -bytes);
+    public void Release(int bytes) => Interlocked.Add(ref _retainedBytes, -bytes);
 
     public void Dispose()
     {
@@ -74,19 +74,19 @@ internal sealed class RequestLimiter(long maxBytes, int longestBody, int waitMs 
 
     private int LimitedBytes(HttpContext http)
     {
-        long bytes = http.Request.ContentLength ?? (RequestContext.HasBody(http) ? longestBody : 0);
-        return bytes <= UnlimitedBytes ? 0 : (int)Math.Min(bytes, longestBody);
+        long bytes = http.Request.ContentLength ?? (RequestContext.HasBody(http) ? maxBodyBytes : 0);
+        return bytes <= UnlimitedBytes ? 0 : (int)Math.Min(bytes, maxBodyBytes);
     }
 
-    private async ValueTask<IDisposable?> WaitAsync(WorkLane lane, int permits, CancellationToken clientLeft)
+    private async ValueTask<IDisposable?> WaitAsync(WorkLane lane, int permits, CancellationToken requestAborted)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(clientLeft);
-        patience.CancelAfter(lane == WorkLane.Finishing ? 5 * waitMs : waitMs);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(requestAborted);
+        timeout.CancelAfter(lane == WorkLane.Finishing ? 5 * waitMs : waitMs);
         try
         {
-            return await (lane == WorkLane.Finishing ? _finishing : _newWork).AcquireAsync(permits, patience.Token).ConfigureAwait(false);
+            return await (lane == WorkLane.Finishing ? _finishing : _newWork).AcquireAsync(permits, timeout.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (!clientLeft.IsCancellationRequested)
+        catch (OperationCanceledException) when (!requestAborted.IsCancellationRequested)
         {
             return null;
         }

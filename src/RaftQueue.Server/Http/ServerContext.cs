@@ -12,7 +12,7 @@ namespace RaftQueue.Server.Http;
 internal sealed class ServerContext(Node node, ServerOptions options, IClock clock, ILogger logger, OpenConnections connections) : IDisposable
 {
     private readonly CancellationTokenSource _stopping = new();
-    private int _underWay;
+    private int _inFlight;
     private volatile bool _isRemoved;
 
     public Node Node => node;
@@ -54,7 +54,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     public LimitService LimitService { get; } = new(node);
 
     /// <summary>Gets the number of requests in flight.</summary>
-    public int UnderWay => Volatile.Read(ref _underWay);
+    public int InFlight => Volatile.Read(ref _inFlight);
 
     /// <summary>
     /// Gets a token that is cancelled when the node stops. Waiting requests then respond with the results they have so far.
@@ -73,9 +73,9 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
         BeginStop();
     }
 
-    public void Enter() => Interlocked.Increment(ref _underWay);
+    public void Enter() => Interlocked.Increment(ref _inFlight);
 
-    public void Leave() => Interlocked.Decrement(ref _underWay);
+    public void Leave() => Interlocked.Decrement(ref _inFlight);
 
     /// <summary>Ends all waits. Idempotent.</summary>
     public void BeginStop() => _stopping.Cancel();

@@ -21,7 +21,7 @@ internal static class Metrics
             .AddMeter("RaftQueue", "Microsoft.AspNetCore.Hosting", "Microsoft.AspNetCore.Server.Kestrel", "System.Runtime")
             .AddView(instrument => instrument.Meter.Scope is { } other && other != scope
                 ? MetricStreamConfiguration.Drop
-                : new MetricStreamConfiguration { CardinalityLimit = MostSeriesOf(instrument.Name) })
+                : new MetricStreamConfiguration { CardinalityLimit = MaxSeriesOf(instrument.Name) })
             .AddPrometheusExporter(prometheus =>
             {
                 prometheus.ScopeInfoEnabled = false;
@@ -36,10 +36,10 @@ internal static class Metrics
     /// Returns the cardinality limit of an instrument. Memory for all series is allocated up front. Series over the limit get the
     /// label <c>otel_metric_overflow</c> instead of their own.
     /// </summary>
-    private static int MostSeriesOf(string instrument)
+    private static int MaxSeriesOf(string instrument)
     {
-        if (instrument == QueueMetrics.Jobs) return QueueMetrics.MostNames * JobStates.Count;
+        if (instrument == QueueMetrics.Jobs) return QueueMetrics.MaxNames * JobStates.Count;
         string[] many = ["raftqueue.queue.", "raftqueue.job.", "http.server.request."];
-        return many.Any(start => instrument.StartsWith(start, StringComparison.Ordinal)) ? QueueMetrics.MostNames : 200;
+        return many.Any(start => instrument.StartsWith(start, StringComparison.Ordinal)) ? QueueMetrics.MaxNames : 200;
     }
 }

@@ -36,9 +36,9 @@ internal static class NodeMetrics
         Gauge("raftqueue.shard.in_doubt", null, shard => shard.IsStateUnconfirmed ? 1 : 0,
             "1 while this node's state differs from a voter's and no majority is known to agree on one state. No requests are served.");
 
-        Gauge("raftqueue.damaged_pages", "{page}", shard => shard.Repair is { } repair ? repair.PagesNeeded - repair.PagesDone : 0,
+        Gauge("raftqueue.corrupt_pages", "{page}", shard => shard.Repair is { } repair ? repair.PagesNeeded - repair.PagesDone : 0,
             "Corrupt pages in this node's state that are not yet repaired.");
-        Counter("raftqueue.repaired_pages", "{page}", shard => shard.Checkpoint.MendedPages, "Corrupt pages repaired with copies from other nodes.");
+        Counter("raftqueue.repaired_pages", "{page}", shard => shard.Checkpoint.RepairedPages, "Corrupt pages repaired with copies from other nodes.");
         Gauge("raftqueue.transfer.pages_needed", "{page}", shard => shard.Transfer?.PagesNeeded ?? 0,
             "State pages that the current transfer must fetch from other nodes; 0 if no transfer is in progress.");
         Gauge("raftqueue.transfer.pages_done", "{page}", shard => shard.Transfer?.PagesDone ?? 0, "State pages that the current transfer has fetched so far.");
@@ -66,5 +66,5 @@ internal static class NodeMetrics
             status().Shards.Select(shard => Of("shard", (int)shard.Id.Value, value(shard)));
     }
 
-    private static Measurement<double> Of(string label, object it, double value) => new(value, new KeyValuePair<string, object?>(label, it));
+    private static Measurement<double> Of(string label, object labelValue, double value) => new(value, new KeyValuePair<string, object?>(label, labelValue));
 }

@@ -18,18 +18,18 @@ internal sealed class QueueMetrics : IDisposable
     /// The maximum number of queues reported. If there are more, those with the most jobs ever enqueued are chosen, which keeps
     /// the selection stable.
     /// </summary>
-    public const int MostQueues = 1_000;
+    public const int MaxQueues = 1_000;
 
     /// <summary>
     /// The number of queue names that OpenTelemetry has capacity for. It never releases a name, so the instruments are recreated
     /// when this limit is exceeded.
     /// </summary>
-    public const int MostNames = 2 * MostQueues;
+    public const int MaxNames = 2 * MaxQueues;
 
     private const int QueuesPerRead = 1_000;
 
     /// <summary>Limits the wait for the state, so that a node whose disk hangs still reports its other metrics.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(1);
 
     private readonly ServerContext _server;
     private readonly IMeterFactory _scope;
@@ -69,9 +69,9 @@ internal sealed class QueueMetrics : IDisposable
 
     private IEnumerable<Measurement<long>> ReadJobs()
     {
-        _rows = [.. Read().OrderByDescending(row => row.Enqueued).Take(MostQueues)];
+        _rows = [.. Read().OrderByDescending(row => row.Enqueued).Take(MaxQueues)];
         _names.UnionWith(_rows.Select(row => row.Queue));
-        if (_names.Count > MostNames)
+        if (_names.Count > MaxNames)
         {
             _names.Clear();
             _meter.Dispose();
@@ -86,8 +86,8 @@ internal sealed class QueueMetrics : IDisposable
     /// <summary>Reads all queues. Blocking on the apply loop is acceptable, because this thread only collects metrics.</summary>
     private List<Row> Read()
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(_server.Stopping);
-        patience.CancelAfter(Patience);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_server.Stopping);
+        timeout.CancelAfter(ReadTimeout);
         List<Row> rows = [];
         try
         {
@@ -99,12 +99,12 @@ internal sealed class QueueMetrics : IDisposable
                     ReadOutcome read = _server.Node.ReadAsync(
                         new ShardId((ushort)shard), ReadConsistency.Stale, after,
                         static (store, after, into) => store.WriteQueues(after, QueuesPerRead, int.MaxValue, into) > 0,
-                        patience.Token).AsTask().GetAwaiter().GetResult();
+                        timeout.Token).AsTask().GetAwaiter().GetResult();
                     after = Add(rows, read.Result.Span) == QueuesPerRead ? Encoding.UTF8.GetBytes(rows[^1].Queue) : null;
                 }
             }
         }
-        catch (OperationCanceledException) when (patience.IsCancellationRequested)
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
             return [];
         }

@@ -18,7 +18,7 @@ internal sealed class BatchEntry(string id, RequestFields fields)
         if (items.Count == 0) throw Refused("EmptyBatchRequest", "There should be at least one entry in the request.");
         if (items.Count > context.Limits.Messages) throw Refused("TooManyEntriesInBatchRequest", $"Maximum number of entries per request are {context.Limits.Messages}. You have sent {items.Count}.");
         // Some clients omit the ids. The entry's index is used instead.
-        BatchEntry[] entries = [.. items.Select(static (item, place) => new BatchEntry(item.Text("Id") ?? FormattableString.Invariant($"{place}"), item))];
+        BatchEntry[] entries = [.. items.Select(static (item, index) => new BatchEntry(item.Text("Id") ?? FormattableString.Invariant($"{index}"), item))];
         var ids = new HashSet<string>(StringComparer.Ordinal);
         foreach (BatchEntry entry in entries)
         {
@@ -35,12 +35,12 @@ internal sealed class BatchEntry(string id, RequestFields fields)
     /// </summary>
     public static IReadOnlyList<(BatchEntry Entry, T Value)> ReadEach<T>(IReadOnlyList<BatchEntry> entries, Func<RequestFields, T> read)
     {
-        var good = new List<(BatchEntry Entry, T Value)>(entries.Count);
+        var valid = new List<(BatchEntry Entry, T Value)>(entries.Count);
         foreach (BatchEntry entry in entries)
         {
             try
             {
-                good.Add((entry, read(entry.Fields)));
+                valid.Add((entry, read(entry.Fields)));
             }
             catch (SqsException exception)
             {
@@ -48,13 +48,13 @@ internal sealed class BatchEntry(string id, RequestFields fields)
             }
         }
 
-        return good;
+        return valid;
     }
 
     /// <summary>Returns a writer for the response, which lists the outcome of every entry.</summary>
     /// <param name="action">See <see cref="Read"/>.</param>
     /// <param name="writeMore">Writes the fields of a successful entry other than its id.</param>
-    public static Action<ReplyWriter> Answer(string action, IReadOnlyList<BatchEntry> entries, Action<ReplyWriter, BatchEntry>? writeMore = null) => reply =>
+    public static Action<ReplyWriter> Respond(string action, IReadOnlyList<BatchEntry> entries, Action<ReplyWriter, BatchEntry>? writeMore = null) => reply =>
     {
         reply.Items("Successful", $"{action}ResultEntry", [.. entries.Where(static entry => entry.Error is null)], (writer, entry) =>
         {
@@ -64,9 +64,9 @@ internal sealed class BatchEntry(string id, RequestFields fields)
         reply.Items("Failed", "BatchResultErrorEntry", [.. entries.Where(static entry => entry.Error is not null)], static (writer, entry) =>
         {
             writer.Text("Id", entry.Id);
-            writer.Flag("SenderFault", entry.Error!.IsSenders);
+            writer.Flag("SenderFault", entry.Error!.IsSenderFault);
             writer.Text("Code", entry.Error.Code);
-            writer.Text("Message", MessageText.Clean(entry.Error.Message));
+            writer.Text("Message", MessageText.Sanitize(entry.Error.Message));
         });
     };
 

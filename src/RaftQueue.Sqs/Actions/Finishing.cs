@@ -39,10 +39,10 @@ internal static class Finishing
     {
         context.Queue();
         IReadOnlyList<BatchEntry> entries = BatchEntry.Read(context, action);
-        IReadOnlyList<(BatchEntry Entry, T Value)> good = BatchEntry.ReadEach(entries, read);
-        IReadOnlyList<SqsError?> errors = await finish(context, [.. good.Select(static one => one.Value)]).ConfigureAwait(false);
-        for (int i = 0; i < good.Count; i++) good[i].Entry.Error = errors[i];
-        return BatchEntry.Answer(action, entries);
+        IReadOnlyList<(BatchEntry Entry, T Value)> valid = BatchEntry.ReadEach(entries, read);
+        IReadOnlyList<SqsError?> errors = await finish(context, [.. valid.Select(static one => one.Value)]).ConfigureAwait(false);
+        for (int i = 0; i < valid.Count; i++) valid[i].Entry.Error = errors[i];
+        return BatchEntry.Respond(action, entries);
     }
 
     /// <summary>
@@ -84,10 +84,10 @@ internal static class Finishing
         var errors = new SqsError?[changes.Count];
         foreach (IGrouping<CommandType, int> verb in Enumerable.Range(0, changes.Count).GroupBy(i => changes[i].LeaseMs == 0 ? CommandType.Nack : CommandType.Extend))
         {
-            int[] places = [.. verb];
+            int[] indexes = [.. verb];
             IReadOnlyList<TokenResult> results = await context.Cluster.FinishAsync(
-                () => BatchOf(context, verb.Key, [.. places.Select(i => changes[i].Handle)], i => changes[places[i]].LeaseMs), context.CallerGone).ConfigureAwait(false);
-            for (int i = 0; i < places.Length; i++) errors[places[i]] = ErrorOf(results[i]);
+                () => BatchOf(context, verb.Key, [.. indexes.Select(i => changes[i].Handle)], i => changes[indexes[i]].LeaseMs), context.CallerGone).ConfigureAwait(false);
+            for (int i = 0; i < indexes.Length; i++) errors[indexes[i]] = ErrorOf(results[i]);
         }
 
         return errors;

@@ -25,7 +25,7 @@ internal static class QueueActions
         QueueState before = await context.Cluster.ReadQueueAsync(queue, ReadConsistency.Linearizable, context.CallerGone).ConfigureAwait(false);
         // A queue without settings would be removed together with its last message.
         if (before.Settings.Defaults.LeaseMs is null) patch.SetDefault("leaseMs", DefaultLeaseMs);
-        if (before.KeptAttribute(QueueAttributes.Created) is null) Stamp(context, patch, QueueAttributes.Created);
+        if (before.StoredAttribute(QueueAttributes.Created) is null) Stamp(context, patch, QueueAttributes.Created);
         QueueTags.Add(context.Fields.Pairs("tags", "Tag"), patch);
         await SetAttributesAsync(context, queue, patch).ConfigureAwait(false);
         return AddressOf(context, queue);
@@ -55,9 +55,9 @@ internal static class QueueActions
     public static async Task<Action<ReplyWriter>> GetAttributesAsync(ActionContext context)
     {
         byte[] queue = context.Queue();
-        IReadOnlyList<string> asked = context.Fields.Texts("AttributeNames", "AttributeName");
+        IReadOnlyList<string> requested = context.Fields.Texts("AttributeNames", "AttributeName");
         QueueState state = await context.Cluster.ReadQueueAsync(queue, ReadConsistency.Stale, context.CallerGone).ConfigureAwait(false);
-        IReadOnlyList<KeyValuePair<string, string>> attributes = QueueAttributes.Of(state, asked, context.Limits);
+        IReadOnlyList<KeyValuePair<string, string>> attributes = QueueAttributes.Of(state, requested, context.Limits);
         return reply => reply.Pairs("Attributes", "Attribute", attributes);
     }
 
@@ -65,7 +65,7 @@ internal static class QueueActions
         reply => reply.Text("QueueUrl", QueueAddress.Of(context.Request.BaseAddress, Encoding.ASCII.GetString(queue)));
 
     private static void Stamp(ActionContext context, SettingsPatch patch, string attribute) =>
-        patch.Keep(QueueState.KeptPrefix + attribute, (context.Cluster.UnixMs / 1000).ToString(CultureInfo.InvariantCulture));
+        patch.SetHeader(QueueState.AttributePrefix + attribute, (context.Cluster.UnixMs / 1000).ToString(CultureInfo.InvariantCulture));
 
     private static async Task SetAttributesAsync(ActionContext context, byte[] queue, SettingsPatch patch)
     {
@@ -73,7 +73,7 @@ internal static class QueueActions
         QueueAttributes.Set(attributes, queue, context.Limits, patch);
         await ChangeAsync(context, queue, patch).ConfigureAwait(false);
         string? redrive = attributes.LastOrDefault(static one => one.Key == "RedrivePolicy").Value;
-        if (!string.IsNullOrEmpty(redrive)) await OpenDeadLetterQueueAsync(context, RedrivePolicy.Parse(redrive).DeadLetterQueue).ConfigureAwait(false);
+        if (!string.IsNullOrEmpty(redrive)) await ConfigureDeadLetterQueueAsync(context, RedrivePolicy.Parse(redrive).DeadLetterQueue).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -81,12 +81,12 @@ internal static class QueueActions
     /// queue by receiving from it. With the usual defaults, its messages would be hidden for longer after each receive and
     /// eventually become dead.
     /// </summary>
-    private static async Task OpenDeadLetterQueueAsync(ActionContext context, byte[] queue)
+    private static async Task ConfigureDeadLetterQueueAsync(ActionContext context, byte[] queue)
     {
-        QueueState letters = await context.Cluster.ReadQueueAsync(queue, ReadConsistency.Linearizable, context.CallerGone).ConfigureAwait(false);
+        QueueState state = await context.Cluster.ReadQueueAsync(queue, ReadConsistency.Linearizable, context.CallerGone).ConfigureAwait(false);
         var patch = new SettingsPatch();
-        if (letters.Settings.Defaults.MaxAttempts is null) patch.SetDefault("maxAttempts", NewMessage.UnlimitedAttempts);
-        if (letters.Settings.Defaults.Retry is null) patch.SetDefault("retry", new Dictionary<string, object?>(StringComparer.Ordinal) { ["backoff"] = "fixed", ["baseMs"] = 0L, ["jitterPpm"] = 0L });
+        if (state.Settings.Defaults.MaxAttempts is null) patch.SetDefault("maxAttempts", NewMessage.UnlimitedAttempts);
+        if (state.Settings.Defaults.Retry is null) patch.SetDefault("retry", new Dictionary<string, object?>(StringComparer.Ordinal) { ["backoff"] = "fixed", ["baseMs"] = 0L, ["jitterPpm"] = 0L });
         await ChangeAsync(context, queue, patch).ConfigureAwait(false);
     }
 

@@ -19,20 +19,20 @@ internal static class QueueListing
     public static async Task<Action<ReplyWriter>> ListAsync(ActionContext context)
     {
         string prefix = context.Fields.Text("QueueNamePrefix") ?? "";
-        int most = (int)(context.Fields.Number("MaxResults", 1, PageRows) ?? int.MaxValue - 1);
+        int maxResults = (int)(context.Fields.Number("MaxResults", 1, PageRows) ?? int.MaxValue - 1);
         string after = context.Fields.Text("NextToken") ?? "";
         var names = new List<string>();
-        for (bool hasMore = true; hasMore && names.Count <= most;)
+        for (bool hasMore = true; hasMore && names.Count <= maxResults;)
         {
             (IReadOnlyList<NamedRows.Row> rows, hasMore) = await ReadAsync(context, after).ConfigureAwait(false);
             names.AddRange(rows.Select(static row => row.Name).Where(name => name.StartsWith(prefix, StringComparison.Ordinal)));
             if (rows.Count > 0) after = rows[^1].Name;
         }
 
-        string? next = names.Count > most ? names[most - 1] : null;
+        string? next = names.Count > maxResults ? names[maxResults - 1] : null;
         return reply =>
         {
-            reply.Texts("QueueUrls", "QueueUrl", names.Take(most).Select(name => QueueAddress.Of(context.Request.BaseAddress, name)));
+            reply.Texts("QueueUrls", "QueueUrl", names.Take(maxResults).Select(name => QueueAddress.Of(context.Request.BaseAddress, name)));
             reply.TextIfAny("NextToken", next);
         };
     }

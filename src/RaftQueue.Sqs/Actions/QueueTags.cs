@@ -8,7 +8,7 @@ namespace RaftQueue.Sqs.Actions;
 /// <summary>The actions on queue tags, which are user-defined labels.</summary>
 internal static class QueueTags
 {
-    private const int MostBytes = 1024; // four times the SQS limit, to allow for the longest UTF-8 characters
+    private const int MaxBytes = 1024; // four times the SQS limit, to allow for the longest UTF-8 characters
 
     public static async Task<Action<ReplyWriter>> AddAsync(ActionContext context)
     {
@@ -23,7 +23,7 @@ internal static class QueueTags
     {
         byte[] queue = context.Queue();
         var patch = new SettingsPatch();
-        foreach (string key in context.Fields.Texts("TagKeys", "TagKey")) patch.Keep(QueueState.TagPrefix + key, null);
+        foreach (string key in context.Fields.Texts("TagKeys", "TagKey")) patch.SetHeader(QueueState.TagPrefix + key, null);
         await QueueActions.ChangeAsync(context, queue, patch).ConfigureAwait(false);
         return SqsAction.WriteNothing;
     }
@@ -39,9 +39,9 @@ internal static class QueueTags
     {
         foreach ((string key, string value) in tags)
         {
-            bool isValid = key.Length > 0 && MessageText.IsValid(key) && MessageText.IsValid(value) && Encoding.UTF8.GetByteCount(key) + Encoding.UTF8.GetByteCount(value) <= MostBytes;
-            if (!isValid) throw new SqsException(SqsError.Invalid($"The tag {MessageText.Clean(key[..Math.Min(key.Length, 128)])} is empty, too long, or has invalid characters."));
-            patch.Keep(QueueState.TagPrefix + key, value);
+            bool isValid = key.Length > 0 && MessageText.IsValid(key) && MessageText.IsValid(value) && Encoding.UTF8.GetByteCount(key) + Encoding.UTF8.GetByteCount(value) <= MaxBytes;
+            if (!isValid) throw new SqsException(SqsError.Invalid($"The tag {MessageText.Sanitize(key[..Math.Min(key.Length, 128)])} is empty, too long, or has invalid characters."));
+            patch.SetHeader(QueueState.TagPrefix + key, value);
         }
     }
 }

@@ -13,25 +13,25 @@ namespace RaftQueue.Sqs.Actions;
 /// <summary>Implements receiving messages by leasing jobs.</summary>
 internal static class Receiving
 {
-    private const int MostNames = 1000;
+    private const int MaxNames = 1000;
 
     public static async Task<Action<ReplyWriter>> ReceiveAsync(ActionContext context)
     {
         RequestFields fields = context.Fields;
         byte[] queue = context.Queue();
-        int most = (int)(fields.Number("MaxNumberOfMessages", 1, context.Limits.Messages) ?? 1);
+        int maxMessages = (int)(fields.Number("MaxNumberOfMessages", 1, context.Limits.Messages) ?? 1);
         long? leaseMs = fields.Number("VisibilityTimeout", 0, context.Limits.MaxLeaseMs / 1000) * 1000;
         long? waitMs = fields.Number("WaitTimeSeconds", 0, context.Limits.WaitMs / 1000) * 1000;
-        IReadOnlyList<string> told = [.. fields.Texts("AttributeNames", "AttributeName"), .. fields.Texts("MessageSystemAttributeNames", "MessageSystemAttributeName")];
+        IReadOnlyList<string> systemAttributes = [.. fields.Texts("AttributeNames", "AttributeName"), .. fields.Texts("MessageSystemAttributeNames", "MessageSystemAttributeName")];
         IReadOnlyList<string> attributes = fields.Texts("MessageAttributeNames", "MessageAttributeName");
-        if (told.Count + attributes.Count > MostNames) throw new SqsException(SqsError.Invalid($"The request names more than {MostNames} attributes."));
-        IReadOnlyList<ReceivedMessage> messages = await LeaseAsync(context, Order, waitMs ?? await UsualWaitMsAsync(context, queue).ConfigureAwait(false)).ConfigureAwait(false);
-        return reply => reply.Items("Messages", "Message", messages, (writer, message) => message.Write(writer, told, attributes));
+        if (systemAttributes.Count + attributes.Count > MaxNames) throw new SqsException(SqsError.Invalid($"The request names more than {MaxNames} attributes."));
+        IReadOnlyList<ReceivedMessage> messages = await LeaseAsync(context, Order, waitMs ?? await DefaultWaitMsAsync(context, queue).ConfigureAwait(false)).ConfigureAwait(false);
+        return reply => reply.Items("Messages", "Message", messages, (writer, message) => message.Write(writer, systemAttributes, attributes));
 
-        LeaseOrder Order(long wait) => new()
+        LeaseParameters Order(long wait) => new()
         {
             Queues = [queue],
-            MaxJobs = most,
+            MaxJobs = maxMessages,
             MaxBytes = context.Limits.ReceivedBytes,
             LeaseMs = leaseMs is { } given ? Math.Max(given, context.Limits.MinLeaseMs) : null,
             WaitMs = wait,
@@ -40,13 +40,13 @@ internal static class Receiving
         };
     }
 
-    private static async Task<IReadOnlyList<ReceivedMessage>> LeaseAsync(ActionContext context, Func<long, LeaseOrder> order, long waitMs)
+    private static async Task<IReadOnlyList<ReceivedMessage>> LeaseAsync(ActionContext context, Func<long, LeaseParameters> order, long waitMs)
     {
         LeaseOutcome outcome = await context.Cluster.LeaseAsync(order, waitMs, context.CallerGone).ConfigureAwait(false);
         context.CallerGone.ThrowIfCancellationRequested();
         if (outcome.IsGrant) return Read(outcome.Leased);
         // An outage is not reported as an error to a polling client. The client receives no messages instead.
-        return Cluster.ErrorOf(outcome.Leased) is { IsSenders: true } error ? throw new SqsException(error) : [];
+        return Cluster.ErrorOf(outcome.Leased) is { IsSenderFault: true } error ? throw new SqsException(error) : [];
     }
 
     /// <summary>
@@ -58,10 +58,10 @@ internal static class Receiving
             ? IdempotencyKey.Of("", $"sqs/{Encoding.ASCII.GetString(queue)}/receive", id, body: default)
             : null;
 
-    private static async Task<long> UsualWaitMsAsync(ActionContext context, byte[] queue)
+    private static async Task<long> DefaultWaitMsAsync(ActionContext context, byte[] queue)
     {
         QueueState state = await context.Cluster.ReadQueueAsync(queue, ReadConsistency.Stale, context.CallerGone).ConfigureAwait(false);
-        bool isSet = long.TryParse(state.KeptAttribute(QueueAttributes.ReceiveWait), NumberStyles.None, CultureInfo.InvariantCulture, out long seconds);
+        bool isSet = long.TryParse(state.StoredAttribute(QueueAttributes.ReceiveWait), NumberStyles.None, CultureInfo.InvariantCulture, out long seconds);
         return isSet ? 1000 * Math.Min(seconds, context.Limits.WaitMs / 1000) : 0;
     }
 

@@ -30,11 +30,11 @@ internal static class Sending
         byte[] queue = context.Queue();
         IReadOnlyList<BatchEntry> entries = BatchEntry.Read(context, Action);
         QueueState state = await FindQueueAsync(context, queue).ConfigureAwait(false);
-        IReadOnlyList<(BatchEntry Entry, NewMessage Message)> good = BatchEntry.ReadEach(entries, fields => NewMessage.Read(fields, context.Limits.MessageBytes, state));
-        JobId[] ids = good.Count == 0 ? [] : await EnqueueAsync(context, queue, [.. good.Select(static one => one.Message)]).ConfigureAwait(false);
+        IReadOnlyList<(BatchEntry Entry, NewMessage Message)> valid = BatchEntry.ReadEach(entries, fields => NewMessage.Read(fields, context.Limits.MessageBytes, state));
+        JobId[] ids = valid.Count == 0 ? [] : await EnqueueAsync(context, queue, [.. valid.Select(static one => one.Message)]).ConfigureAwait(false);
         var sent = new Dictionary<BatchEntry, (NewMessage Message, JobId Id)>();
-        for (int i = 0; i < ids.Length; i++) sent.Add(good[i].Entry, (good[i].Message, ids[i]));
-        return BatchEntry.Answer(Action, entries, (reply, entry) => WriteSent(reply, state, sent[entry].Message, sent[entry].Id));
+        for (int i = 0; i < ids.Length; i++) sent.Add(valid[i].Entry, (valid[i].Message, ids[i]));
+        return BatchEntry.Respond(Action, entries, (reply, entry) => WriteSent(reply, state, sent[entry].Message, sent[entry].Id));
     }
 
     /// <summary>
@@ -50,9 +50,9 @@ internal static class Sending
     private static void WriteSent(ReplyWriter reply, QueueState queue, NewMessage message, JobId id)
     {
         reply.Text("MessageId", id.ToUuid());
-        reply.Text("MD5OfMessageBody", message.BodySum);
-        reply.TextIfAny("MD5OfMessageAttributes", message.AttributeSum);
-        reply.TextIfAny("MD5OfMessageSystemAttributes", message.SystemAttributeSum);
+        reply.Text("MD5OfMessageBody", message.BodyChecksum);
+        reply.TextIfAny("MD5OfMessageAttributes", message.AttributeChecksum);
+        reply.TextIfAny("MD5OfMessageSystemAttributes", message.SystemAttributeChecksum);
         if (queue.IsFifo) reply.Text(SystemAttributes.SequenceNumber, SystemAttributes.SequenceNumberOf(id.Sequence));
     }
 

@@ -15,7 +15,7 @@ namespace RaftQueue.Sqs.Messages;
 /// <param name="Priority">Higher values run first, as in RabbitMQ.</param>
 internal sealed record CeleryTask(string Name, long? DueMs, long? ExpiresMs, int? Priority)
 {
-    private const int MostNameCharacters = 128; // the maximum length of a job type
+    private const int MaxNameCharacters = 128; // the maximum length of a job type
 
     /// <summary>Returns the task in a message body, or null if the message is not from Celery.</summary>
     public static CeleryTask? Find(string body)
@@ -48,7 +48,7 @@ internal sealed record CeleryTask(string Name, long? DueMs, long? ExpiresMs, int
         string name = task.GetString()!;
         if (name.Length == 0) return null;
         int? priority = TryGet(properties, "priority", JsonValueKind.Number, out JsonElement number) && number.TryGetInt32(out int given) ? Math.Clamp(given, 0, JobLimits.MaxPriority) : null;
-        return new CeleryTask(MessageText.Clean(name[..Math.Min(name.Length, MostNameCharacters)]), TimeOf(headers, "eta"), TimeOf(headers, "expires"), priority);
+        return new CeleryTask(MessageText.Sanitize(name[..Math.Min(name.Length, MaxNameCharacters)]), TimeOf(headers, "eta"), TimeOf(headers, "expires"), priority);
     }
 
     /// <summary>Reads a timestamp header. A time without a zone is treated as UTC, which is Celery's default.</summary>

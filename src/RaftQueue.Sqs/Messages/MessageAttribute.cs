@@ -22,7 +22,7 @@ internal sealed record MessageAttribute(string DataType, string? Text, byte[]? B
 
     public static MessageAttribute Read(string name, RequestFields fields)
     {
-        if (name.Length is 0 or > 256 || !MessageText.IsValid(name)) throw Invalid($"The message attribute name '{MessageText.Clean(name[..Math.Min(name.Length, 256)])}' is invalid.");
+        if (name.Length is 0 or > 256 || !MessageText.IsValid(name)) throw Invalid($"The message attribute name '{MessageText.Sanitize(name[..Math.Min(name.Length, 256)])}' is invalid.");
         if (fields.Text("DataType") is not { Length: > 0 and <= 256 } type) throw Invalid($"The message attribute '{name}' must contain a non-empty message attribute type.");
         string kind = type.Split('.')[0];
         if (kind is not ("String" or "Number" or "Binary") || !MessageText.IsValid(type))
@@ -56,16 +56,16 @@ internal sealed record MessageAttribute(string DataType, string? Text, byte[]? B
     /// <summary>
     /// Reads the output of <see cref="Write(Utf8JsonWriter)"/>. Throws the usual JSON reader exceptions for any other input.
     /// </summary>
-    public static MessageAttribute Read(JsonElement kept)
+    public static MessageAttribute Read(JsonElement stored)
     {
-        string type = TextOf(kept, "type");
-        return kept.TryGetProperty("base64", out JsonElement bytes)
+        string type = TextOf(stored, "type");
+        return stored.TryGetProperty("base64", out JsonElement bytes)
             ? new MessageAttribute(type, null, bytes.GetBytesFromBase64())
-            : new MessageAttribute(type, TextOf(kept, "value"), null);
+            : new MessageAttribute(type, TextOf(stored, "value"), null);
     }
 
     /// <summary>Returns the checksum that clients use to verify the attributes, or null if there are no attributes.</summary>
-    public static string? SumOf(IReadOnlyCollection<KeyValuePair<string, MessageAttribute>> attributes)
+    public static string? ChecksumOf(IReadOnlyCollection<KeyValuePair<string, MessageAttribute>> attributes)
     {
         if (attributes.Count == 0) return null;
         using var data = new MemoryStream();
@@ -77,15 +77,15 @@ internal sealed record MessageAttribute(string DataType, string? Text, byte[]? B
             Add(data, attribute.Bytes ?? Encoding.UTF8.GetBytes(attribute.Text!));
         }
 
-        return SumOf(data.GetBuffer().AsSpan(0, (int)data.Length));
+        return ChecksumOf(data.GetBuffer().AsSpan(0, (int)data.Length));
     }
 
     /// <summary>Returns the MD5 hash in hexadecimal. The protocol requires it; it is not used for security.</summary>
 #pragma warning disable CA5351 // Clients compare it with their own MD5 hash.
-    public static string SumOf(ReadOnlySpan<byte> data) => Convert.ToHexStringLower(MD5.HashData(data));
+    public static string ChecksumOf(ReadOnlySpan<byte> data) => Convert.ToHexStringLower(MD5.HashData(data));
 #pragma warning restore CA5351
 
-    private static string TextOf(JsonElement kept, string name) => kept.GetProperty(name).GetString() ?? throw new FormatException($"{name} is null.");
+    private static string TextOf(JsonElement stored, string name) => stored.GetProperty(name).GetString() ?? throw new FormatException($"{name} is null.");
 
     private static void Add(MemoryStream data, ReadOnlySpan<byte> value)
     {

@@ -29,10 +29,10 @@ internal static class MessageBody
     {
         if (kind == PayloadKind.Bytes) return Convert.ToBase64String(payload);
         if (payload.IsEmpty) return "null";
-        if (payload[0] != '"') return MessageText.Clean(Encoding.UTF8.GetString(payload));
+        if (payload[0] != '"') return MessageText.Sanitize(Encoding.UTF8.GetString(payload));
         var reader = new Utf8JsonReader(payload);
         reader.Read();
-        return MessageText.Clean(reader.GetString()!);
+        return MessageText.Sanitize(reader.GetString()!);
     }
 
     private static bool IsObjectOrArray(ReadOnlySpan<byte> utf8)

@@ -17,17 +17,17 @@ internal sealed class NewMessage
     /// </summary>
     private const string DelayAttribute = "RaftQueue.DelayMs";
 
-    private static readonly RetryPolicy AtOnce = new(BackoffKind.Fixed, BaseMs: 0, MaxMs: 0, JitterPpm: 0);
+    private static readonly RetryPolicy ImmediateRetry = new(BackoffKind.Fixed, BaseMs: 0, MaxMs: 0, JitterPpm: 0);
 
     private readonly string _body;
     private readonly SortedDictionary<string, MessageAttribute> _attributes;
     private readonly SortedDictionary<string, MessageAttribute> _systemAttributes;
     private readonly long? _delayMs;
     private readonly QueueState _queue;
-    private readonly FifoPlace? _place;
+    private readonly FifoMetadata? _fifo;
     private readonly string? _tenant;
 
-    private NewMessage(RequestFields fields, int mostBytes, QueueState queue)
+    private NewMessage(RequestFields fields, int maxBytes, QueueState queue)
     {
         _queue = queue;
         _body = fields.Required("MessageBody");
@@ -38,24 +38,24 @@ internal sealed class NewMessage
             ? RequestFields.Number(DelayAttribute, delay.Text, 0, JobLimits.MaxDurationMs)
             : fields.Number("DelaySeconds", 0, JobLimits.MaxDurationMs / 1000) * 1000;
         byte[] utf8 = Encoding.UTF8.GetBytes(_body);
-        BodySum = MessageAttribute.SumOf(utf8);
-        if (utf8.Length + _attributes.Sum(static attribute => (long)Encoding.UTF8.GetByteCount(attribute.Key) + attribute.Value.Length) > mostBytes)
-            throw new SqsException(SqsError.Invalid($"One or more parameters are invalid. Reason: Message must be shorter than {mostBytes} bytes."));
-        if (queue.IsFifo) _place = FifoPlace.Read(fields, _body, queue);
+        BodyChecksum = MessageAttribute.ChecksumOf(utf8);
+        if (utf8.Length + _attributes.Sum(static attribute => (long)Encoding.UTF8.GetByteCount(attribute.Key) + attribute.Value.Length) > maxBytes)
+            throw new SqsException(SqsError.Invalid($"One or more parameters are invalid. Reason: Message must be shorter than {maxBytes} bytes."));
+        if (queue.IsFifo) _fifo = FifoMetadata.Read(fields, _body, queue);
         else _tenant = ReadTenant(fields);
     }
 
-    public string BodySum { get; }
+    public string BodyChecksum { get; }
 
-    public string? AttributeSum => MessageAttribute.SumOf(_attributes);
+    public string? AttributeChecksum => MessageAttribute.ChecksumOf(_attributes);
 
-    public string? SystemAttributeSum => MessageAttribute.SumOf(_systemAttributes);
+    public string? SystemAttributeChecksum => MessageAttribute.ChecksumOf(_systemAttributes);
 
     /// <summary>Reads and validates a message.</summary>
     /// <param name="fields">The fields of the request or of a batch entry.</param>
-    /// <param name="mostBytes">The size limit for the body and attributes together.</param>
+    /// <param name="maxBytes">The size limit for the body and attributes together.</param>
     /// <param name="queue">The destination queue.</param>
-    public static NewMessage Read(RequestFields fields, int mostBytes, QueueState queue) => new(fields, mostBytes, queue);
+    public static NewMessage Read(RequestFields fields, int maxBytes, QueueState queue) => new(fields, maxBytes, queue);
 
     /// <summary>Writes the job that represents this message.</summary>
     /// <param name="nowMs">The current time in Unix milliseconds.</param>
@@ -63,10 +63,10 @@ internal sealed class NewMessage
     {
         byte[] payload = MessageBody.ToPayload(_body);
         var headers = new List<KeyValuePair<string, string>>();
-        if (KeptAttributes.Keep(_attributes, ref payload) is { } kept) headers.Add(KeyValuePair.Create(KeptAttributes.Header, kept));
+        if (StoredMessageAttributes.Store(_attributes, ref payload) is { } stored) headers.Add(KeyValuePair.Create(StoredMessageAttributes.Header, stored));
         if (_systemAttributes.TryGetValue(SystemAttributes.TraceHeader, out MessageAttribute? trace) && trace.Text is { } text) headers.Add(KeyValuePair.Create(SystemAttributes.TraceHeader, text));
-        if (_tenant is not null) headers.Add(KeyValuePair.Create(FifoPlace.GroupField, _tenant));
-        if (_place is not null) headers.Add(KeyValuePair.Create(FifoPlace.DeduplicationField, _place.DeduplicationId));
+        if (_tenant is not null) headers.Add(KeyValuePair.Create(FifoMetadata.GroupField, _tenant));
+        if (_fifo is not null) headers.Add(KeyValuePair.Create(FifoMetadata.DeduplicationField, _fifo.DeduplicationId));
         using var content = new PooledBuffer();
         int start = JobContent.Begin(content);
         // Always write the headers, even if empty, so that the job does not inherit the queue's default headers, which hold the
@@ -92,22 +92,22 @@ internal sealed class NewMessage
             DelayMs = dueMs is null ? _delayMs : null,
             RunAtMs = dueMs,
             ExpireAfterMs = task?.ExpiresMs is { } end ? Math.Clamp(end - Math.Max(nowMs + (_delayMs ?? 0), dueMs ?? 0), 1, JobLimits.MaxDurationMs) : null,
-            Group = Encoding.UTF8.GetBytes(_place?.Group ?? ""),
-            UniqueKey = _place?.UniqueKey,
+            Group = Encoding.UTF8.GetBytes(_fifo?.Group ?? ""),
+            UniqueKey = _fifo?.UniqueKey,
             UniqueUntil = UniqueUntil.Window,
-            UniqueWindowMs = FifoPlace.WindowMs,
+            UniqueWindowMs = FifoMetadata.WindowMs,
             OnConflict = ConflictChoice.Return,
             MaxAttempts = defaults.MaxAttempts is null ? (int)UnlimitedAttempts : null,
-            Retry = defaults.Retry is null ? AtOnce : null,
+            Retry = defaults.Retry is null ? ImmediateRetry : null,
         }.Write(writer);
     }
 
     /// <summary>In a standard (non-FIFO) queue, the message group only identifies the tenant.</summary>
     private static string? ReadTenant(RequestFields fields)
     {
-        if (!string.IsNullOrEmpty(fields.Text(FifoPlace.DeduplicationField)))
+        if (!string.IsNullOrEmpty(fields.Text(FifoMetadata.DeduplicationField)))
             throw new SqsException(SqsError.Invalid("The request includes the parameter MessageDeduplicationId, which is valid only for queues whose name ends with .fifo"));
-        return fields.Text(FifoPlace.GroupField) is { Length: > 0 } group ? FifoPlace.Checked(FifoPlace.GroupField, group, JobLimits.MaxGroupBytes) : null;
+        return fields.Text(FifoMetadata.GroupField) is { Length: > 0 } group ? FifoMetadata.Checked(FifoMetadata.GroupField, group, JobLimits.MaxGroupBytes) : null;
     }
 
     private static SortedDictionary<string, MessageAttribute> ReadAttributes(IReadOnlyList<KeyValuePair<string, RequestFields>> given)

@@ -12,7 +12,7 @@ internal sealed class ReceivedMessage
     private readonly string _id;
     private readonly string _token;
     private readonly string _body;
-    private readonly IReadOnlyList<KeyValuePair<string, string>> _told;
+    private readonly IReadOnlyList<KeyValuePair<string, string>> _systemAttributes;
     private readonly SortedDictionary<string, MessageAttribute> _attributes;
 
     public ReceivedMessage(ShardId shard, scoped in GrantView grant)
@@ -23,28 +23,28 @@ internal sealed class ReceivedMessage
         _token = new LeaseToken(id, grant.Fence).ToString();
         IReadOnlyDictionary<string, string> headers = SystemAttributes.HeadersOf(grant.Job.Content);
         JobView job = grant.Job;
-        _attributes = KeptAttributes.Read(ref job, headers);
+        _attributes = StoredMessageAttributes.Read(ref job, headers);
         _body = MessageBody.Of(job.PayloadKind, job.Payload);
-        _told = SystemAttributes.Of(grant.Job, headers);
+        _systemAttributes = SystemAttributes.Of(grant.Job, headers);
     }
 
     /// <summary>Writes the message with the attributes that the client requested.</summary>
-    /// <param name="told">The names of the requested system attributes, or <c>All</c>.</param>
+    /// <param name="systemAttributes">The names of the requested system attributes, or <c>All</c>.</param>
     /// <param name="attributes">
     /// The names of the requested message attributes. <c>All</c>, <c>.*</c> and <c>prefix.*</c> are wildcards.
     /// </param>
-    public void Write(ReplyWriter reply, IReadOnlyCollection<string> told, IReadOnlyCollection<string> attributes)
+    public void Write(ReplyWriter reply, IReadOnlyCollection<string> systemAttributes, IReadOnlyCollection<string> attributes)
     {
         reply.Text("MessageId", _id);
         reply.Text("ReceiptHandle", _token);
-        reply.Text("MD5OfBody", MessageAttribute.SumOf(Encoding.UTF8.GetBytes(_body)));
+        reply.Text("MD5OfBody", MessageAttribute.ChecksumOf(Encoding.UTF8.GetBytes(_body)));
         reply.Text("Body", _body);
-        reply.Pairs("Attributes", "Attribute", [.. _told.Where(one => told.Contains("All", StringComparer.Ordinal) || told.Contains(one.Key, StringComparer.Ordinal))]);
-        KeyValuePair<string, MessageAttribute>[] wanted = [.. _attributes.Where(one => attributes.Any(name => IsMeant(name, one.Key)))];
-        reply.TextIfAny("MD5OfMessageAttributes", MessageAttribute.SumOf(wanted));
+        reply.Pairs("Attributes", "Attribute", [.. _systemAttributes.Where(one => systemAttributes.Contains("All", StringComparer.Ordinal) || systemAttributes.Contains(one.Key, StringComparer.Ordinal))]);
+        KeyValuePair<string, MessageAttribute>[] wanted = [.. _attributes.Where(one => attributes.Any(name => Matches(name, one.Key)))];
+        reply.TextIfAny("MD5OfMessageAttributes", MessageAttribute.ChecksumOf(wanted));
         reply.NamedItems("MessageAttributes", "MessageAttribute", wanted, static (writer, attribute) => attribute.Write(writer));
     }
 
-    private static bool IsMeant(string asked, string name) =>
-        asked == "All" || asked == name || (asked.EndsWith(".*", StringComparison.Ordinal) && name.StartsWith(asked[..^2], StringComparison.Ordinal));
+    private static bool Matches(string pattern, string name) =>
+        pattern == "All" || pattern == name || (pattern.EndsWith(".*", StringComparison.Ordinal) && name.StartsWith(pattern[..^2], StringComparison.Ordinal));
 }

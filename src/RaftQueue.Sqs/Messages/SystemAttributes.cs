@@ -20,20 +20,20 @@ internal static class SystemAttributes
 
     public static IReadOnlyList<KeyValuePair<string, string>> Of(scoped in JobView job, IReadOnlyDictionary<string, string> headers)
     {
-        var told = new List<KeyValuePair<string, string>>
+        var attributes = new List<KeyValuePair<string, string>>
         {
             Pair("SenderId", QueueAddress.Account),
             Pair("SentTimestamp", Number(job.CreatedAtMs)),
             Pair("ApproximateReceiveCount", Number(job.Attempt)),
             Pair("ApproximateFirstReceiveTimestamp", Number(FirstStartOf(job))),
         };
-        if (QueueState.IsFifoName(job.Queue)) told.Add(Pair(SequenceNumber, SequenceNumberOf(job.Sequence)));
-        if (!job.Group.IsEmpty) told.Add(Pair(FifoPlace.GroupField, Encoding.UTF8.GetString(job.Group)));
-        else if (headers.TryGetValue(FifoPlace.GroupField, out string? tenant)) told.Add(Pair(FifoPlace.GroupField, tenant));
-        if (headers.TryGetValue(FifoPlace.DeduplicationField, out string? id)) told.Add(Pair(FifoPlace.DeduplicationField, id));
-        if (headers.TryGetValue(TraceHeader, out string? trace)) told.Add(Pair(TraceHeader, trace));
-        if (!job.Origin.IsNone) told.Add(Pair("DeadLetterQueueSourceArn", QueueAddress.ArnOf(Encoding.ASCII.GetString(job.Origin.Queue))));
-        return told;
+        if (QueueState.IsFifoName(job.Queue)) attributes.Add(Pair(SequenceNumber, SequenceNumberOf(job.Sequence)));
+        if (!job.Group.IsEmpty) attributes.Add(Pair(FifoMetadata.GroupField, Encoding.UTF8.GetString(job.Group)));
+        else if (headers.TryGetValue(FifoMetadata.GroupField, out string? tenant)) attributes.Add(Pair(FifoMetadata.GroupField, tenant));
+        if (headers.TryGetValue(FifoMetadata.DeduplicationField, out string? id)) attributes.Add(Pair(FifoMetadata.DeduplicationField, id));
+        if (headers.TryGetValue(TraceHeader, out string? trace)) attributes.Add(Pair(TraceHeader, trace));
+        if (!job.Origin.IsNone) attributes.Add(Pair("DeadLetterQueueSourceArn", QueueAddress.ArnOf(Encoding.ASCII.GetString(job.Origin.Queue))));
+        return attributes;
     }
 
     /// <summary>Returns the headers of a job, which may be empty.</summary>

@@ -8,8 +8,8 @@ namespace RaftQueue.Sqs.Protocol;
 internal sealed class FormFields : RequestFields
 {
     // A batch of 1,000 messages with all allowed fields stays below this count, and no valid name is nested deeper.
-    private const int MostFields = 50_000;
-    private const int MostParts = 8;
+    private const int MaxFields = 50_000;
+    private const int MaxParts = 8;
 
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
@@ -22,18 +22,18 @@ internal sealed class FormFields : RequestFields
 
     public static FormFields Parse(ReadOnlySpan<byte> form)
     {
-        var whole = new FormFields();
+        var root = new FormFields();
         int count = 0;
         foreach (Range range in form.Split((byte)'&'))
         {
             ReadOnlySpan<byte> field = form[range];
             if (field.IsEmpty) continue;
-            if (++count > MostFields) throw Broken($"The request has more than {MostFields} fields.");
+            if (++count > MaxFields) throw Malformed($"The request has more than {MaxFields} fields.");
             int end = field.IndexOf((byte)'=');
-            whole.Add(Decode(end < 0 ? field : field[..end]), end < 0 ? "" : Decode(field[(end + 1)..]));
+            root.Add(Decode(end < 0 ? field : field[..end]), end < 0 ? "" : Decode(field[(end + 1)..]));
         }
 
-        return whole;
+        return root;
     }
 
     /// <summary>Returns the form's action without parsing the other fields, or null if it has none.</summary>
@@ -67,16 +67,16 @@ internal sealed class FormFields : RequestFields
     private IReadOnlyList<FormFields> Numbered(string list)
     {
         if (_parts?.GetValueOrDefault(list)?._parts is not { } items) return [];
-        return [.. items.OrderBy(item => PlaceOf(item.Key)).Select(static item => item.Value)];
+        return [.. items.OrderBy(item => IndexOf(item.Key)).Select(static item => item.Value)];
 
-        int PlaceOf(string key) =>
-            int.TryParse(key, NumberStyles.None, CultureInfo.InvariantCulture, out int place) ? place : throw Broken($"{list}.{key} does not have a numeric index.");
+        int IndexOf(string key) =>
+            int.TryParse(key, NumberStyles.None, CultureInfo.InvariantCulture, out int index) ? index : throw Malformed($"{list}.{key} does not have a numeric index.");
     }
 
     private void Add(string path, string text)
     {
         string[] names = path.Split('.');
-        if (names.Length > MostParts) throw Broken($"Unknown parameter {path[..Math.Min(path.Length, 100)]}.");
+        if (names.Length > MaxParts) throw Malformed($"Unknown parameter {path[..Math.Min(path.Length, 100)]}.");
         FormFields at = this;
         foreach (string name in names)
         {
@@ -97,9 +97,9 @@ internal sealed class FormFields : RequestFields
         }
         catch (DecoderFallbackException)
         {
-            throw Broken("The request is not valid UTF-8.");
+            throw Malformed("The request is not valid UTF-8.");
         }
     }
 
-    private static SqsException Broken(string message) => new(new SqsError(400, "MalformedQueryString", message));
+    private static SqsException Malformed(string message) => new(new SqsError(400, "MalformedQueryString", message));
 }

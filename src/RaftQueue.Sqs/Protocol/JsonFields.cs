@@ -9,7 +9,7 @@ internal sealed class JsonFields : RequestFields
 
     private JsonFields(JsonElement value)
     {
-        if (value.ValueKind != JsonValueKind.Object) throw Broken("Expected a JSON object.");
+        if (value.ValueKind != JsonValueKind.Object) throw Malformed("Expected a JSON object.");
         _object = value;
     }
 
@@ -23,7 +23,7 @@ internal sealed class JsonFields : RequestFields
         }
         catch (JsonException exception)
         {
-            throw Broken(exception.Message);
+            throw Malformed(exception.Message);
         }
     }
 
@@ -49,13 +49,13 @@ internal sealed class JsonFields : RequestFields
     private IEnumerable<JsonElement> Array(string name)
     {
         if (Find(name) is not { } value) return [];
-        return value.ValueKind == JsonValueKind.Array ? value.EnumerateArray() : throw Broken($"{name} must be an array.");
+        return value.ValueKind == JsonValueKind.Array ? value.EnumerateArray() : throw Malformed($"{name} must be an array.");
     }
 
     private IEnumerable<KeyValuePair<string, JsonElement>> Members(string name)
     {
         if (Find(name) is not { } value) return [];
-        if (value.ValueKind != JsonValueKind.Object) throw Broken($"{name} must be an object.");
+        if (value.ValueKind != JsonValueKind.Object) throw Malformed($"{name} must be an object.");
         return value.EnumerateObject().Select(member => KeyValuePair.Create(Decoded(name, () => member.Name), member.Value));
     }
 
@@ -64,7 +64,7 @@ internal sealed class JsonFields : RequestFields
     {
         JsonValueKind.String => Decoded(name, () => value.GetString()!),
         JsonValueKind.Number or JsonValueKind.True or JsonValueKind.False => value.GetRawText(),
-        _ => throw Broken($"{name} must be a string."),
+        _ => throw Malformed($"{name} must be a string."),
     };
 
     private static T Decoded<T>(string name, Func<T> read)
@@ -75,9 +75,9 @@ internal sealed class JsonFields : RequestFields
         }
         catch (InvalidOperationException)
         {
-            throw Broken($"{name}, or another name in the same object, contains invalid UTF-8 or an unpaired surrogate.");
+            throw Malformed($"{name}, or another name in the same object, contains invalid UTF-8 or an unpaired surrogate.");
         }
     }
 
-    private static SqsException Broken(string message) => new(new SqsError(400, "SerializationException", message));
+    private static SqsException Malformed(string message) => new(new SqsError(400, "SerializationException", message));
 }

@@ -26,7 +26,7 @@ internal sealed class JsonReplyWriter : ReplyWriter
             reply.Text("message", error.Message);
         }),
         // Clients that originated with the query protocol select the exception type by that protocol's error codes.
-        [RequestId(requestId), KeyValuePair.Create("x-amzn-query-error", $"{error.Code};{(error.IsSenders ? "Sender" : "Receiver")}")]);
+        [RequestId(requestId), KeyValuePair.Create("x-amzn-query-error", $"{error.Code};{(error.IsSenderFault ? "Sender" : "Receiver")}")]);
 
     public override void Text(string name, string value) => _json.WriteString(name, value);
 

@@ -8,7 +8,7 @@ internal static class MessageText
     public static bool IsValid(string text) => FirstInvalid(text, 0) < 0;
 
     /// <summary>Returns the text with each invalid character replaced by U+FFFD.</summary>
-    public static string Clean(string text)
+    public static string Sanitize(string text)
     {
         int at = FirstInvalid(text, 0);
         if (at < 0) return text;

@@ -24,13 +24,13 @@ internal abstract class RequestFields
 
     public string Required(string name) => Text(name) is { Length: > 0 } text ? text : throw new SqsException(SqsError.Missing(name));
 
-    public long? Number(string name, long least, long most) => Number(name, Text(name), least, most);
+    public long? Number(string name, long min, long max) => Number(name, Text(name), min, max);
 
-    public static long? Number(string name, string? text, long least, long most)
+    public static long? Number(string name, string? text, long min, long max)
     {
         if (text is null) return null;
         bool isNumber = long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number);
-        if (isNumber && number >= least && number <= most) return number;
-        throw new SqsException(SqsError.Invalid($"Value {text} for parameter {name} is invalid. Reason: Must be between {least} and {most}, if provided."));
+        if (isNumber && number >= min && number <= max) return number;
+        throw new SqsException(SqsError.Invalid($"Value {text} for parameter {name} is invalid. Reason: Must be between {min} and {max}, if provided."));
     }
 }

@@ -33,15 +33,15 @@ internal sealed class XmlReplyWriter : ReplyWriter
     public static SqsReply Write(string requestId, SqsError error) => Document(error.Status, requestId, "ErrorResponse", xml =>
     {
         xml.WriteStartElement("Error");
-        xml.WriteElementString("Type", error.IsSenders ? "Sender" : "Receiver");
+        xml.WriteElementString("Type", error.IsSenderFault ? "Sender" : "Receiver");
         xml.WriteElementString("Code", error.Code);
-        xml.WriteElementString("Message", MessageText.Clean(error.Message));
+        xml.WriteElementString("Message", MessageText.Sanitize(error.Message));
         xml.WriteEndElement();
         xml.WriteElementString("RequestId", requestId);
     });
 
     /// <summary>Replaces invalid characters, because jobs from the HTTP API may contain text that XML cannot represent.</summary>
-    public override void Text(string name, string value) => _xml.WriteElementString(name, MessageText.Clean(value));
+    public override void Text(string name, string value) => _xml.WriteElementString(name, MessageText.Sanitize(value));
 
     public override void Flag(string name, bool value) => _xml.WriteElementString(name, value ? "true" : "false");
 

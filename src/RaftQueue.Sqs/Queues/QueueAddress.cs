@@ -10,11 +10,11 @@ internal static class QueueAddress
     public const string Account = "000000000000";
 
     private const int ArnParts = 6;
-    private const string ArnStart = "arn:aws:sqs:us-east-1:" + Account + ":";
+    private const string ArnPrefix = "arn:aws:sqs:us-east-1:" + Account + ":";
 
     public static string Of(string baseAddress, string queue) => $"{baseAddress}/{Account}/{queue}";
 
-    public static string ArnOf(string queue) => ArnStart + queue;
+    public static string ArnOf(string queue) => ArnPrefix + queue;
 
     /// <summary>Returns the queue name at the end of a queue URL.</summary>
     public static byte[] Parse(string address) => Checked(Uri.UnescapeDataString(address[(address.LastIndexOf('/') + 1)..]));

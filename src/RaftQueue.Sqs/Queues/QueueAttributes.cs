@@ -18,18 +18,18 @@ internal static class QueueAttributes
     private const string MessageSize = "MaximumMessageSize";
     private const long DefaultLeaseMs = 30_000;
 
-    private static readonly string[] Kept =
+    private static readonly string[] Stored =
     [
         ReceiveWait, MessageSize, "Policy", "KmsMasterKeyId", "KmsDataKeyReusePeriodSeconds", "SqsManagedSseEnabled", "RedriveAllowPolicy",
     ];
 
     /// <summary>The stored attributes that only FIFO queues have.</summary>
-    private static readonly string[] KeptOfFifo = [ContentBasedDeduplication, DeduplicationScope, "FifoThroughputLimit"];
+    private static readonly string[] StoredForFifo = [ContentBasedDeduplication, DeduplicationScope, "FifoThroughputLimit"];
 
-    private static readonly string[] Told =
+    private static readonly string[] Reported =
     [
         "ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible", "ApproximateNumberOfMessagesDelayed", "QueueArn", "VisibilityTimeout", "DelaySeconds",
-        "MessageRetentionPeriod", "RedrivePolicy", Created, Modified, .. Kept, Fifo, .. KeptOfFifo,
+        "MessageRetentionPeriod", "RedrivePolicy", Created, Modified, .. Stored, Fifo, .. StoredForFifo,
     ];
 
     /// <summary>Validates the attributes from a client and adds them to a patch.</summary>
@@ -48,33 +48,33 @@ internal static class QueueAttributes
                 case "RedrivePolicy": SetRedrive(value, queue, patch); break;
                 case ReceiveWait:
                     Milliseconds(name, value, limits.WaitMs);
-                    patch.Keep(QueueState.KeptPrefix + name, value);
+                    patch.SetHeader(QueueState.AttributePrefix + name, value);
                     break;
                 case Fifo:
                     // The queue's name determines whether it is a FIFO queue.
                     if (value != (QueueState.IsFifoName(queue) ? "true" : "false")) throw InvalidName(value);
                     break;
                 default:
-                    bool isKept = Kept.Contains(name, StringComparer.Ordinal) || (QueueState.IsFifoName(queue) && KeptOfFifo.Contains(name, StringComparer.Ordinal));
-                    if (!isKept) throw UnknownName(name);
+                    bool isStored = Stored.Contains(name, StringComparer.Ordinal) || (QueueState.IsFifoName(queue) && StoredForFifo.Contains(name, StringComparer.Ordinal));
+                    if (!isStored) throw UnknownName(name);
                     if (!Protocol.MessageText.IsValid(value)) throw InvalidValue(name, value);
-                    patch.Keep(QueueState.KeptPrefix + name, value.Length == 0 ? null : value);
+                    patch.SetHeader(QueueState.AttributePrefix + name, value.Length == 0 ? null : value);
                     break;
             }
         }
     }
 
     /// <summary>Returns the requested attributes. <c>All</c> selects every attribute.</summary>
-    public static IReadOnlyList<KeyValuePair<string, string>> Of(QueueState queue, IReadOnlyList<string> asked, SqsLimits limits)
+    public static IReadOnlyList<KeyValuePair<string, string>> Of(QueueState queue, IReadOnlyList<string> requested, SqsLimits limits)
     {
-        foreach (string attribute in asked)
+        foreach (string attribute in requested)
         {
-            if (attribute != "All" && !Told.Contains(attribute, StringComparer.Ordinal)) throw UnknownName(attribute);
+            if (attribute != "All" && !Reported.Contains(attribute, StringComparer.Ordinal)) throw UnknownName(attribute);
         }
 
         return
         [
-            .. from attribute in asked.Contains("All", StringComparer.Ordinal) ? Told : asked.Distinct(StringComparer.Ordinal)
+            .. from attribute in requested.Contains("All", StringComparer.Ordinal) ? Reported : requested.Distinct(StringComparer.Ordinal)
                let value = ValueOf(queue, attribute, limits)
                where value is not null
                select KeyValuePair.Create(attribute, value),
@@ -91,12 +91,12 @@ internal static class QueueAttributes
         "DelaySeconds" => Number((queue.Settings.Defaults.DelayMs ?? 0) / 1000),
         // Without this setting, messages are retained forever. Clients parse the value as a 32-bit integer.
         "MessageRetentionPeriod" => Number(Math.Min((queue.Settings.Defaults.ExpireAfterMs ?? long.MaxValue) / 1000, int.MaxValue)),
-        MessageSize => queue.KeptAttribute(attribute) ?? Number(limits.MessageBytes),
+        MessageSize => queue.StoredAttribute(attribute) ?? Number(limits.MessageBytes),
         "RedrivePolicy" => RedrivePolicy.Of(queue),
         Fifo => queue.IsFifo ? "true" : null,
         ContentBasedDeduplication when queue.IsFifo => queue.IsTrue(attribute) ? "true" : "false",
-        ReceiveWait => queue.KeptAttribute(attribute) ?? "0",
-        _ => queue.KeptAttribute(attribute),
+        ReceiveWait => queue.StoredAttribute(attribute) ?? "0",
+        _ => queue.StoredAttribute(attribute),
     };
 
     private static void SetRedrive(string value, byte[] queue, SettingsPatch patch)
@@ -104,19 +104,19 @@ internal static class QueueAttributes
         RedrivePolicy? policy = value.Length == 0 ? null : RedrivePolicy.Parse(value);
         if (policy?.DeadLetterQueue.AsSpan().SequenceEqual(queue) == true) throw InvalidValue("RedrivePolicy", value);
         patch.Set("deadLetterQueue", policy is null ? null : System.Text.Encoding.ASCII.GetString(policy.DeadLetterQueue));
-        patch.SetDefault("maxAttempts", policy?.MostReceives);
+        patch.SetDefault("maxAttempts", policy?.MaxReceives);
     }
 
-    private static long Milliseconds(string name, string value, long mostMs) =>
-        long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out long seconds) && seconds <= mostMs / 1000 ? seconds * 1000 : throw InvalidValue(name, value);
+    private static long Milliseconds(string name, string value, long maxMs) =>
+        long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out long seconds) && seconds <= maxMs / 1000 ? seconds * 1000 : throw InvalidValue(name, value);
 
     private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
 
     private static SqsException InvalidName(string isFifo) => new(SqsError.Invalid(
-        $"Value {Protocol.MessageText.Clean(isFifo)} for parameter FifoQueue is invalid. Reason: A queue name must end with the .fifo suffix if, and only if, it is a FIFO queue."));
+        $"Value {Protocol.MessageText.Sanitize(isFifo)} for parameter FifoQueue is invalid. Reason: A queue name must end with the .fifo suffix if, and only if, it is a FIFO queue."));
 
-    private static SqsException UnknownName(string name) => new(new SqsError(400, "InvalidAttributeName", $"Unknown Attribute {Protocol.MessageText.Clean(name)}."));
+    private static SqsException UnknownName(string name) => new(new SqsError(400, "InvalidAttributeName", $"Unknown Attribute {Protocol.MessageText.Sanitize(name)}."));
 
     private static SqsException InvalidValue(string name, string value) =>
-        new(new SqsError(400, "InvalidAttributeValue", $"Invalid value for the parameter {name}: {Protocol.MessageText.Clean(value)}."));
+        new(new SqsError(400, "InvalidAttributeValue", $"Invalid value for the parameter {name}: {Protocol.MessageText.Sanitize(value)}."));
 }

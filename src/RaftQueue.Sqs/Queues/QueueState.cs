@@ -12,7 +12,7 @@ internal sealed class QueueState
     /// <summary>
     /// SQS attributes that have no RaftQueue setting are stored in the queue's default job headers, under names with this prefix.
     /// </summary>
-    public const string KeptPrefix = "sqs.";
+    public const string AttributePrefix = "sqs.";
 
     public const string TagPrefix = "sqs.tag.";
 
@@ -40,19 +40,19 @@ internal sealed class QueueState
     public long Delayed { get; private init; }
 
     /// <summary>Gets the stored attributes and tags, keyed by their prefixed names.</summary>
-    public IReadOnlyDictionary<string, string> Kept { get; private init; } = new Dictionary<string, string>(StringComparer.Ordinal);
+    public IReadOnlyDictionary<string, string> StoredHeaders { get; private init; } = new Dictionary<string, string>(StringComparer.Ordinal);
 
     public IReadOnlyList<KeyValuePair<string, string>> Tags =>
     [
-        .. from one in Kept
+        .. from one in StoredHeaders
            where one.Key.StartsWith(TagPrefix, StringComparison.Ordinal)
            select KeyValuePair.Create(one.Key[TagPrefix.Length..], one.Value),
     ];
 
     /// <summary>Returns a stored attribute, or null if it is not set.</summary>
-    public string? KeptAttribute(string name) => Kept.GetValueOrDefault(KeptPrefix + name);
+    public string? StoredAttribute(string name) => StoredHeaders.GetValueOrDefault(AttributePrefix + name);
 
-    public bool IsTrue(string attribute) => string.Equals(KeptAttribute(attribute), "true", StringComparison.OrdinalIgnoreCase);
+    public bool IsTrue(string attribute) => string.Equals(StoredAttribute(attribute), "true", StringComparison.OrdinalIgnoreCase);
 
     public static bool IsFifoName(ReadOnlySpan<byte> name) => name.EndsWith(".fifo"u8);
 
@@ -74,7 +74,7 @@ internal sealed class QueueState
             Visible = view.CountOf(JobState.Ready) + view.CountOf(JobState.Blocked),
             InFlight = view.CountOf(JobState.Leased),
             Delayed = view.CountOf(JobState.Scheduled),
-            Kept = SystemAttributes.HeadersOf(settings.Defaults.Content),
+            StoredHeaders = SystemAttributes.HeadersOf(settings.Defaults.Content),
         };
     }
 }

@@ -5,9 +5,9 @@ using System.Text.Json;
 namespace RaftQueue.Sqs.Queues;
 
 /// <summary>Specifies after how many receives a message moves to which dead-letter queue.</summary>
-internal sealed record RedrivePolicy(byte[] DeadLetterQueue, long MostReceives)
+internal sealed record RedrivePolicy(byte[] DeadLetterQueue, long MaxReceives)
 {
-    private const long MostAttempts = 1_000_000;
+    private const long MaxAttempts = 1_000_000;
 
     /// <summary>Parses <c>{"deadLetterTargetArn":"…","maxReceiveCount":5}</c>. Some clients send the count as a string.</summary>
     public static RedrivePolicy Parse(string json)
@@ -19,7 +19,7 @@ internal sealed record RedrivePolicy(byte[] DeadLetterQueue, long MostReceives)
             JsonElement count = root.GetProperty("maxReceiveCount");
             byte[] queue = QueueAddress.ParseArn(root.GetProperty("deadLetterTargetArn").GetString() ?? "");
             string text = count.ValueKind == JsonValueKind.String ? count.GetString()! : count.GetRawText();
-            if (long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long most) && most is >= 1 and <= MostAttempts) return new RedrivePolicy(queue, most);
+            if (long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long maxReceives) && maxReceives is >= 1 and <= MaxAttempts) return new RedrivePolicy(queue, maxReceives);
         }
         catch (Exception exception) when (exception is JsonException or KeyNotFoundException or InvalidOperationException)
         {
@@ -30,10 +30,10 @@ internal sealed record RedrivePolicy(byte[] DeadLetterQueue, long MostReceives)
     }
 
     /// <summary>Returns the queue's redrive policy as JSON, or null if it has none.</summary>
-    public static string? Of(QueueState queue) => queue.Settings is { DeadLetterQueue: { } letters, Defaults.MaxAttempts: { } most }
-        ? string.Create(CultureInfo.InvariantCulture, $$"""{"deadLetterTargetArn":"{{QueueAddress.ArnOf(Encoding.ASCII.GetString(letters))}}","maxReceiveCount":{{most}}}""")
+    public static string? Of(QueueState queue) => queue.Settings is { DeadLetterQueue: { } deadLetterQueue, Defaults.MaxAttempts: { } maxReceives }
+        ? string.Create(CultureInfo.InvariantCulture, $$"""{"deadLetterTargetArn":"{{QueueAddress.ArnOf(Encoding.ASCII.GetString(deadLetterQueue))}}","maxReceiveCount":{{maxReceives}}}""")
         : null;
 
     private static SqsException Invalid(string json) => new(SqsError.Invalid(
-        $"Value {Protocol.MessageText.Clean(json)} for parameter RedrivePolicy is invalid. Reason: It requires deadLetterTargetArn and a maxReceiveCount from 1 to {MostAttempts}."));
+        $"Value {Protocol.MessageText.Sanitize(json)} for parameter RedrivePolicy is invalid. Reason: It requires deadLetterTargetArn and a maxReceiveCount from 1 to {MaxAttempts}."));
 }

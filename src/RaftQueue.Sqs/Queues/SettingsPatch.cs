@@ -19,8 +19,8 @@ internal sealed class SettingsPatch
     /// <summary>Sets a default for the queue's jobs.</summary>
     public void SetDefault(string name, object? value) => _defaults[name] = value;
 
-    /// <summary>Stores a value that has no RaftQueue setting. See <see cref="QueueState.KeptPrefix"/>.</summary>
-    public void Keep(string name, string? value) => _headers[name] = value;
+    /// <summary>Stores a value that has no RaftQueue setting. See <see cref="QueueState.AttributePrefix"/>.</summary>
+    public void SetHeader(string name, string? value) => _headers[name] = value;
 
     /// <summary>Returns the body of a <see cref="PutQueueCommand"/>.</summary>
     public byte[] ToCommand(byte[] queue)

@@ -33,12 +33,12 @@ internal sealed unsafe class LinuxFile(string path, SafeFileHandle handle) : Sys
 
     public override void WriteAt(long offset, ReadOnlySpan<byte> data)
     {
-        int most = Volatile.Read(ref _readAtRandom) ? PageBytes : data.Length;
-        for (; data.Length > 0; offset += most)
+        int chunkBytes = Volatile.Read(ref _readAtRandom) ? PageBytes : data.Length;
+        for (; data.Length > 0; offset += chunkBytes)
         {
-            most = Math.Min(most, data.Length);
-            base.WriteAt(offset, data[..most]);
-            data = data[most..];
+            chunkBytes = Math.Min(chunkBytes, data.Length);
+            base.WriteAt(offset, data[..chunkBytes]);
+            data = data[chunkBytes..];
         }
     }
 

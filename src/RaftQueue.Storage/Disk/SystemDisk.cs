@@ -47,7 +47,7 @@ public abstract class SystemDisk : IDisk
         {
             return action();
         }
-        catch (Exception failure) when (SystemFile.IsOfDisk(failure))
+        catch (Exception failure) when (SystemFile.IsDiskError(failure))
         {
             throw new DiskException(call, path, failure);
         }

@@ -25,7 +25,7 @@ internal abstract class SystemFile(string path, SafeFileHandle handle) : IDiskFi
         {
             while (done < buffer.Length && RandomAccess.Read(Handle, buffer[done..], offset + done) is > 0 and var count) done += count;
         }
-        catch (Exception failure) when (IsOfDisk(failure))
+        catch (Exception failure) when (IsDiskError(failure))
         {
             throw new DiskException("pread", Path, failure);
         }
@@ -41,7 +41,7 @@ internal abstract class SystemFile(string path, SafeFileHandle handle) : IDiskFi
         {
             RandomAccess.Write(Handle, data, offset);
         }
-        catch (Exception failure) when (IsOfDisk(failure))
+        catch (Exception failure) when (IsDiskError(failure))
         {
             throw new DiskException("pwrite", Path, failure);
         }
@@ -53,7 +53,7 @@ internal abstract class SystemFile(string path, SafeFileHandle handle) : IDiskFi
         {
             RandomAccess.Write(Handle, parts, offset);
         }
-        catch (Exception failure) when (IsOfDisk(failure))
+        catch (Exception failure) when (IsDiskError(failure))
         {
             throw new DiskException("pwritev", Path, failure);
         }
@@ -73,7 +73,7 @@ internal abstract class SystemFile(string path, SafeFileHandle handle) : IDiskFi
         {
             RandomAccess.SetLength(Handle, length);
         }
-        catch (Exception failure) when (IsOfDisk(failure))
+        catch (Exception failure) when (IsDiskError(failure))
         {
             throw new DiskException("ftruncate", Path, failure);
         }
@@ -86,7 +86,7 @@ internal abstract class SystemFile(string path, SafeFileHandle handle) : IDiskFi
     public void Dispose() => Handle.Dispose();
 
     /// <summary>Returns whether the exception is one that the runtime throws for a failed system call.</summary>
-    public static bool IsOfDisk(Exception failure) => failure is IOException or UnauthorizedAccessException;
+    public static bool IsDiskError(Exception failure) => failure is IOException or UnauthorizedAccessException;
 
     protected void WriteZeros(long from, long to)
     {

@@ -20,7 +20,7 @@ internal sealed class BatchBuilder(int shards)
     private readonly List<(LogEntry Entry, int Offset)> _entries = [];
     private byte[] _header = new byte[WalFormat.BlockBytes];
     private int _records;
-    private long _room;
+    private long _capacity;
     private int _dataBytes;
 
     /// <summary>Gets the entries of the batch in order, each with its offset in the batch's data.</summary>
@@ -31,16 +31,16 @@ internal sealed class BatchBuilder(int shards)
     /// <summary>
     /// Returns the maximum segment space needed for a batch with one entry of <paramref name="entryBytes"/> bytes.
     /// </summary>
-    public long RoomFor(int entryBytes) => WalFormat.RoundUp(BatchHeader.SizeOf(shards, 1) + entryBytes);
+    public long SpaceFor(int entryBytes) => WalFormat.RoundUp(BatchHeader.SizeOf(shards, 1) + entryBytes);
 
-    /// <summary>Starts a batch that may use up to <paramref name="room"/> bytes of the segment.</summary>
-    public void Start(ReadOnlySpan<ShardRow> rows, long room)
+    /// <summary>Starts a batch that may use up to <paramref name="capacity"/> bytes of the segment.</summary>
+    public void Start(ReadOnlySpan<ShardRow> rows, long capacity)
     {
         _parts.Clear();
         _entries.Clear();
         _records = 0;
         _dataBytes = 0;
-        _room = room;
+        _capacity = capacity;
         Reserve(BatchHeader.SizeOf(shards, 0));
         for (int shard = 0; shard < shards; shard++)
         {
@@ -53,7 +53,7 @@ internal sealed class BatchBuilder(int shards)
     /// <summary>Adds a restart record. Returns false if the batch is full.</summary>
     public bool TryAddRestart(ShardId shard, LogPosition position)
     {
-        if (!HasRoom(0)) return false;
+        if (!HasCapacity(0)) return false;
         AddRecord(new BatchRecord(BatchRecordKind.Restart, shard, 0, position.Index, position.Term, Term.Zero, 0));
         return true;
     }
@@ -64,7 +64,7 @@ internal sealed class BatchBuilder(int shards)
         LogPosition before = append.Position;
         int bytes = 0;
         int count = 0;
-        while (append.Taken < append.Entries.Length && HasRoom(append.Entries[append.Taken].SizeBytes))
+        while (append.Taken < append.Entries.Length && HasCapacity(append.Entries[append.Taken].SizeBytes))
         {
             LogEntry entry = append.Entries[append.Taken];
             _entries.Add((entry, _dataBytes));
@@ -105,10 +105,10 @@ internal sealed class BatchBuilder(int shards)
         return _parts;
     }
 
-    private bool HasRoom(int entryBytes)
+    private bool HasCapacity(int entryBytes)
     {
         if (_records >= MaxRecords || (_dataBytes > 0 && _dataBytes + entryBytes > FullBytes)) return false;
-        return WalFormat.RoundUp(BatchHeader.SizeOf(shards, _records + 1) + (long)_dataBytes + entryBytes) <= _room;
+        return WalFormat.RoundUp(BatchHeader.SizeOf(shards, _records + 1) + (long)_dataBytes + entryBytes) <= _capacity;
     }
 
     private void AddRecord(BatchRecord record)

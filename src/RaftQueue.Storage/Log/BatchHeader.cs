@@ -34,10 +34,10 @@ internal sealed record BatchHeader(
     /// <summary>Returns the initial value of the data checksum, which is seeded with the batch's position.</summary>
     public static uint StartDataCrc(WalPosition position)
     {
-        Span<byte> place = stackalloc byte[12];
-        BinaryPrimitives.WriteInt64LittleEndian(place, position.Segment);
-        BinaryPrimitives.WriteInt32LittleEndian(place[8..], position.Offset);
-        return Crc32C.Compute(place);
+        Span<byte> seed = stackalloc byte[12];
+        BinaryPrimitives.WriteInt64LittleEndian(seed, position.Segment);
+        BinaryPrimitives.WriteInt32LittleEndian(seed[8..], position.Offset);
+        return Crc32C.Compute(seed);
     }
 
     /// <summary>

@@ -9,9 +9,9 @@ namespace RaftQueue.Storage;
 /// </summary>
 internal sealed class EntrySlots
 {
-    private const int FirstCapacity = 64;
+    private const int InitialCapacity = 64;
 
-    private EntrySlot[] _ring = new EntrySlot[FirstCapacity];
+    private EntrySlot[] _ring = new EntrySlot[InitialCapacity];
     private int _start;
 
     public int Count { get; private set; }
@@ -47,7 +47,7 @@ internal sealed class EntrySlots
     }
 
     /// <summary>Removes the entries after <paramref name="index"/>, which must be stored or be the base.</summary>
-    public void CutAfter(LogIndex index)
+    public void TruncateAfter(LogIndex index)
     {
         Invariant.That(index >= Base.Index, "the log is not truncated before its base");
         while (Count > 0 && Base.Index + Count > index)
@@ -58,7 +58,7 @@ internal sealed class EntrySlots
     }
 
     /// <summary>Removes the entries up to and including <paramref name="index"/>, which must be stored or be the base.</summary>
-    public void CutThrough(LogIndex index)
+    public void RemoveThrough(LogIndex index)
     {
         while (Base.Index < index)
         {
@@ -75,7 +75,7 @@ internal sealed class EntrySlots
 
     public void Reset(LogPosition newBase)
     {
-        _ring = new EntrySlot[FirstCapacity];
+        _ring = new EntrySlot[InitialCapacity];
         _start = 0;
         Count = 0;
         Base = newBase;
@@ -83,7 +83,7 @@ internal sealed class EntrySlots
 
     private void Resize(int capacity)
     {
-        capacity = Math.Max(FirstCapacity, capacity);
+        capacity = Math.Max(InitialCapacity, capacity);
         if (capacity == _ring.Length) return;
         var ring = new EntrySlot[capacity];
         for (int index = 0; index < Count; index++)

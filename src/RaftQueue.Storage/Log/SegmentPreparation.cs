@@ -10,7 +10,7 @@ namespace RaftQueue.Storage;
 internal sealed class SegmentPreparation(SegmentStore segments, IClock clock, Action changed) : ILoopBody
 {
     /// <summary>The pause after a slice, as a multiple of the time that the slice took.</summary>
-    private const int Rest = 2;
+    private const int PauseFactor = 2;
 
     private bool _stopped;
 
@@ -25,6 +25,6 @@ internal sealed class SegmentPreparation(SegmentStore segments, IClock clock, Ac
         if (full != segments.IsFull || (exhausted && !segments.IsExhausted)) changed();
         if (next > begin || segments.IsExhausted) return next;
         long end = clock.MonotonicMicroseconds;
-        return end + (Rest * (end - begin));
+        return end + (PauseFactor * (end - begin));
     }
 }

@@ -28,7 +28,7 @@ internal sealed class SegmentReader(IDiskFile file, long sequence)
     }
 
     /// <summary>Returns whether the batch's data matches the length and checksum in its header.</summary>
-    public bool DataHolds(BatchHeader header)
+    public bool IsDataIntact(BatchHeader header)
     {
         ReadOnlySpan<byte> data = DataOf(header);
         return data.Length == header.DataBytes && Crc32C.Append(BatchHeader.StartDataCrc(header.Position), data) == header.DataCrc;

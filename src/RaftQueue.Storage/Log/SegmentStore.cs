@@ -11,13 +11,13 @@ namespace RaftQueue.Storage;
 /// </summary>
 internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions options) : IDisposable
 {
-    private const long MostSliceBytes = 1024 * 1024;
-    private const int LeastSlices = 4;
+    private const long MaxSliceBytes = 1024 * 1024;
+    private const int MinSlices = 4;
 
     private const long RetryMicroseconds = 1_000_000;
 
     /// <summary>The number of bytes zeroed in one slice, which bounds how long the WAL loop may have to wait.</summary>
-    private readonly long _sliceBytes = Math.Min(MostSliceBytes, options.SegmentBytes / LeastSlices);
+    private readonly long _sliceBytes = Math.Min(MaxSliceBytes, options.SegmentBytes / MinSlices);
 
     private readonly Lock _gate = new(); // never held across I/O
     private readonly Lock _preparation = new(); // allows one slice at a time, from any loop
@@ -78,8 +78,8 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
         {
             string path = Path.Combine(walDirectory, name);
             using IDiskFile file = disk.Open(path, create: false);
-            bool whole = file.Length >= options.SegmentBytes;
-            if (!whole || !IsKept(SpareCount - 1))
+            bool isComplete = file.Length >= options.SegmentBytes;
+            if (!isComplete || !ShouldKeep(SpareCount - 1))
             {
                 disk.Delete(path);
             }
@@ -89,7 +89,7 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
             }
             else
             {
-                MakeSpare(path);
+                ConvertToSpare(path);
             }
         }
     }
@@ -124,7 +124,7 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
     /// </summary>
     public long PrepareSlice(long now)
     {
-        using Lock.Scope alone = _preparation.EnterScope();
+        using Lock.Scope scope = _preparation.EnterScope();
         if (SpareCount >= Reserve)
         {
             DropPreparation();
@@ -194,9 +194,9 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
     public void Discard(Segment segment)
     {
         segment.File.Dispose();
-        if (IsKept(SpareCount))
+        if (ShouldKeep(SpareCount))
         {
-            MakeSpare(segment.Path);
+            ConvertToSpare(segment.Path);
         }
         else
         {
@@ -257,7 +257,7 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
         }
     }
 
-    private bool IsKept(int spares) => spares < Reserve || _live.Count + spares < options.KeepSegments + options.StartSegments;
+    private bool ShouldKeep(int spares) => spares < Reserve || _live.Count + spares < options.KeepSegments + options.StartSegments;
 
     private Segment? TakeOldest(long below)
     {
@@ -270,7 +270,7 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
         }
     }
 
-    private void MakeSpare(string path)
+    private void ConvertToSpare(string path)
     {
         string spare = NextSparePath();
         disk.Rename(path, spare);

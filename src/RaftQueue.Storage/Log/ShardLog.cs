@@ -11,7 +11,7 @@ namespace RaftQueue.Storage;
 internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore segments, long cacheBytes) : IStoredLog
 {
     /// <summary>Entries that are adjacent on disk are read in one call of up to this size.</summary>
-    private const int ReadTogetherBytes = 256 * 1024;
+    private const int MaxCoalescedReadBytes = 256 * 1024;
 
     /// <summary>The amount of data to prefetch for the entries that will be sent next.</summary>
     private const int ReadAheadBytes = 4 * 1024 * 1024;
@@ -20,17 +20,17 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
     /// The maximum number of tracked prefetches. Each lagging follower needs its own, because followers read at different
     /// positions.
     /// </summary>
-    private const int MostAsked = 16;
+    private const int MaxPrefetches = 16;
 
     /// <summary>
     /// How often a prefetched read may find its data missing. After that the read blocks, so that a disk error is detected.
     /// </summary>
-    private const int MostTries = 100;
+    private const int MaxTries = 100;
 
-    private const int ObjectBytes = 160;
+    private const int ObjectOverheadBytes = 160;
 
     private readonly Lock _gate = new();
-    private readonly List<(WalPosition Place, int Tries)> _asked = []; // used only by the replica loop
+    private readonly List<(WalPosition Place, int Tries)> _prefetches = []; // used only by the replica loop
     private LogIndex _cachedFrom = slots.Last.Index.Next;
     private long _cachedBytes;
 
@@ -114,9 +114,9 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
                 continue;
             }
 
-            int together = CountTogether(wanted, next);
-            if (!ReadTogether(wanted.GetRange(next, together), from + next, into, waits)) break;
-            next += together;
+            int adjacentCount = CountAdjacent(wanted, next);
+            if (!ReadAdjacent(wanted.GetRange(next, adjacentCount), from + next, into, waits)) break;
+            next += adjacentCount;
         }
 
         return into.Count - before;
@@ -138,7 +138,7 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
                 if (slots.At(dropped).Entry is { } cached) _cachedBytes -= CostOf(cached);
             }
 
-            slots.CutAfter(before);
+            slots.TruncateAfter(before);
             _cachedFrom = LogIndex.Min(_cachedFrom, before.Next);
             foreach (LogEntry entry in entries)
             {
@@ -165,7 +165,7 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
                 if (slots.At(index).Entry is { } cached) _cachedBytes -= CostOf(cached);
             }
 
-            slots.CutThrough(through);
+            slots.RemoveThrough(through);
             _cachedFrom = LogIndex.Max(_cachedFrom, slots.FirstIndex);
             return slots.Base;
         }
@@ -188,7 +188,7 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
     }
 
     /// <summary>Records that an entry has been written to a segment, so that it can be evicted when the cache is full.</summary>
-    public void Placed(LogEntry entry, WalPosition place)
+    public void MarkWritten(LogEntry entry, WalPosition position)
     {
         lock (_gate)
         {
@@ -196,11 +196,11 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
             if (!slots.Holds(entry.Index)) return;
             ref EntrySlot slot = ref slots.At(entry.Index);
             if (!ReferenceEquals(slot.Entry, entry)) return;
-            slot.Place = place;
+            slot.Position = position;
             while (_cachedBytes > cacheBytes && slots.Holds(_cachedFrom))
             {
                 ref EntrySlot oldest = ref slots.At(_cachedFrom);
-                if (oldest.Entry is not null && oldest.Place.Segment == 0) return;
+                if (oldest.Entry is not null && oldest.Position.Segment == 0) return;
                 if (oldest.Entry is not null) _cachedBytes -= CostOf(oldest.Entry);
                 oldest.Entry = null;
                 _cachedFrom = _cachedFrom.Next;
@@ -211,9 +211,9 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
     /// <summary>
     /// Returns the memory used by an entry. The object overhead matters, because many entries are barely larger than it.
     /// </summary>
-    private static long CostOf(LogEntry entry) => entry.SizeBytes + ObjectBytes;
+    private static long CostOf(LogEntry entry) => entry.SizeBytes + ObjectOverheadBytes;
 
-    private static int CountTogether(List<EntrySlot> slots, int first)
+    private static int CountAdjacent(List<EntrySlot> slots, int first)
     {
         int count = 1;
         long bytes = slots[first].Bytes;
@@ -222,9 +222,9 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
             EntrySlot previous = slots[first + count - 1];
             EntrySlot next = slots[first + count];
             bytes += next.Bytes;
-            bool neighbours = next.Place.Segment == previous.Place.Segment
-                && next.Place.Offset == previous.Place.Offset + previous.Bytes;
-            if (!neighbours || bytes > ReadTogetherBytes) break;
+            bool adjacent = next.Position.Segment == previous.Position.Segment
+                && next.Position.Offset == previous.Position.Offset + previous.Bytes;
+            if (!adjacent || bytes > MaxCoalescedReadBytes) break;
             count++;
         }
 
@@ -235,26 +235,26 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
     /// Reads adjacent entries. Returns false if they were released and their segment recycled, or if a non-blocking read would
     /// have to wait for the disk.
     /// </summary>
-    private bool ReadTogether(List<EntrySlot> neighbours, LogIndex index, List<LogEntry> into, bool waits)
+    private bool ReadAdjacent(List<EntrySlot> adjacent, LogIndex index, List<LogEntry> into, bool waits)
     {
-        WalPosition place = neighbours[0].Place;
-        Segment? segment = segments.TryAcquire(place.Segment);
+        WalPosition position = adjacent[0].Position;
+        Segment? segment = segments.TryAcquire(position.Segment);
         if (segment is null) return false;
         try
         {
-            byte[] data = GC.AllocateUninitializedArray<byte>(neighbours.Sum(slot => slot.Bytes));
-            bool isHere = !waits && segment.File.TryReadNow(place.Offset, data);
-            if (!isHere && !waits && !HasWaitedLong(segment, place)) return false;
-            int read = isHere ? data.Length : segment.File.ReadAt(place.Offset, data);
+            byte[] data = GC.AllocateUninitializedArray<byte>(adjacent.Sum(slot => slot.Bytes));
+            bool isCached = !waits && segment.File.TryReadNow(position.Offset, data);
+            if (!isCached && !waits && !PrefetchOrGiveUp(segment, position)) return false;
+            int read = isCached ? data.Length : segment.File.ReadAt(position.Offset, data);
             int at = 0;
-            foreach (EntrySlot slot in neighbours)
+            foreach (EntrySlot slot in adjacent)
             {
-                bool whole = at + slot.Bytes <= read;
-                if (!whole || !LogEntry.TryParse(data.AsMemory(at, slot.Bytes), out LogEntry? entry)
+                bool isComplete = at + slot.Bytes <= read;
+                if (!isComplete || !LogEntry.TryParse(data.AsMemory(at, slot.Bytes), out LogEntry? entry)
                     || entry.Index != index || entry.Term != slot.Term || entry.Header.Shard != shard)
                 {
-                    throw new StorageDamagedException(
-                        $"'{segment.Path}' offset {place.Offset + at}: entry {index} of shard {shard} is corrupt");
+                    throw new StorageCorruptedException(
+                        $"'{segment.Path}' offset {position.Offset + at}: entry {index} of shard {shard} is corrupt");
                 }
 
                 into.Add(entry);
@@ -274,15 +274,15 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
     /// Prefetches the data from this position on, and returns true after too many tries. The prefetch is repeated on every try,
     /// because the page cache may have evicted the data.
     /// </summary>
-    private bool HasWaitedLong(Segment segment, WalPosition place)
+    private bool PrefetchOrGiveUp(Segment segment, WalPosition position)
     {
-        int at = _asked.FindIndex(asked => asked.Place == place);
-        int tries = at < 0 ? 1 : _asked[at].Tries + 1;
-        if (at >= 0) _asked.RemoveAt(at);
-        if (tries > MostTries) return true;
-        if (_asked.Count == MostAsked) _asked.RemoveAt(0);
-        _asked.Add((place, tries));
-        segment.File.Advise(DiskAdvice.ReadSoon, place.Offset, ReadAheadBytes);
+        int at = _prefetches.FindIndex(prefetch => prefetch.Place == position);
+        int tries = at < 0 ? 1 : _prefetches[at].Tries + 1;
+        if (at >= 0) _prefetches.RemoveAt(at);
+        if (tries > MaxTries) return true;
+        if (_prefetches.Count == MaxPrefetches) _prefetches.RemoveAt(0);
+        _prefetches.Add((position, tries));
+        segment.File.Advise(DiskAdvice.ReadSoon, position.Offset, ReadAheadBytes);
         return false;
     }
 }

@@ -9,7 +9,7 @@ internal static class WalFormat
     public const int BlockBytes = 4096;
 
     /// <summary>The minimum size of a segment. A file gets a segment name only after it is fully allocated and synced.</summary>
-    public const int LeastSegmentBytes = 8 * BlockBytes;
+    public const int MinSegmentBytes = 8 * BlockBytes;
 
     public const string SegmentSuffix = ".seg";
     public const string SpareSuffix = ".spare";

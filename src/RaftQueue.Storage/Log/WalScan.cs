@@ -15,7 +15,7 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
 
     public ReplayedShard[] Shards { get; } = [.. Enumerable.Range(0, shards).Select(_ => new ReplayedShard())];
 
-    public List<WalDamage> Damages { get; } = [];
+    public List<WalCorruption> Corruptions { get; } = [];
 
     /// <summary>Gets the position up to which the log is known to have been synced.</summary>
     public WalPosition SyncedTo { get; private set; }
@@ -31,7 +31,7 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
     /// size. Synced batches may then be lost, and there is no way to determine which. For an older segment, the next segment
     /// records where it ended.
     /// </summary>
-    public string? CutShort { get; private set; }
+    public string? Truncation { get; private set; }
 
     public long HighestSequence { get; private set; }
 
@@ -53,7 +53,7 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
                 shard.Finish();
             }
 
-            scan.FindStump();
+            scan.FindTruncatedSegment();
             return scan;
         }
         catch
@@ -72,7 +72,7 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
     }
 
     /// <summary>Transfers ownership of a segment's file to the caller.</summary>
-    public void Keep(ScannedSegment segment) => _files.Remove(segment);
+    public void Detach(ScannedSegment segment) => _files.Remove(segment);
 
     private void OpenFiles()
     {
@@ -95,7 +95,7 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
     /// </summary>
     private void LinkChain()
     {
-        ScannedSegment? segment = _files.FindLast(file => file.Header is not null || WasBegun(file));
+        ScannedSegment? segment = _files.FindLast(file => file.Header is not null || WasHeaderSynced(file));
         while (segment is not null)
         {
             Chain.Add(segment);
@@ -108,7 +108,7 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
     }
 
     /// <summary>Returns whether a batch proves that this segment's unreadable header was synced.</summary>
-    private static bool WasBegun(ScannedSegment file) =>
+    private static bool WasHeaderSynced(ScannedSegment file) =>
         file.Reader.NextHeader(SegmentHeader.Size, file.Reader.Length, header => header.SyncedTo.Segment == file.Sequence) is not null;
 
     private void Replay(int chainIndex)
@@ -124,24 +124,24 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
         }
         else
         {
-            Damages.Add(new WalDamage(segment.Path, 0, SegmentHeader.Size, "the segment's header cannot be read"));
+            Corruptions.Add(new WalCorruption(segment.Path, 0, SegmentHeader.Size, "the segment's header cannot be read"));
         }
 
         int offset = SegmentHeader.Size;
         while (offset + BatchHeader.FixedSize <= limit)
         {
             BatchHeader? batch = segment.Reader.HeaderAt(offset);
-            bool whole = batch is not null && segment.Reader.DataHolds(batch) && TryApply(segment, batch);
-            if (!whole && !endKnown && !IsProvenDamage(segment, offset)) break;
-            if (whole && newest) NewestBatches.Add(batch!);
-            offset = whole ? batch!.End.Offset : SkipDamage(segment, offset, batch, limit);
+            bool intact = batch is not null && segment.Reader.IsDataIntact(batch) && TryApply(segment, batch);
+            if (!intact && !endKnown && !IsProvenCorruption(segment, offset)) break;
+            if (intact && newest) NewestBatches.Add(batch!);
+            offset = intact ? batch!.End.Offset : SkipCorruption(segment, offset, batch, limit);
         }
 
         if (!newest) return;
         End = offset;
         if (segment.Header is { } header && segment.Reader.Length < header.SegmentBytes)
         {
-            CutShort = $"'{segment.Path}' has {segment.Reader.Length} bytes but was created with {header.SegmentBytes}: the end of the log is missing";
+            Truncation = $"'{segment.Path}' has {segment.Reader.Length} bytes but was created with {header.SegmentBytes}: the end of the log is missing";
         }
     }
 
@@ -149,11 +149,11 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
     /// Detects a segment after the end of the log whose file is so truncated that even its header is lost. A crash cannot cause
     /// this, because spares are fully allocated before they are renamed.
     /// </summary>
-    private void FindStump()
+    private void FindTruncatedSegment()
     {
         long newest = Chain.Count == 0 ? 0 : Chain[^1].Sequence;
-        if (_files.Find(file => file.Sequence > newest && file.Reader.Length < WalFormat.LeastSegmentBytes) is not { } stump) return;
-        CutShort = $"'{stump.Path}' has {stump.Reader.Length} bytes, less than the minimum segment size: the end of the log is missing";
+        if (_files.Find(file => file.Sequence > newest && file.Reader.Length < WalFormat.MinSegmentBytes) is not { } truncated) return;
+        Truncation = $"'{truncated.Path}' has {truncated.Reader.Length} bytes, less than the minimum segment size: the end of the log is missing";
     }
 
     private void Advance(WalPosition syncedTo)
@@ -161,31 +161,31 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
         if (syncedTo > SyncedTo) SyncedTo = syncedTo;
     }
 
-    private static bool IsProvenDamage(ScannedSegment segment, int offset)
+    private static bool IsProvenCorruption(ScannedSegment segment, int offset)
     {
         var bad = new WalPosition(segment.Sequence, offset);
         return segment.Reader.NextHeader(
             offset + WalFormat.BlockBytes, segment.Reader.Length, header => header.SyncedTo > bad) is not null;
     }
 
-    private int SkipDamage(ScannedSegment segment, int offset, BatchHeader? batch, long limit)
+    private int SkipCorruption(ScannedSegment segment, int offset, BatchHeader? batch, long limit)
     {
         int next = batch?.End.Offset
             ?? segment.Reader.NextHeader(offset + WalFormat.BlockBytes, limit, _ => true)?.Position.Offset
             ?? (int)limit;
-        string meaning = "a synced batch cannot be read";
+        string description = "a synced batch cannot be read";
         if (batch is not null)
         {
             Advance(batch.SyncedTo);
             ApplyRows(batch);
             foreach (BatchRecord record in batch.Records)
             {
-                if (record.Shard.Value < Shards.Length) Shards[record.Shard.Value].Lost(record);
-                meaning += $"; shard {record.Shard}, entries {record.Index} to {record.Last.Index}";
+                if (record.Shard.Value < Shards.Length) Shards[record.Shard.Value].ApplyLost(record);
+                description += $"; shard {record.Shard}, entries {record.Index} to {record.Last.Index}";
             }
         }
 
-        Damages.Add(new WalDamage(segment.Path, offset, next, meaning));
+        Corruptions.Add(new WalCorruption(segment.Path, offset, next, description));
         return next;
     }
 
@@ -193,7 +193,7 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
     {
         foreach ((ShardId shard, ShardRow row) in batch.Rows)
         {
-            if (shard.Value < Shards.Length) Shards[shard.Value].Before(row);
+            if (shard.Value < Shards.Length) Shards[shard.Value].ApplyRow(row);
         }
     }
 

@@ -35,14 +35,14 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     private byte[]? _segmentHeader;
 
     /// <summary>Gets the size of the largest entry that fits in an empty segment.</summary>
-    public long LargestEntry => segmentBytes - SegmentHeader.Size - _markReserve - _builder.RoomFor(0) - WalFormat.BlockBytes;
+    public long LargestEntry => segmentBytes - SegmentHeader.Size - _markReserve - _builder.SpaceFor(0) - WalFormat.BlockBytes;
 
     public bool HasPending => _pending.Count > 0;
 
     public bool IsSynced => _syncedTo == _end;
 
     /// <summary>Gets whether there is a write or release that no sync mark covers.</summary>
-    public bool MarkWanted { get; private set; }
+    public bool NeedsMark { get; private set; }
 
     /// <summary>
     /// Gets whether the last batch is a sync mark that covers all entries, so that none of them can be mistaken for a torn tail.
@@ -83,9 +83,9 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         if (!TakeReleases()) return false;
         WalOperation first = _pending.Peek();
         int entryBytes = first.Kind == WalOperationKind.Append ? first.Entries[first.Taken].SizeBytes : 0;
-        if (!EnsureRoom(_builder.RoomFor(entryBytes) + _markReserve)) return false;
+        if (!EnsureSpace(_builder.SpaceFor(entryBytes) + _markReserve)) return false;
         if (UnsyncedSince == 0) UnsyncedSince = first.EnqueuedAt;
-        Start(Room - _markReserve);
+        Start(FreeBytes - _markReserve);
         while (TakeReleases() && AddToBatch(_pending.Peek()))
         {
             _pending.Dequeue();
@@ -96,7 +96,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     }
 
     /// <summary>Gets whether there is a release that no batch has recorded yet. Recording it may free segments.</summary>
-    public bool ReleaseWaits
+    public bool HasUnwrittenRelease
     {
         get
         {
@@ -115,11 +115,11 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     /// </summary>
     public bool WriteMark()
     {
-        if (!EnsureRoom(_builder.RoomFor(0) + (ReleaseWaits ? 0 : _markReserve))) return false;
-        Start(Room);
+        if (!EnsureSpace(_builder.SpaceFor(0) + (HasUnwrittenRelease ? 0 : _markReserve))) return false;
+        Start(FreeBytes);
         Write();
         Sync();
-        MarkWanted = false;
+        NeedsMark = false;
         IsMarked = true;
         return true;
     }
@@ -157,7 +157,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     /// <summary>Returns the time at which the oldest pending or unsynced operation was queued, or 0 if there is none.</summary>
     public long OldestSince() => UnsyncedSince != 0 ? UnsyncedSince : _pending.TryPeek(out WalOperation? first) ? first.EnqueuedAt : 0;
 
-    private long Room => _segments.Newest.Bytes - _end.Offset;
+    private long FreeBytes => _segments.Newest.Bytes - _end.Offset;
 
     private static SegmentUse UseOf(EntrySlots slots)
     {
@@ -165,8 +165,8 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         long segment = 0;
         for (LogIndex index = slots.FirstIndex; slots.Holds(index); index = index.Next)
         {
-            if (slots.At(index).Place.Segment == segment) continue;
-            segment = slots.At(index).Place.Segment;
+            if (slots.At(index).Position.Segment == segment) continue;
+            segment = slots.At(index).Position.Segment;
             use.Wrote(segment, index);
         }
 
@@ -178,7 +178,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         ref ShardRow row = ref _rows[operation.Shard.Value];
         if (operation.Position.Index <= row.Released.Index) return;
         row = row with { Released = operation.Position };
-        MarkWanted = true;
+        NeedsMark = true;
     }
 
     /// <summary>
@@ -196,9 +196,9 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         return _pending.Count > 0;
     }
 
-    private void Start(long room)
+    private void Start(long capacity)
     {
-        _builder.Start(_rows, room);
+        _builder.Start(_rows, capacity);
         for (int shard = 0; shard < _rows.Length; shard++)
         {
             _writtenReleases[shard] = _rows[shard].Released.Index;
@@ -239,9 +239,9 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         if (_durable[shard] > last.Value) Volatile.Write(ref _durable[shard], last.Value);
     }
 
-    private bool EnsureRoom(long bytes)
+    private bool EnsureSpace(long bytes)
     {
-        if (Room >= bytes) return true;
+        if (FreeBytes >= bytes) return true;
         Segment old = _segments.Newest;
         if (!_segments.TryActivate(old.Sequence + 1, clock.MonotonicMicroseconds)) return false;
 
@@ -260,12 +260,12 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         int dataStart = _end.Offset + _builder.HeaderBytes;
         foreach ((LogEntry entry, int offset) in _builder.Entries)
         {
-            logs[entry.Header.Shard.Value].Placed(entry, _end with { Offset = dataStart + offset });
+            logs[entry.Header.Shard.Value].MarkWritten(entry, _end with { Offset = dataStart + offset });
         }
 
         _segmentHeader = null;
         _end = end;
-        MarkWanted = true;
+        NeedsMark = true;
         IsMarked = false;
         LastBatchAt = clock.MonotonicMicroseconds;
     }

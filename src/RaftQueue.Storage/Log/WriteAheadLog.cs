@@ -74,9 +74,9 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     /// Returns the segment path, offset and size of an entry, or null if the log does not contain it. The path is null until the
     /// entry is written. Thread-safe.
     /// </summary>
-    internal (string? Path, int Offset, int Bytes)? PlaceOf(ShardId shard, LogIndex index) => _logs[shard.Value].SlotAt(index) is not { } slot
+    internal (string? Path, int Offset, int Bytes)? LocationOf(ShardId shard, LogIndex index) => _logs[shard.Value].SlotAt(index) is not { } slot
         ? null
-        : (slot.Place.Segment == 0 ? null : _segments.PathOf(slot.Place.Segment), slot.Place.Offset, slot.Bytes);
+        : (slot.Position.Segment == 0 ? null : _segments.PathOf(slot.Position.Segment), slot.Position.Offset, slot.Bytes);
 
     /// <summary>
     /// Gets the time at which the oldest operation that is not yet durable was queued, in monotonic microseconds, or 0 if there
@@ -99,13 +99,13 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     /// Opens or creates the log of a data directory. On return, everything that can be read is durable. No other process may use
     /// the directory; see <see cref="SystemDisk.LockDirectory"/>.
     /// </summary>
-    /// <exception cref="StorageDamagedException">The log has corruption that no peer can repair in place.</exception>
+    /// <exception cref="StorageCorruptedException">The log has corruption that no peer can repair in place.</exception>
     /// <exception cref="DiskException">A disk operation failed.</exception>
     public static WriteAheadLog Open(IDisk disk, IClock clock, string directory, WalOptions options)
     {
         Invariant.That(options is { Shards: >= 1 and <= ushort.MaxValue, ReserveSegments: >= 1 }, "a log has a valid shard count and at least one reserve segment");
         Invariant.That(
-            options.SegmentBytes % WalFormat.BlockBytes == 0 && options.SegmentBytes is >= WalFormat.LeastSegmentBytes and <= 1 << 30,
+            options.SegmentBytes % WalFormat.BlockBytes == 0 && options.SegmentBytes is >= WalFormat.MinSegmentBytes and <= 1 << 30,
             "the segment size is a multiple of the block size, and its offsets fit in 32 bits");
         RecoveredLog? log = null;
         HardStateFile? hardStates = null;
@@ -117,7 +117,7 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
                 && !disk.ListFiles(walDirectory).Any(name => SegmentHeader.SequenceOf(name) is not null);
             hardStates = HardStateFile.Open(disk, directory, options.Shards, isNew);
             log = Recovery.Run(disk, clock, walDirectory, options);
-            hardStates.Settle(log.WasEmpty);
+            hardStates.CompleteRecovery(log.WasEmpty);
             RecoveredShard[] recovered = [.. Enumerable.Range(0, options.Shards).Select(shard => Describe(log, hardStates, shard))];
             return new WriteAheadLog(clock, options, log, hardStates, recovered);
         }
@@ -235,11 +235,11 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         ReplayedShard shard = log.Shards[number];
         HardState? state = hardStates.Get(new ShardId((ushort)number));
         var report = new List<string>();
-        if (hardStates.Damage is { } damage) report.Add(damage);
-        report.AddRange(log.Damages.Select(found => found.ToString()));
-        if (shard.IsDamaged)
+        if (hardStates.Corruption is { } corruption) report.Add(corruption);
+        report.AddRange(log.Corruptions.Select(found => found.ToString()));
+        if (shard.IsCorrupt)
         {
-            report.Add($"shard {number}: the log ended at {shard.Said.Last}, but intact entries end at {shard.Slots.Last}");
+            report.Add($"shard {number}: the log ended at {shard.Recorded.Last}, but intact entries end at {shard.Slots.Last}");
         }
 
         (Term, LogIndex)? floor = shard.Floor.IsZero ? null : (shard.Floor.Term, shard.Floor.Index);
@@ -273,11 +273,11 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         long next = _writer.IsSynced ? ILoopBody.Never : SyncWhenDue(now);
 
         // If there is no segment for the pending operations, a mark that records the latest releases may free one.
-        bool again = wrote || (_writer.HasPending && _writer.ReleaseWaits && _writer.WriteMark());
+        bool again = wrote || (_writer.HasPending && _writer.HasUnwrittenRelease && _writer.WriteMark());
         _writer.Trim();
         if (_writer.HasPending) next = again ? now : now + FullRetryMicroseconds;
         else if (HasQueued()) next = now;
-        else if (_writer.IsSynced && _writer.MarkWanted) next = MarkWhenDue(now);
+        else if (_writer.IsSynced && _writer.NeedsMark) next = MarkWhenDue(now);
         Interlocked.Exchange(ref _runningSince, _writer.OldestSince());
         ReportFull();
         return next;

@@ -8,5 +8,5 @@ namespace RaftQueue.Storage;
 /// <param name="Logs">The readable part of each shard's log.</param>
 public sealed record CheckReport(IReadOnlyList<string> Problems, IReadOnlyList<string> Notes, IReadOnlyList<CheckedLog> Logs)
 {
-    public bool IsSound => Problems.Count == 0;
+    public bool IsHealthy => Problems.Count == 0;
 }

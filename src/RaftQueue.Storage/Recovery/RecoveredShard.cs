@@ -12,11 +12,11 @@ namespace RaftQueue.Storage;
 /// <param name="FirstIndex">The first stored entry, or the one after the last released entry.</param>
 /// <param name="LastIndex">The last stored entry, or the last released entry.</param>
 /// <param name="LastTerm">The term of the last entry.</param>
-/// <param name="DamageReport">A description of the corruption and its location, or null if there was none.</param>
+/// <param name="CorruptionReport">A description of the corruption and its location, or null if there was none.</param>
 public sealed record RecoveredShard(
     HardState? HardState,
     (Term Term, LogIndex Index)? VoteFloor,
     LogIndex FirstIndex,
     LogIndex LastIndex,
     Term LastTerm,
-    string? DamageReport);
+    string? CorruptionReport);

@@ -12,21 +12,21 @@ internal static class Recovery
 {
     /// <summary>Scans the log, copies its tail, and opens it for appending.</summary>
     /// <exception cref="DiskException">There is neither a spare nor space for one segment.</exception>
-    /// <exception cref="StorageDamagedException">The newest segment is truncated.</exception>
+    /// <exception cref="StorageCorruptedException">The newest segment is truncated.</exception>
     public static RecoveredLog Run(IDisk disk, IClock clock, string walDirectory, WalOptions options)
     {
         disk.CreateDirectory(walDirectory);
         using WalScan scan = WalScan.Run(disk, walDirectory, options.Shards);
-        if (scan.CutShort is { } cut) throw new StorageDamagedException($"{cut}; what this node has acknowledged is unknown, so replace its data directory with an empty one");
+        if (scan.Truncation is { } cut) throw new StorageCorruptedException($"{cut}; what this node has acknowledged is unknown, so replace its data directory with an empty one");
         var store = new SegmentStore(disk, walDirectory, options);
         try
         {
-            HoldInChain(scan);
+            SyncNewestHeader(scan);
             store.CollectSpares(scan.Chain.Select(segment => segment.Name).ToHashSet(StringComparer.Ordinal));
             foreach (ScannedSegment segment in scan.Chain)
             {
                 store.Adopt(new Segment(segment.Sequence, segment.Path, segment.File, segment.Reader.Length));
-                scan.Keep(segment);
+                scan.Detach(segment);
             }
 
             if (!store.TryActivate(scan.HighestSequence + 1, clock.MonotonicMicroseconds, isStart: true))
@@ -35,7 +35,7 @@ internal static class Recovery
             }
 
             WalPosition end = CopyTail(scan, store, options);
-            return new RecoveredLog(scan.Shards, store, end, scan.Damages, scan.Chain.Count == 0);
+            return new RecoveredLog(scan.Shards, store, end, scan.Corruptions, scan.Chain.Count == 0);
         }
         catch
         {
@@ -49,7 +49,7 @@ internal static class Recovery
     /// it replaces is no longer in the chain and is about to be reused, which is safe only if the header is durable. The data
     /// that the header covers was synced before the header was written.
     /// </summary>
-    private static void HoldInChain(WalScan scan)
+    private static void SyncNewestHeader(WalScan scan)
     {
         if (scan.Chain.Count == 0 || scan.Chain[^1] is not { Header: { } header } newest) return;
         newest.File.WriteAt(0, header.Encode());
@@ -69,7 +69,7 @@ internal static class Recovery
             replaces = Replaces(scan, old, mark, isLarge: scan.End > options.SegmentBytes / 4 && !store.IsEmpty);
             WalPosition copyFrom = new(old.Sequence, replaces ? SegmentHeader.Size : mark);
             previous = replaces ? old.Header!.Value.Previous : copyFrom;
-            fresh = MakeRoom(store, fresh, TailFrom(scan, copyFrom).Sum(batch => batch.Size), options);
+            fresh = EnsureSpace(store, fresh, TailFrom(scan, copyFrom).Sum(batch => batch.Size), options);
             at = CopyBatches(scan, old.Reader, copyFrom, fresh, previous);
         }
 
@@ -90,7 +90,7 @@ internal static class Recovery
     /// is left in place as evidence.
     /// </summary>
     private static bool Replaces(WalScan scan, ScannedSegment old, int mark, bool isLarge) =>
-        old.Header is not null && (mark == SegmentHeader.Size || (scan.Damages.Count == 0 && !isLarge));
+        old.Header is not null && (mark == SegmentHeader.Size || (scan.Corruptions.Count == 0 && !isLarge));
 
     /// <summary>
     /// Returns the batches to copy. Sync marks are skipped, because the mark that follows the copy supersedes them.
@@ -102,7 +102,7 @@ internal static class Recovery
         scan.SyncedTo.Segment == old.Sequence ? Math.Min(scan.SyncedTo.Offset, scan.End) : SegmentHeader.Size;
 
     /// <summary>Enlarges the fresh segment if the tail comes from a larger segment.</summary>
-    private static Segment MakeRoom(SegmentStore store, Segment fresh, int tailBytes, WalOptions options)
+    private static Segment EnsureSpace(SegmentStore store, Segment fresh, int tailBytes, WalOptions options)
     {
         long markBytes = WalFormat.RoundUp(BatchHeader.SizeOf(options.Shards, 0));
         long needed = SegmentHeader.Size + tailBytes + (2 * markBytes);

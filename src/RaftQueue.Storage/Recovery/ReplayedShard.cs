@@ -15,7 +15,7 @@ internal sealed class ReplayedShard
     private LogIndex _relocateNext;
 
     /// <summary>Gets the latest state of the shard that the batches record.</summary>
-    public ShardRow Said { get; private set; }
+    public ShardRow Recorded { get; private set; }
 
     /// <summary>Gets the entries that the node may use. Set by <see cref="Finish"/>.</summary>
     public EntrySlots Slots { get; private set; } = new();
@@ -27,13 +27,13 @@ internal sealed class ReplayedShard
     public LogPosition Floor { get; private set; }
 
     /// <summary>Gets whether this scan found that required entries are lost.</summary>
-    public bool IsDamaged { get; private set; }
+    public bool IsCorrupt { get; private set; }
 
     /// <summary>Gets the row that the next batch will record for the shard.</summary>
     public ShardRow Row => new(Slots.Base, Slots.Last, Floor);
 
     /// <summary>Applies a batch's row, which describes the shard before that batch.</summary>
-    public void Before(ShardRow row)
+    public void ApplyRow(ShardRow row)
     {
         if (!_seen)
         {
@@ -42,17 +42,17 @@ internal sealed class ReplayedShard
         }
         else if (Slots.Last != row.Last)
         {
-            GoOnFrom(row.Last);
+            ContinueFrom(row.Last);
         }
 
-        Said = row;
+        Recorded = row;
     }
 
     /// <summary>Starts a run, whose entries are then passed to <see cref="Add"/>.</summary>
     public void BeginRun(BatchRecord run)
     {
-        GoOnFrom(run.Before);
-        Said = Said.EndingAt(run.Last);
+        ContinueFrom(run.Before);
+        Recorded = Recorded.EndingAt(run.Last);
     }
 
     public void Add(EntrySlot slot) => Slots.Add(slot);
@@ -62,11 +62,11 @@ internal sealed class ReplayedShard
         _islands.Clear();
         Slots = new EntrySlots();
         Slots.Reset(record.Last);
-        Said = new ShardRow(record.Last, record.Last, Said.Floor).EndingAt(record.Last);
+        Recorded = new ShardRow(record.Last, record.Last, Recorded.Floor).EndingAt(record.Last);
     }
 
     /// <summary>Applies a record whose entries cannot be read.</summary>
-    public void Lost(BatchRecord record)
+    public void ApplyLost(BatchRecord record)
     {
         if (record.Kind == BatchRecordKind.Restart)
         {
@@ -74,27 +74,27 @@ internal sealed class ReplayedShard
         }
         else
         {
-            Said = Said.EndingAt(record.Last);
+            Recorded = Recorded.EndingAt(record.Last);
         }
     }
 
     /// <summary>Determines which entries the node has and which are missing.</summary>
     public void Finish()
     {
-        LogPosition released = Said.Released;
-        bool complete = Slots.Last == Said.Last && Slots.Base.Index <= released.Index && released.Index <= Slots.Last.Index;
-        Floor = Said.Floor;
+        LogPosition released = Recorded.Released;
+        bool complete = Slots.Last == Recorded.Last && Slots.Base.Index <= released.Index && released.Index <= Slots.Last.Index;
+        Floor = Recorded.Floor;
         if (!complete)
         {
-            IsDamaged = true;
-            if (Said.Last.IsUpToDateWith(Floor)) Floor = Said.Last;
+            IsCorrupt = true;
+            if (Recorded.Last.IsUpToDateWith(Floor)) Floor = Recorded.Last;
             _islands.Add(Slots);
             int best = _islands.FindLastIndex(island => island.Contains(released));
             Slots = best >= 0 ? _islands[best] : new EntrySlots();
             if (best < 0) Slots.Reset(released);
         }
 
-        if (released.Index > Slots.Base.Index) Slots.CutThrough(released.Index);
+        if (released.Index > Slots.Base.Index) Slots.RemoveThrough(released.Index);
         _islands.Clear();
         _relocateNext = Slots.Last.Index;
     }
@@ -108,15 +108,15 @@ internal sealed class ReplayedShard
         for (; Slots.Holds(_relocateNext); _relocateNext = _relocateNext.Previous)
         {
             ref EntrySlot slot = ref Slots.At(_relocateNext);
-            if (slot.Place < from) break;
-            slot.Place = to with { Offset = slot.Place.Offset - from.Offset + to.Offset };
+            if (slot.Position < from) break;
+            slot.Position = to with { Offset = slot.Position.Offset - from.Offset + to.Offset };
         }
     }
 
     /// <summary>
     /// Truncates the newest run that contains the position after that position. If no run contains it, starts an island there.
     /// </summary>
-    private void GoOnFrom(LogPosition position)
+    private void ContinueFrom(LogPosition position)
     {
         if (!Slots.Contains(position))
         {
@@ -133,6 +133,6 @@ internal sealed class ReplayedShard
             _islands.RemoveRange(found, _islands.Count - found);
         }
 
-        Slots.CutAfter(position.Index);
+        Slots.TruncateAfter(position.Index);
     }
 }

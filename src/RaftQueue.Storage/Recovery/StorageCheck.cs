@@ -54,9 +54,9 @@ public static class StorageCheck
 
             problems.Add($"'{directory}' has no identity file");
         }
-        catch (StorageDamagedException damage)
+        catch (StorageCorruptedException corruption)
         {
-            problems.Add(damage.Message);
+            problems.Add(corruption.Message);
         }
 
         return 0;
@@ -67,8 +67,8 @@ public static class StorageCheck
     {
         using WalScan scan = WalScan.Run(disk, WalFormat.WalDirectory(directory), shards, progress);
         if (scan.Chain.Count == 0) problems.Add($"'{WalFormat.WalDirectory(directory)}' contains no log segments");
-        problems.AddRange(scan.Damages.Select(damage => damage.ToString()));
-        if (scan.CutShort is { } cut) problems.Add(cut);
+        problems.AddRange(scan.Corruptions.Select(corruption => corruption.ToString()));
+        if (scan.Truncation is { } cut) problems.Add(cut);
         var files = scan.Chain.ToDictionary(segment => segment.Sequence);
         for (int number = 0; number < shards; number++)
         {
@@ -94,11 +94,11 @@ public static class StorageCheck
         for (LogIndex index = slots.FirstIndex; slots.Holds(index); index = index.Next)
         {
             EntrySlot slot = slots.At(index);
-            ScannedSegment file = files[slot.Place.Segment];
-            byte[] bytes = file.Reader.Get(slot.Place.Offset, slot.Bytes).ToArray();
+            ScannedSegment file = files[slot.Position.Segment];
+            byte[] bytes = file.Reader.Get(slot.Position.Offset, slot.Bytes).ToArray();
             if (!LogEntry.TryParse(bytes, out _))
             {
-                problems.Add($"'{file.Path}' offset {slot.Place.Offset}: shard {shard}, index {index}: the entry is corrupt");
+                problems.Add($"'{file.Path}' offset {slot.Position.Offset}: shard {shard}, index {index}: the entry is corrupt");
             }
         }
     }

@@ -14,7 +14,7 @@ internal interface IControlMessage
     /// <summary>
     /// Returns whether the field values are within their bounds. The codec has already checked their presence and types.
     /// </summary>
-    bool IsPossible();
+    bool IsValid();
 }
 
 /// <summary>
@@ -56,7 +56,7 @@ internal static class ControlMessageCodec
         {
             if (!new MessagePackReader(bytes).TryReadArrayHeader(out int fields) || fields < Fields<T>.Count) return false;
             message = MessagePackSerializer.Deserialize<T>(bytes, s_options, out int read);
-            return message is not null && read == bytes.Length && message.IsPossible();
+            return message is not null && read == bytes.Length && message.IsValid();
         }
         catch (MessagePackSerializationException)
         {

@@ -57,9 +57,9 @@ public readonly record struct FrameHeader(
         if (data.Length < Size || BinaryPrimitives.ReadUInt16LittleEndian(data) != Magic) return false;
         var kind = (FrameKind)data[2];
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(data[8..]);
-        bool possible = Enum.IsDefined(kind) && data[3] <= (byte)(FrameFlags.MoreFollows | FrameFlags.Continues | FrameFlags.Urgent)
+        bool isValid = Enum.IsDefined(kind) && data[3] <= (byte)(FrameFlags.MoreFollows | FrameFlags.Continues | FrameFlags.Urgent)
             && BinaryPrimitives.ReadUInt16LittleEndian(data[6..]) == 0 && length <= MaxPayloadBytes;
-        if (!possible) return false;
+        if (!isValid) return false;
         header = new FrameHeader(
             kind,
             (FrameFlags)data[3],
@@ -73,7 +73,7 @@ public readonly record struct FrameHeader(
     /// <summary>
     /// Returns whether the checksum in <paramref name="header"/> matches the header and <paramref name="payload"/>.
     /// </summary>
-    public static bool ChecksumHolds(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload) =>
+    public static bool IsChecksumValid(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload) =>
         BinaryPrimitives.ReadUInt32LittleEndian(header[CrcOffset..]) == Checksum(header, payload);
 
     private static uint Checksum(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload) =>

@@ -11,11 +11,11 @@ public enum FrameKind : byte
     /// </summary>
     HelloReply,
 
-    /// <summary>Requests a <see cref="Transport.BootstrapAnswer"/>. It has no payload.</summary>
-    BootstrapAsk,
+    /// <summary>Requests a <see cref="Transport.BootstrapResponse"/>. It has no payload.</summary>
+    BootstrapRequest,
 
-    /// <summary>A <see cref="Transport.BootstrapAnswer"/>.</summary>
-    BootstrapAnswer,
+    /// <summary>A <see cref="Transport.BootstrapResponse"/>.</summary>
+    BootstrapResponse,
 
     /// <summary>Checks whether the remote process is alive. It has no payload.</summary>
     Ping,
@@ -36,10 +36,10 @@ public enum FrameKind : byte
     TransferHead = 31,
 
     /// <summary>Requests pages of the open checkpoint. Transfer connections only.</summary>
-    PageQuestion = 32,
+    PageRequest = 32,
 
     /// <summary>Carries the requested pages. Transfer connections only.</summary>
-    PageAnswer = 33,
+    PageResponse = 33,
 
     /// <summary>The last frame before a deliberate close. It carries the reason.</summary>
     Goodbye = 40,

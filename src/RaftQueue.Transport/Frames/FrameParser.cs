@@ -22,7 +22,7 @@ public sealed class FrameParser : IDisposable
     private int _filled;
 
     /// <summary>The result of <see cref="Take"/>.</summary>
-    public enum Found
+    public enum ParseResult
     {
         /// <summary>A complete frame with a valid checksum.</summary>
         Frame,
@@ -31,16 +31,16 @@ public sealed class FrameParser : IDisposable
         NeedsMore,
 
         /// <summary>
-        /// The bytes are not a valid frame; see <see cref="Damage"/>. The rest of the stream cannot be trusted.
+        /// The bytes are not a valid frame; see <see cref="Corruption"/>. The rest of the stream cannot be trusted.
         /// </summary>
-        Damaged,
+        Corrupt,
     }
 
     /// <summary>Gets a description of the corruption for logging, or null if the stream is valid so far.</summary>
-    public string? Damage { get; private set; }
+    public string? Corruption { get; private set; }
 
     /// <summary>Raises the payload limit to <see cref="FrameHeader.MaxPayloadBytes"/>.</summary>
-    public void HandshakeIsComplete() => _maxPayload = FrameHeader.MaxPayloadBytes;
+    public void CompleteHandshake() => _maxPayload = FrameHeader.MaxPayloadBytes;
 
     /// <summary>
     /// Returns the buffer for the next bytes of the stream. It is never empty after <see cref="Take"/> has requested more data.
@@ -67,30 +67,30 @@ public sealed class FrameParser : IDisposable
     }
 
     /// <summary>Takes the next frame. The caller owns the <paramref name="payload"/> array.</summary>
-    public Found Take(out FrameHeader header, out byte[] payload)
+    public ParseResult Take(out FrameHeader header, out byte[] payload)
     {
         header = default;
         payload = [];
-        if (Damage is not null) return Found.Damaged;
-        if (_payload is null && !TryStart()) return Damage is null ? Found.NeedsMore : Found.Damaged;
-        if (_filled < _payload!.Length) return Found.NeedsMore;
-        if (!FrameHeader.ChecksumHolds(_headerBytes, _payload))
+        if (Corruption is not null) return ParseResult.Corrupt;
+        if (_payload is null && !TryStart()) return Corruption is null ? ParseResult.NeedsMore : ParseResult.Corrupt;
+        if (_filled < _payload!.Length) return ParseResult.NeedsMore;
+        if (!FrameHeader.IsChecksumValid(_headerBytes, _payload))
         {
-            Damage = "frame checksum mismatch";
-            return Found.Damaged;
+            Corruption = "frame checksum mismatch";
+            return ParseResult.Corrupt;
         }
 
         header = _header;
         payload = _payload;
         _payload = null;
-        return Found.Frame;
+        return ParseResult.Frame;
     }
 
     /// <summary>
     /// Returns a payload array that is no longer referenced. The next frame reuses it if it has the same length, as the fragments
     /// of a long message do.
     /// </summary>
-    public void TakeBack(byte[] payload) => _spare = payload;
+    public void Recycle(byte[] payload) => _spare = payload;
 
     /// <summary>Returns the buffer to the pool. Idempotent.</summary>
     public void Dispose()
@@ -98,7 +98,7 @@ public sealed class FrameParser : IDisposable
         byte[] buffer = _buffer;
         _buffer = [];
         _start = _end = 0;
-        Damage ??= "closed";
+        Corruption ??= "closed";
         if (buffer.Length > 0) ArrayPool<byte>.Shared.Return(buffer);
     }
 
@@ -108,25 +108,25 @@ public sealed class FrameParser : IDisposable
         if (bytes.Length < FrameHeader.Size) return false;
         if (!FrameHeader.TryRead(bytes, out _header))
         {
-            Damage = "invalid frame header";
+            Corruption = "invalid frame header";
             return false;
         }
 
         if (_header.Length > _maxPayload)
         {
-            Damage = $"a frame of {_header.Length} bytes exceeds the limit of {_maxPayload}";
+            Corruption = $"a frame of {_header.Length} bytes exceeds the limit of {_maxPayload}";
             return false;
         }
 
         bytes[..FrameHeader.Size].CopyTo(_headerBytes);
         _filled = Math.Min(_header.Length, bytes.Length - FrameHeader.Size);
-        _payload = RoomForPayload(_header.Length);
+        _payload = AllocatePayload(_header.Length);
         bytes.Slice(FrameHeader.Size, _filled).CopyTo(_payload);
         _start += FrameHeader.Size + _filled;
         return true;
     }
 
-    private byte[] RoomForPayload(int length)
+    private byte[] AllocatePayload(int length)
     {
         byte[]? spare = _spare;
         _spare = null;

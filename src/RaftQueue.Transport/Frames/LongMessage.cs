@@ -7,33 +7,33 @@ namespace RaftQueue.Transport;
 /// </summary>
 internal sealed class LongMessage(FrameHeader header, byte[] start, ReadOnlyMemory<byte> rest)
 {
-    private int _cut;
+    private int _written;
 
     /// <summary>Gets whether all fragments have been written.</summary>
-    public bool IsAllCut => _cut == start.Length + rest.Length;
+    public bool IsComplete => _written == start.Length + rest.Length;
 
     /// <summary>Writes the next fragment into <paramref name="chunk"/>, which must be empty.</summary>
-    public void CutInto(SendChunk chunk)
+    public void WriteNextFragment(SendChunk chunk)
     {
-        int size = Math.Min(start.Length + rest.Length - _cut, FrameHeader.MaxPayloadBytes);
+        int size = Math.Min(start.Length + rest.Length - _written, FrameHeader.MaxPayloadBytes);
         Span<byte> frame = chunk.Append(FrameHeader.Size + size);
         Span<byte> payload = frame[FrameHeader.Size..];
-        FrameFlags flags = header.Flags | (_cut > 0 ? FrameFlags.Continues : FrameFlags.None);
-        if (_cut < start.Length)
+        FrameFlags flags = header.Flags | (_written > 0 ? FrameFlags.Continues : FrameFlags.None);
+        if (_written < start.Length)
         {
-            ReadOnlySpan<byte> first = start.AsSpan(_cut, Math.Min(size, start.Length - _cut));
+            ReadOnlySpan<byte> first = start.AsSpan(_written, Math.Min(size, start.Length - _written));
             first.CopyTo(payload);
             payload = payload[first.Length..];
-            _cut += first.Length;
+            _written += first.Length;
         }
 
         if (!payload.IsEmpty)
         {
-            rest.Span.Slice(_cut - start.Length, payload.Length).CopyTo(payload);
-            _cut += payload.Length;
+            rest.Span.Slice(_written - start.Length, payload.Length).CopyTo(payload);
+            _written += payload.Length;
         }
 
-        if (!IsAllCut) flags |= FrameFlags.MoreFollows;
+        if (!IsComplete) flags |= FrameFlags.MoreFollows;
         (header with { Flags = flags, Length = size }).Seal(frame);
     }
 }

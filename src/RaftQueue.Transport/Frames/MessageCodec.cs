@@ -77,9 +77,9 @@ public static class MessageCodec
         ReadOnlyMemory<byte> rest = payload[PrefixBytes..];
         if ((long)count * FixedBytes > rest.Length) return false;
         int before = into.Count;
-        bool isWhole = true;
-        for (int i = 0; i < count && isWhole; i++) isWhole = TryDecodeOne(ref rest, into);
-        if (isWhole && rest.IsEmpty) return true;
+        bool isValid = true;
+        for (int i = 0; i < count && isValid; i++) isValid = TryDecodeOne(ref rest, into);
+        if (isValid && rest.IsEmpty) return true;
         into.RemoveRange(before, into.Count - before);
         return false;
     }
@@ -118,11 +118,11 @@ public static class MessageCodec
         ReadOnlySpan<byte> span = rest.Span;
         var kind = (MessageKind)span[0];
         int entryCount = BinaryPrimitives.ReadInt32LittleEndian(span[12..]);
-        if (!IsPossible(span, kind, entryCount)) return false;
+        if (!IsValid(span, kind, entryCount)) return false;
         var shard = new ShardId(BinaryPrimitives.ReadUInt16LittleEndian(span[2..]));
         var index = new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(span[24..]));
         long hint = BinaryPrimitives.ReadInt64LittleEndian(span[48..]);
-        bool tellsApply = kind == MessageKind.HeartbeatReply;
+        bool reportsApply = kind == MessageKind.HeartbeatReply;
         rest = rest[FixedBytes..];
         if (!TryDecodeEntries(ref rest, shard, index, entryCount, out IReadOnlyList<LogEntry> entries)) return false;
         into.Add(new Message
@@ -136,8 +136,8 @@ public static class MessageCodec
             LogTerm = new Term(BinaryPrimitives.ReadInt64LittleEndian(span[32..])),
             Commit = new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(span[40..])),
             Reject = (span[1] & RejectFlag) != 0,
-            HintIndex = tellsApply ? LogIndex.Zero : new LogIndex(hint),
-            ApplyStuckMs = tellsApply && hint > 0 ? hint - 1 : null,
+            HintIndex = reportsApply ? LogIndex.Zero : new LogIndex(hint),
+            ApplyStuckMs = reportsApply && hint > 0 ? hint - 1 : null,
             HintTerm = new Term(BinaryPrimitives.ReadInt64LittleEndian(span[56..])),
             Force = (span[1] & ForceFlag) != 0,
             Unfit = (span[1] & UnfitFlag) != 0,
@@ -148,7 +148,7 @@ public static class MessageCodec
         return true;
     }
 
-    private static bool IsPossible(ReadOnlySpan<byte> span, MessageKind kind, int entryCount)
+    private static bool IsValid(ReadOnlySpan<byte> span, MessageKind kind, int entryCount)
     {
         if (kind is < MessageKind.PreVote or > MessageKind.CheckpointOffer || span[1] > (RejectFlag | ForceFlag | UnfitFlag)) return false;
         if (BinaryPrimitives.ReadInt32LittleEndian(span[4..]) <= 0 || BinaryPrimitives.ReadInt32LittleEndian(span[8..]) <= 0) return false;

@@ -15,7 +15,7 @@ public sealed class MessageJoiner
     /// <summary>
     /// The space left in the array before a reassembled message, so that a large command can be turned into a log entry in place.
     /// </summary>
-    public const int RoomInFront = EntryHeader.Size;
+    public const int Headroom = EntryHeader.Size;
 
     private byte[]? _message;
     private int _filled;
@@ -25,7 +25,7 @@ public sealed class MessageJoiner
     /// <summary>
     /// Adds one frame. Returns false if the fragments are inconsistent, in which case the connection must be closed.
     /// <paramref name="message"/> is null while fragments are missing, and is <paramref name="payload"/> itself if
-    /// <see cref="IsWhole"/> is true.
+    /// <see cref="IsUnfragmented"/> is true.
     /// </summary>
     public bool TryAdd(in FrameHeader header, byte[] payload, out ReadOnlyMemory<byte>? message)
     {
@@ -39,7 +39,7 @@ public sealed class MessageJoiner
     }
 
     /// <summary>Returns whether the frame is a complete message rather than a fragment.</summary>
-    public static bool IsWhole(in FrameHeader header) => (header.Flags & (FrameFlags.MoreFollows | FrameFlags.Continues)) == FrameFlags.None;
+    public static bool IsUnfragmented(in FrameHeader header) => (header.Flags & (FrameFlags.MoreFollows | FrameFlags.Continues)) == FrameFlags.None;
 
     private bool TryStart(in FrameHeader header, byte[] payload)
     {
@@ -47,9 +47,9 @@ public sealed class MessageJoiner
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(payload);
         int first = payload.Length - LengthPrefix;
         if (length > FrameHeader.MaxMessageBytes || length <= first) return false;
-        _message = GC.AllocateUninitializedArray<byte>(RoomInFront + (int)length);
-        payload.AsSpan(LengthPrefix).CopyTo(_message.AsSpan(RoomInFront));
-        _filled = RoomInFront + first;
+        _message = GC.AllocateUninitializedArray<byte>(Headroom + (int)length);
+        payload.AsSpan(LengthPrefix).CopyTo(_message.AsSpan(Headroom));
+        _filled = Headroom + first;
         _kind = header.Kind;
         _shard = header.Shard;
         return true;
@@ -64,7 +64,7 @@ public sealed class MessageJoiner
         _filled += payload.Length;
         if (more != _filled < _message.Length) return false;
         if (more) return true;
-        message = _message.AsMemory(RoomInFront);
+        message = _message.AsMemory(Headroom);
         _message = null;
         return true;
     }

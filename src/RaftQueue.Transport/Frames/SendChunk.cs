@@ -11,13 +11,13 @@ internal sealed class SendChunk
 
     public ReadOnlyMemory<byte> Written => _array.AsMemory(0, Length);
 
-    public bool HasRoomFor(int bytes) => bytes <= FrameHeader.MaxFrameBytes - Length;
+    public bool HasCapacityFor(int bytes) => bytes <= FrameHeader.MaxFrameBytes - Length;
 
     public Span<byte> Append(int bytes)
     {
-        Span<byte> room = _array.AsSpan(Length, bytes);
+        Span<byte> span = _array.AsSpan(Length, bytes);
         Length += bytes;
-        return room;
+        return span;
     }
 
     public void Clear() => Length = 0;

@@ -43,16 +43,16 @@ internal sealed class SendLane(long maxBytes)
     }
 
     /// <summary>Fills <paramref name="chunk"/> with the next fragment of the long message at the front, and returns it.</summary>
-    public SendChunk CutChunk(SendChunk chunk)
+    public SendChunk TakeFragment(SendChunk chunk)
     {
         LongMessage message = _waiting.Peek().Message!;
-        message.CutInto(chunk);
-        if (message.IsAllCut) _waiting.Dequeue();
+        message.WriteNextFragment(chunk);
+        if (message.IsComplete) _waiting.Dequeue();
         return chunk;
     }
 
     /// <summary>Drops all queued data.</summary>
-    public void Empty()
+    public void Clear()
     {
         foreach ((SendChunk? chunk, _) in _waiting) chunk?.Release();
         _waiting.Clear();

@@ -11,7 +11,7 @@ namespace RaftQueue.Transport;
 /// </summary>
 public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposable
 {
-    private const int KeptSpares = 2;
+    private const int MaxSpares = 2;
     private readonly Lock _lock = new();
     private readonly SendLane _bulk = new(maxBulkBytes);
     private readonly SendLane _urgent = new(maxUrgentBytes);
@@ -94,7 +94,7 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
             {
                 SendLane lane = _urgent.IsEmpty ? _bulk : _urgent;
                 if (lane.IsEmpty) return default;
-                _taken = lane.TakeChunk() ?? lane.CutChunk(NewChunk());
+                _taken = lane.TakeChunk() ?? lane.TakeFragment(NewChunk());
                 _takenFrom = lane;
                 _takenSent = 0;
             }
@@ -142,8 +142,8 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
             _closed = true;
             _disposed = true;
             if (!_sending) ReleaseTaken();
-            _bulk.Empty();
-            _urgent.Empty();
+            _bulk.Clear();
+            _urgent.Clear();
             foreach (SendChunk chunk in _spares) chunk.Release();
             _spares.Clear();
         }
@@ -158,15 +158,15 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
 
     private void AddFragments(SendLane lane, FrameHeader header, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> payload)
     {
-        FrameFlags place = FrameFlags.None;
+        FrameFlags continuation = FrameFlags.None;
         while (!payload.IsEmpty)
         {
             int size = Math.Min(payload.Length, FrameHeader.MaxPayloadBytes - prefix.Length);
-            FrameFlags flags = header.Flags | place | (size < payload.Length ? FrameFlags.MoreFollows : FrameFlags.None);
+            FrameFlags flags = header.Flags | continuation | (size < payload.Length ? FrameFlags.MoreFollows : FrameFlags.None);
             AddFrame(lane, header with { Flags = flags, Length = prefix.Length + size }, prefix, payload[..size]);
             payload = payload[size..];
             prefix = default;
-            place = FrameFlags.Continues;
+            continuation = FrameFlags.Continues;
         }
     }
 
@@ -174,7 +174,7 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
     {
         int size = FrameHeader.Size + header.Length;
         SendChunk? chunk = lane.Tail;
-        if (chunk is null || !chunk.HasRoomFor(size))
+        if (chunk is null || !chunk.HasCapacityFor(size))
         {
             chunk = NewChunk();
             lane.Add(chunk);
@@ -198,7 +198,7 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
     private void Recycle(SendChunk chunk)
     {
         chunk.Clear();
-        if (_spares.Count < KeptSpares && !_closed) _spares.Push(chunk);
+        if (_spares.Count < MaxSpares && !_closed) _spares.Push(chunk);
         else chunk.Release();
     }
 }

@@ -21,16 +21,16 @@ public sealed class ClusterSecret(string secret, string? previous = null)
     internal byte[] Prove(ReadOnlySpan<byte> statement) => [.. HMACSHA256.HashData(_keys[0], statement), .. HMACSHA256.HashData(_keys[1], statement)];
 
     /// <summary>Returns whether the proof was made with a secret that this node accepts.</summary>
-    internal bool IsProved(ReadOnlySpan<byte> statement, ReadOnlySpan<byte> proof)
+    internal bool Verify(ReadOnlySpan<byte> statement, ReadOnlySpan<byte> proof)
     {
-        bool isProved = false;
+        bool isValid = false;
         foreach (byte[] key in _keys)
         {
             byte[] expected = HMACSHA256.HashData(key, statement);
             for (int part = 0; part < ProofBytes; part += expected.Length)
-                isProved |= CryptographicOperations.FixedTimeEquals(proof.Slice(part, expected.Length), expected);
+                isValid |= CryptographicOperations.FixedTimeEquals(proof.Slice(part, expected.Length), expected);
         }
 
-        return isProved;
+        return isValid;
     }
 }

@@ -18,11 +18,11 @@ internal sealed record GoodbyeMessage([property: Key(0)] GoodbyeMessage.Cause Wh
         Duplicate = 2,
 
         /// <summary>Another process is already running as the dialer's node. <see cref="Reason"/> gives its address.</summary>
-        RunsAlready = 3,
+        AlreadyRunning = 3,
     }
 
     /// <summary>Gets the message for a graceful close, with a reason for the other side's log.</summary>
     public static GoodbyeMessage Closing { get; } = new(Cause.Closing, "the peer is closing the connection");
 
-    public bool IsPossible() => Why <= Cause.RunsAlready;
+    public bool IsValid() => Why <= Cause.AlreadyRunning;
 }

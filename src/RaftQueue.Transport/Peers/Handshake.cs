@@ -91,7 +91,7 @@ public sealed record Handshake : IControlMessage
             ?? Difference("CheckpointFormat", mine.CheckpointFormat, theirs.CheckpointFormat, node);
     }
 
-    public bool IsPossible() => Node.Value > 0 && Target.Value >= 0;
+    public bool IsValid() => Node.Value > 0 && Target.Value >= 0;
 
     private static string? Difference<T>(string setting, T mine, T theirs, NodeId node)
         where T : IEquatable<T> =>

@@ -31,13 +31,13 @@ public interface IPeerHandler
     /// The second process was rejected, because the first still responds. If the node is this node, this process is the second
     /// one and must exit.
     /// </summary>
-    void RunsAlready(NodeId node, string reason);
+    void AlreadyRunning(NodeId node, string reason);
 
     /// <summary>
     /// Called when a node of this cluster that is not a peer dialed in and was rejected. It retries soon, and is admitted once
     /// <see cref="IPeerNetwork.UpdatePeers"/> has added it.
     /// </summary>
-    void Called(Handshake theirs);
+    void UnknownPeerDialed(Handshake theirs);
 
     /// <summary>
     /// Called with a complete message. <paramref name="payload"/> is on the managed heap, and the handler may retain it.
@@ -53,8 +53,8 @@ public interface IPeerHandler
     {
     }
 
-    /// <summary>Returns this node's response to a <see cref="FrameKind.BootstrapAsk"/>, which the network then sends.</summary>
-    BootstrapAnswer AnswerBootstrap();
+    /// <summary>Returns this node's response to a <see cref="FrameKind.BootstrapRequest"/>, which the network then sends.</summary>
+    BootstrapResponse RespondToBootstrap();
 
     /// <summary>
     /// Returns this node's handshake for <paramref name="target"/>. It is called in no particular order relative to the other

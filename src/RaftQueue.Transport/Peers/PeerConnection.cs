@@ -23,7 +23,7 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
 {
     private const int MaxDirectBytes = 16 * 1024;
     private const int StackBytes = 1 << 20;
-    private const int LongestPauseMs = 20;
+    private const int MaxPollDelayMs = 20;
     private const int TcpNotSentLowWaterMark = 25; // TCP_NOTSENT_LOWAT of linux/tcp.h
     private const int TcpUserTimeout = 18; // TCP_USER_TIMEOUT of linux/tcp.h
 
@@ -50,7 +50,7 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     /// Gets the remote node's id, which is authenticated if there is a <see cref="ClusterSecret"/>. Set by
     /// <see cref="AuthenticateAsync"/>.
     /// </summary>
-    internal NodeId OtherNode { get; private set; }
+    internal NodeId RemoteNode { get; private set; }
 
     /// <summary>Prepares the socket after it has connected.</summary>
     internal void Open()
@@ -66,17 +66,17 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     /// Authenticates both sides with their certificates and the cluster secret, if those are configured. This precedes all other
     /// traffic.
     /// </summary>
-    /// <param name="called">The node and host that this side dialed, or null for an inbound connection.</param>
+    /// <param name="dialed">The node and host that this side dialed, or null for an inbound connection.</param>
     /// <exception cref="AuthenticationException">The other side failed to authenticate.</exception>
-    internal async Task AuthenticateAsync((NodeId Node, string Host)? called, CancellationToken cancel)
+    internal async Task AuthenticateAsync((NodeId Node, string Host)? dialed, CancellationToken cancellationToken)
     {
         if (options.Tls?.Invoke() is { } tls)
         {
-            _stream = _tls = await tls.AuthenticateAsync(_stream!, called?.Host, cancel);
+            _stream = _tls = await tls.AuthenticateAsync(_stream!, dialed?.Host, cancellationToken);
             socket.Blocking = true;
         }
 
-        OtherNode = await PeerGreeting.ExchangeAsync(this, options.Self, called?.Node, options.Secret, cancel);
+        RemoteNode = await PeerGreeting.ExchangeAsync(this, options.Self, dialed?.Node, options.Secret, cancellationToken);
     }
 
     /// <summary>
@@ -86,15 +86,15 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         _tls is null || (_tls.RemoteCertificate is X509Certificate2 certificate && certificate.MatchesHostname(host));
 
     /// <summary>Records the two compatible handshakes and allows larger frames.</summary>
-    internal void HandshakeIsComplete(Handshake mine, Handshake theirs)
+    internal void CompleteHandshake(Handshake mine, Handshake theirs)
     {
         Mine = mine;
         Theirs = theirs;
-        _parser.HandshakeIsComplete();
+        _parser.CompleteHandshake();
     }
 
     /// <summary>Sends one message, bypassing the queue. Allowed only before <see cref="RunAsync"/>.</summary>
-    internal async ValueTask WriteAsync<T>(FrameKind kind, T message, CancellationToken cancel)
+    internal async ValueTask WriteAsync<T>(FrameKind kind, T message, CancellationToken cancellationToken)
         where T : IControlMessage
     {
         using var frame = new PooledBuffer();
@@ -104,34 +104,34 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         var header = new FrameHeader(
             kind, FrameFlags.None, default, frame.Length - FrameHeader.Size, Mine?.Incarnation ?? default, Theirs?.Incarnation ?? default);
         header.Seal(frame.Patch(0, frame.Length));
-        await WriteAsync(frame.WrittenMemory, cancel);
+        await WriteAsync(frame.WrittenMemory, cancellationToken);
     }
 
-    internal ValueTask WriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancel) => _stream!.WriteAsync(bytes, cancel);
+    internal ValueTask WriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken) => _stream!.WriteAsync(bytes, cancellationToken);
 
     /// <summary>
     /// Reads raw bytes. Allowed only before the first frame. Throws <see cref="IOException"/> at the end of the stream.
     /// </summary>
-    internal async ValueTask ReadExactlyAsync(Memory<byte> into, CancellationToken cancel)
+    internal async ValueTask ReadExactlyAsync(Memory<byte> into, CancellationToken cancellationToken)
     {
-        while (into.Length > 0) into = into[await ReadSomeAsync(into, cancel)..];
+        while (into.Length > 0) into = into[await ReadSomeAsync(into, cancellationToken)..];
     }
 
     /// <summary>
     /// Reads one frame. Allowed only before <see cref="RunAsync"/>. Throws <see cref="IOException"/> at the end of the stream and
     /// for invalid data.
     /// </summary>
-    internal async ValueTask<(FrameHeader Header, byte[] Payload)> ReadAsync(CancellationToken cancel)
+    internal async ValueTask<(FrameHeader Header, byte[] Payload)> ReadAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
             switch (_parser.Take(out FrameHeader header, out byte[] payload))
             {
-                case FrameParser.Found.Frame: return (header, payload);
-                case FrameParser.Found.Damaged: throw new IOException(_parser.Damage);
+                case FrameParser.ParseResult.Frame: return (header, payload);
+                case FrameParser.ParseResult.Corrupt: throw new IOException(_parser.Corruption);
             }
 
-            _parser.Advance(await ReadSomeAsync(_parser.NextBuffer(), cancel));
+            _parser.Advance(await ReadSomeAsync(_parser.NextBuffer(), cancellationToken));
         }
     }
 
@@ -139,9 +139,9 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     /// Sends Goodbye and shuts down the sending side, so that the message is delivered. Allowed only before
     /// <see cref="RunAsync"/>.
     /// </summary>
-    internal async ValueTask SayGoodbyeAsync(GoodbyeMessage goodbye, CancellationToken cancel)
+    internal async ValueTask SendGoodbyeAsync(GoodbyeMessage goodbye, CancellationToken cancellationToken)
     {
-        await WriteAsync(FrameKind.Goodbye, goodbye, cancel);
+        await WriteAsync(FrameKind.Goodbye, goodbye, cancellationToken);
         socket.Shutdown(SocketShutdown.Send);
     }
 
@@ -157,7 +157,7 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     /// <summary>
     /// Sends the queued messages and Goodbye, and then closes, all within the close timeout. Thread-safe and non-blocking.
     /// </summary>
-    internal void CloseInOrder()
+    internal void CloseGracefully()
     {
         using var payload = new PooledBuffer();
         ControlMessageCodec.Encode(GoodbyeMessage.Closing, payload);
@@ -234,19 +234,19 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     }
 
     /// <summary>Reads at least one byte.</summary>
-    private async ValueTask<int> ReadSomeAsync(Memory<byte> into, CancellationToken cancel)
+    private async ValueTask<int> ReadSomeAsync(Memory<byte> into, CancellationToken cancellationToken)
     {
-        if (Theirs is null && _tls is null) await UntilReadableAsync(cancel);
-        int count = await _stream!.ReadAsync(into, cancel);
+        if (Theirs is null && _tls is null) await WaitUntilReadableAsync(cancellationToken);
+        int count = await _stream!.ReadAsync(into, cancellationToken);
         return count > 0 ? count : throw new EndOfStreamException("connection closed by the peer");
     }
 
     /// <summary>Polls the socket with increasing delays. The class remarks explain why.</summary>
-    private async ValueTask UntilReadableAsync(CancellationToken cancel)
+    private async ValueTask WaitUntilReadableAsync(CancellationToken cancellationToken)
     {
-        for (int pauseMs = 1; !socket.Poll(TimeSpan.Zero, SelectMode.SelectRead); pauseMs = Math.Min(pauseMs + 1, LongestPauseMs))
+        for (int pauseMs = 1; !socket.Poll(TimeSpan.Zero, SelectMode.SelectRead); pauseMs = Math.Min(pauseMs + 1, MaxPollDelayMs))
         {
-            await Task.Delay(pauseMs, cancel);
+            await Task.Delay(pauseMs, cancellationToken);
         }
     }
 
@@ -254,9 +254,9 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     {
         while (true)
         {
-            FrameParser.Found found = _parser.Take(out FrameHeader header, out byte[] payload);
-            if (found == FrameParser.Found.Damaged) return (false, _parser.Damage!);
-            if (found == FrameParser.Found.Frame)
+            FrameParser.ParseResult found = _parser.Take(out FrameHeader header, out byte[] payload);
+            if (found == FrameParser.ParseResult.Corrupt) return (false, _parser.Corruption!);
+            if (found == FrameParser.ParseResult.Frame)
             {
                 if (header.Kind == FrameKind.Goodbye) return (ControlMessageCodec.TryDecode(payload, out GoodbyeMessage? _), "the peer sent Goodbye");
                 if (!TryDeliver(link, header, payload)) return (false, "unexpected frame or inconsistent fragments");
@@ -296,13 +296,13 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
 
     private bool TryDeliver(PeerLink link, in FrameHeader header, byte[] payload)
     {
-        bool allowed = header.Kind is FrameKind.Raft or FrameKind.Forward or FrameKind.BootstrapAsk or FrameKind.BootstrapAnswer
+        bool allowed = header.Kind is FrameKind.Raft or FrameKind.Forward or FrameKind.BootstrapRequest or FrameKind.BootstrapResponse
             or FrameKind.Ping or FrameKind.Pong;
         if (!allowed || header.Sender != Theirs!.Incarnation || header.Target != Mine!.Incarnation) return false;
         MessageJoiner lane = (header.Flags & FrameFlags.Urgent) != FrameFlags.None ? _urgent : _bulk;
         if (!lane.TryAdd(header, payload, out ReadOnlyMemory<byte>? message)) return false;
-        if (!MessageJoiner.IsWhole(header)) _parser.TakeBack(payload);
-        if (message is { } whole) link.Received(this, header, whole);
+        if (!MessageJoiner.IsUnfragmented(header)) _parser.Recycle(payload);
+        if (message is { } complete) link.Received(this, header, complete);
         return true;
     }
 

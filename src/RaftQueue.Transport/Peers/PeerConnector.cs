@@ -7,7 +7,7 @@ namespace RaftQueue.Transport;
 /// <summary>The dialer's side of a connection, up to the end of the handshake. Socket exceptions are propagated.</summary>
 internal static class PeerConnector
 {
-    private const int LongestPauseMs = 10;
+    private const int MaxPollDelayMs = 10;
 
     /// <summary>
     /// Resolves the address, connects, and authenticates <paramref name="peer"/>. The timeouts are applied to
@@ -51,16 +51,16 @@ internal static class PeerConnector
     }
 
     /// <summary>Sends Hello and validates the response.</summary>
-    public static async Task<HelloAnswer> ShakeHandsAsync(PeerConnection connection, HelloMessage hello, CancellationToken limit)
+    public static async Task<HandshakeResult> HandshakeAsync(PeerConnection connection, HelloMessage hello, CancellationToken limit)
     {
         await connection.WriteAsync(FrameKind.Hello, hello, limit);
         (FrameHeader header, byte[] bytes) = await connection.ReadAsync(limit);
         if (header.Kind == FrameKind.Goodbye && ControlMessageCodec.TryDecode(bytes, out GoodbyeMessage? goodbye))
-            return new HelloAnswer(null, goodbye.Reason, goodbye.Why);
+            return new HandshakeResult(null, goodbye.Reason, goodbye.Why);
         if (header.Kind != FrameKind.HelloReply || !ControlMessageCodec.TryDecode(bytes, out Handshake? theirs))
             throw new IOException("invalid handshake response");
         string? difference = Handshake.Compare(hello.Handshake, theirs);
-        return difference is null ? new HelloAnswer(theirs) : new HelloAnswer(null, difference);
+        return difference is null ? new HandshakeResult(theirs) : new HandshakeResult(null, difference);
     }
 
     /// <summary>
@@ -73,7 +73,7 @@ internal static class PeerConnector
         try
         {
             Begin(socket, target);
-            for (int pauseMs = 1; !IsDecided(socket); pauseMs = Math.Min(pauseMs + 1, LongestPauseMs))
+            for (int pauseMs = 1; !IsConnectComplete(socket); pauseMs = Math.Min(pauseMs + 1, MaxPollDelayMs))
             {
                 await Task.Delay(pauseMs, limit);
             }
@@ -95,7 +95,7 @@ internal static class PeerConnector
     /// <summary>
     /// Returns whether the connect has succeeded or failed. Windows reports a failure only through the error set.
     /// </summary>
-    private static bool IsDecided(Socket socket) =>
+    private static bool IsConnectComplete(Socket socket) =>
         socket.Poll(TimeSpan.Zero, SelectMode.SelectWrite) || (OperatingSystem.IsWindows() && socket.Poll(TimeSpan.Zero, SelectMode.SelectError));
 
     private static void Begin(Socket socket, IPEndPoint target)

@@ -19,55 +19,55 @@ internal static class PeerGreeting
 
     /// <summary>Exchanges greetings and returns the remote node's id, which is authenticated if there is a secret.</summary>
     /// <param name="connection">A connection on which nothing has been sent yet.</param>
-    /// <param name="called">The node that this side dialed, or null for an inbound connection.</param>
+    /// <param name="dialed">The node that this side dialed, or null for an inbound connection.</param>
     /// <param name="secret">The cluster secret, or null to accept any node.</param>
     /// <exception cref="AuthenticationException">
     /// The other side is not a node of this cluster, or has a different secret.
     /// </exception>
-    public static async Task<NodeId> ExchangeAsync(PeerConnection connection, NodeId self, NodeId? called, ClusterSecret? secret, CancellationToken cancel)
+    public static async Task<NodeId> ExchangeAsync(PeerConnection connection, NodeId self, NodeId? dialed, ClusterSecret? secret, CancellationToken cancellationToken)
     {
         byte[] mine = new byte[GreetingBytes];
         BinaryPrimitives.WriteUInt32LittleEndian(mine, secret is null ? Magic : MagicWithSecret);
         BinaryPrimitives.WriteInt32LittleEndian(mine.AsSpan(4), self.Value);
         RandomNumberGenerator.Fill(mine.AsSpan(8));
-        await connection.WriteAsync(mine, cancel);
+        await connection.WriteAsync(mine, cancellationToken);
         byte[] theirs = new byte[GreetingBytes];
-        await connection.ReadExactlyAsync(theirs, cancel);
+        await connection.ReadExactlyAsync(theirs, cancellationToken);
         uint magic = BinaryPrimitives.ReadUInt32LittleEndian(theirs);
         var node = new NodeId(BinaryPrimitives.ReadInt32LittleEndian(theirs.AsSpan(4)));
         if (magic is not (Magic or MagicWithSecret) || node.Value <= 0) throw new AuthenticationException("invalid greeting; the other side is not a RaftQueue node");
         if (magic == Magic != secret is null)
             throw new AuthenticationException($"ClusterSecret is {(secret is null ? $"missing here and set on node {node}" : $"set here and missing on node {node}")}");
         if (secret is null) return node;
-        if (called is not null && called != node) throw new AuthenticationException($"expected node {called}, but node {node} responded");
-        byte[] callerThenCalled = called is null ? [.. theirs, .. mine] : [.. mine, .. theirs];
-        if (called is null)
+        if (dialed is not null && dialed != node) throw new AuthenticationException($"expected node {dialed}, but node {node} responded");
+        byte[] transcript = dialed is null ? [.. theirs, .. mine] : [.. mine, .. theirs];
+        if (dialed is null)
         {
-            await HearAsync(1);
-            await connection.WriteAsync(secret.Prove([2, .. callerThenCalled]), cancel);
+            await VerifyProofAsync(1);
+            await connection.WriteAsync(secret.Prove([2, .. transcript]), cancellationToken);
         }
         else
         {
-            await connection.WriteAsync(secret.Prove([1, .. callerThenCalled]), cancel);
-            await HearAsync(2);
+            await connection.WriteAsync(secret.Prove([1, .. transcript]), cancellationToken);
+            await VerifyProofAsync(2);
         }
 
         return node;
 
-        async Task HearAsync(byte end)
+        async Task VerifyProofAsync(byte role)
         {
             byte[] proof = new byte[ClusterSecret.ProofBytes];
-            string differs = $"node {node} uses another ClusterSecret; it must be the same on all nodes";
+            string mismatch = $"node {node} uses another ClusterSecret; it must be the same on all nodes";
             try
             {
-                await connection.ReadExactlyAsync(proof, cancel);
+                await connection.ReadExactlyAsync(proof, cancellationToken);
             }
-            catch (IOException exception) when (called is not null)
+            catch (IOException exception) when (dialed is not null)
             {
-                throw new AuthenticationException($"{differs} (the node closed the connection)", exception);
+                throw new AuthenticationException($"{mismatch} (the node closed the connection)", exception);
             }
 
-            if (!secret.IsProved([end, .. callerThenCalled], proof)) throw new AuthenticationException(differs);
+            if (!secret.Verify([role, .. transcript], proof)) throw new AuthenticationException(mismatch);
         }
     }
 }

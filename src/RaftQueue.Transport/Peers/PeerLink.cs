@@ -20,9 +20,9 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
     private readonly CancellationTokenSource _stopping = new();
     private readonly SemaphoreSlim _disconnected = new(0);
     private volatile PeerConnection? _current;
-    private readonly SemaphoreSlim _asking = new(1);
-    private TaskCompletionSource<bool>? _answered;
-    private PeerConnection? _dialling;
+    private readonly SemaphoreSlim _pingGate = new(1);
+    private TaskCompletionSource<bool>? _pong;
+    private PeerConnection? _dialing;
     private Task _dialLoop = Task.CompletedTask;
     private bool _insist;
     private bool _waitsForRival;
@@ -58,10 +58,10 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
     public async Task AcceptAsync(PeerConnection connection, HelloMessage hello, Handshake mine, CancellationToken handshakeLimit)
     {
         PeerConnection? rival = _current is { } inUse && !IsOfSameProcess(inUse, hello) ? inUse : null;
-        GoodbyeMessage? refusal = rival is not null && await AnswersAsync(rival) ? RunsAlready(rival) : TryAdopt(connection, hello, mine, rival);
+        GoodbyeMessage? refusal = rival is not null && await PingAsync(rival) ? RejectDuplicateProcess(rival) : TryAdopt(connection, hello, mine, rival);
         if (refusal is not null)
         {
-            await connection.SayGoodbyeAsync(refusal, handshakeLimit);
+            await connection.SendGoodbyeAsync(refusal, handshakeLimit);
             return;
         }
 
@@ -84,9 +84,9 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         lock (_gate)
         {
             if (_current != connection) return;
-            if (header.Kind == FrameKind.BootstrapAsk) AnswerBootstrap(connection);
+            if (header.Kind == FrameKind.BootstrapRequest) RespondToBootstrap(connection);
             else if (header.Kind == FrameKind.Ping) Send(connection, FrameKind.Pong);
-            else if (header.Kind == FrameKind.Pong) _answered?.TrySetResult(true);
+            else if (header.Kind == FrameKind.Pong) _pong?.TrySetResult(true);
             else handler.Received(Peer, header.Kind, header.Shard, payload);
         }
     }
@@ -103,7 +103,7 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         {
             if (_current != connection) return;
             _current = null;
-            _answered?.TrySetResult(false);
+            _pong?.TrySetResult(false);
             handler.Disconnected(Peer, orderly);
             _disconnected.Release();
         }
@@ -117,11 +117,11 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         lock (_gate)
         {
             _stopped = true;
-            _dialling?.Abort();
+            _dialing?.Abort();
             if (_current is { } connection)
             {
                 _current = null;
-                connection.CloseInOrder();
+                connection.CloseGracefully();
                 handler.Disconnected(Peer, orderly: true);
             }
         }
@@ -134,7 +134,7 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
     public void Dispose()
     {
         _stopping.Dispose();
-        _asking.Dispose();
+        _pingGate.Dispose();
         _disconnected.Dispose();
     }
 
@@ -147,21 +147,21 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
     /// Pings the process at the other end of the active connection and returns whether it responds. Only one ping is outstanding
     /// at a time, because a response to an earlier ping would not prove that the process is still alive.
     /// </summary>
-    private async Task<bool> AnswersAsync(PeerConnection connection)
+    private async Task<bool> PingAsync(PeerConnection connection)
     {
-        await _asking.WaitAsync(_stopping.Token);
+        await _pingGate.WaitAsync(_stopping.Token);
         try
         {
-            Task<bool> answer;
+            Task<bool> response;
             lock (_gate)
             {
                 if (_current != connection) return false;
-                _answered = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-                answer = _answered.Task;
+                _pong = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+                response = _pong.Task;
             }
 
             Send(connection, FrameKind.Ping);
-            return await answer.WaitAsync(TimeSpan.FromMilliseconds(options.AnswerTimeoutMs), _stopping.Token);
+            return await response.WaitAsync(TimeSpan.FromMilliseconds(options.PingTimeoutMs), _stopping.Token);
         }
         catch (TimeoutException)
         {
@@ -169,37 +169,37 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         }
         finally
         {
-            _asking.Release();
+            _pingGate.Release();
         }
     }
 
-    private GoodbyeMessage RunsAlready(PeerConnection inUse)
+    private GoodbyeMessage RejectDuplicateProcess(PeerConnection inUse)
     {
         string reason = $"node {Peer} is already running at {inUse.Theirs!.PeerAddress}: node {options.Self} rejects a second process with the same NodeId."
             + " A copy of a data directory is not a backup and must not be started";
-        handler.RunsAlready(Peer, reason);
-        return new GoodbyeMessage(GoodbyeMessage.Cause.RunsAlready, reason);
+        handler.AlreadyRunning(Peer, reason);
+        return new GoodbyeMessage(GoodbyeMessage.Cause.AlreadyRunning, reason);
     }
 
-    private void AnswerBootstrap(PeerConnection connection)
+    private void RespondToBootstrap(PeerConnection connection)
     {
         using var payload = new PooledBuffer();
-        ControlMessageCodec.Encode(handler.AnswerBootstrap(), payload);
-        connection.TrySend(FrameKind.BootstrapAnswer, default, urgent: true, payload.WrittenSpan, rest: default);
+        ControlMessageCodec.Encode(handler.RespondToBootstrap(), payload);
+        connection.TrySend(FrameKind.BootstrapResponse, default, urgent: true, payload.WrittenSpan, rest: default);
     }
 
     /// <summary>
     /// Decides whether an inbound connection becomes the active one. Returns null if it does, or else the Goodbye to send.
     /// </summary>
-    /// <param name="silent">The active connection of another process that did not respond to a ping, if any.</param>
-    private GoodbyeMessage? TryAdopt(PeerConnection connection, HelloMessage hello, Handshake mine, PeerConnection? silent)
+    /// <param name="unresponsive">The active connection of another process that did not respond to a ping, if any.</param>
+    private GoodbyeMessage? TryAdopt(PeerConnection connection, HelloMessage hello, Handshake mine, PeerConnection? unresponsive)
     {
         lock (_gate)
         {
             if (_stopped) return GoodbyeMessage.Closing;
-            bool oursWins = _dialling is not null && options.Self > Peer;
-            bool givesWay = _current is not { } inUse || inUse == silent || (hello.Insists && IsOfSameProcess(inUse, hello));
-            if (oursWins || !givesWay) return new GoodbyeMessage(GoodbyeMessage.Cause.Duplicate, "");
+            bool outboundWins = _dialing is not null && options.Self > Peer;
+            bool canReplace = _current is not { } inUse || inUse == unresponsive || (hello.ReplacesExisting && IsOfSameProcess(inUse, hello));
+            if (outboundWins || !canReplace) return new GoodbyeMessage(GoodbyeMessage.Cause.Duplicate, "");
             if (_current is { } dead)
             {
                 _current = null;
@@ -207,8 +207,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
                 handler.Disconnected(Peer, orderly: false);
             }
 
-            _dialling?.Abort();
-            _dialling = null;
+            _dialing?.Abort();
+            _dialing = null;
             Establish(connection, mine, hello.Handshake);
             return null;
         }
@@ -216,7 +216,7 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
 
     private void Establish(PeerConnection connection, Handshake mine, Handshake theirs)
     {
-        connection.HandshakeIsComplete(mine, theirs);
+        connection.CompleteHandshake(mine, theirs);
         _insist = false;
         _waitsForRival = true;
         _current = connection;
@@ -266,19 +266,19 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
             lock (_gate)
             {
                 if (_stopped || _current is not null) return DialResult.Failed;
-                _dialling = connection;
+                _dialing = connection;
                 insist = _insist;
             }
 
             limit.CancelAfter(options.HandshakeTimeoutMs);
             var hello = new HelloMessage(ConnectionPurpose.Peer, insist, handler.OurHandshake(Peer));
-            HelloAnswer answer = await PeerConnector.ShakeHandsAsync(connection, hello, limit.Token);
-            if (answer.Theirs is null) return Refused(answer);
+            HandshakeResult response = await PeerConnector.HandshakeAsync(connection, hello, limit.Token);
+            if (response.Theirs is null) return Refused(response);
             lock (_gate)
             {
-                if (_dialling != connection || _stopped) return DialResult.Failed;
-                _dialling = null;
-                Establish(connection, hello.Handshake, answer.Theirs);
+                if (_dialing != connection || _stopped) return DialResult.Failed;
+                _dialing = null;
+                Establish(connection, hello.Handshake, response.Theirs);
             }
 
             long started = Environment.TickCount64;
@@ -299,23 +299,23 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         {
             lock (_gate)
             {
-                if (_dialling == connection) _dialling = null;
+                if (_dialing == connection) _dialing = null;
             }
 
             connection?.Dispose();
         }
     }
 
-    private DialResult Refused(HelloAnswer answer)
+    private DialResult Refused(HandshakeResult response)
     {
-        switch (answer.Cause)
+        switch (response.Cause)
         {
-            case GoodbyeMessage.Cause.RunsAlready:
+            case GoodbyeMessage.Cause.AlreadyRunning:
                 // A process that was connected before ignores the first rejection. That leaves time for the other process to be
                 // rejected elsewhere, so that they do not both exit.
                 bool waits;
                 lock (_gate) (waits, _waitsForRival) = (_waitsForRival, false);
-                if (!waits) handler.RunsAlready(options.Self, answer.Refusal);
+                if (!waits) handler.AlreadyRunning(options.Self, response.Refusal);
                 return DialResult.Refused;
             case GoodbyeMessage.Cause.Duplicate:
                 lock (_gate) _insist = _current is null;
@@ -323,8 +323,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
             case GoodbyeMessage.Cause.Closing:
                 return DialResult.Failed;
             default:
-                handler.Refused(Peer, answer.Refusal);
-                return answer.Cause is null ? DialResult.Refused : DialResult.Failed;
+                handler.Refused(Peer, response.Refusal);
+                return response.Cause is null ? DialResult.Refused : DialResult.Failed;
         }
     }
 }

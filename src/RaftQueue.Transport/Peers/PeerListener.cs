@@ -17,7 +17,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
     private readonly TransferBudget _budget = new(TransferLimits.BytesPerSecond);
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _lock = new();
-    private readonly Dictionary<PeerConnection, Task> _inside = [];
+    private readonly Dictionary<PeerConnection, Task> _connections = [];
     private Task _accepting = Task.CompletedTask;
 
     public IPEndPoint LocalEndPoint => (IPEndPoint)_listener.LocalEndPoint!;
@@ -26,7 +26,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
     {
         get
         {
-            lock (_lock) return _inside.Count;
+            lock (_lock) return _connections.Count;
         }
     }
 
@@ -41,9 +41,9 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         await _stopping.CancelAsync();
         _listener.Dispose();
         await _accepting;
-        Task[] inside;
-        lock (_lock) inside = [.. _inside.Values];
-        await Task.WhenAll(inside);
+        Task[] connections;
+        lock (_lock) connections = [.. _connections.Values];
+        await Task.WhenAll(connections);
     }
 
     public void Dispose()
@@ -69,7 +69,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
             try
             {
                 Socket socket = await _listener.AcceptAsync(_stopping.Token);
-                Enter(socket, handler, find, source);
+                Admit(socket, handler, find, source);
             }
             catch (Exception exception) when (PeerConnection.IsConnectionError(exception))
             {
@@ -85,14 +85,14 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         }
     }
 
-    private void Enter(Socket socket, IPeerHandler handler, Func<NodeId, PeerLink?> find, Func<ITransferSource?> source)
+    private void Admit(Socket socket, IPeerHandler handler, Func<NodeId, PeerLink?> find, Func<ITransferSource?> source)
     {
         var connection = new PeerConnection(socket, options);
         bool full;
         lock (_lock)
         {
-            full = _inside.Count >= MaxConnections;
-            if (!full) _inside[connection] = Task.Run(() => HandleAsync(connection, socket, handler, find, source));
+            full = _connections.Count >= MaxConnections;
+            if (!full) _connections[connection] = Task.Run(() => HandleAsync(connection, socket, handler, find, source));
         }
 
         if (!full) return;
@@ -111,10 +111,10 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
             limit.CancelAfter(options.HandshakeTimeoutMs);
             if (await ReadHelloAsync(connection, caller, handler, limit.Token) is not { } hello) return;
             Handshake mine = handler.OurHandshake(hello.Handshake.Node);
-            if (!await JudgeAsync(connection, hello.Handshake, mine, handler, limit.Token)) return;
+            if (!await CheckHandshakeAsync(connection, hello.Handshake, mine, handler, limit.Token)) return;
             PeerLink? link = find(hello.Handshake.Node);
-            string? refusal = link is null ? RefuseStranger(hello.Handshake, handler) : JudgeCertificate(connection, link, handler);
-            if (refusal is not null) await connection.SayGoodbyeAsync(new GoodbyeMessage(GoodbyeMessage.Cause.Refused, refusal), limit.Token);
+            string? refusal = link is null ? RefuseNonMember(hello.Handshake, handler) : CheckCertificate(connection, link, handler);
+            if (refusal is not null) await connection.SendGoodbyeAsync(new GoodbyeMessage(GoodbyeMessage.Cause.Refused, refusal), limit.Token);
             else if (hello.Purpose == ConnectionPurpose.Peer) await link!.AcceptAsync(connection, hello, mine, limit.Token);
             else await TransferAsync(connection, mine, hello.Handshake, source(), limit.Token);
         }
@@ -130,7 +130,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         finally
         {
             connection.Dispose();
-            lock (_lock) _inside.Remove(connection);
+            lock (_lock) _connections.Remove(connection);
         }
     }
 
@@ -139,9 +139,9 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         try
         {
             connection.Open();
-            await connection.AuthenticateAsync(called: null, limit);
+            await connection.AuthenticateAsync(dialed: null, limit);
             (FrameHeader header, byte[] payload) = await connection.ReadAsync(limit);
-            if (header.Kind == FrameKind.Hello && ControlMessageCodec.TryDecode(payload, out HelloMessage? hello) && hello.Handshake.Node == connection.OtherNode) return hello;
+            if (header.Kind == FrameKind.Hello && ControlMessageCodec.TryDecode(payload, out HelloMessage? hello) && hello.Handshake.Node == connection.RemoteNode) return hello;
             handler.Refused(null, $"{caller}: invalid hello message");
         }
         catch (OperationCanceledException) when (!_stopping.IsCancellationRequested)
@@ -164,7 +164,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
     /// Returns whether the handshakes are compatible. A peer with different settings still receives our handshake, so that it can
     /// report the difference too.
     /// </summary>
-    private static async Task<bool> JudgeAsync(
+    private static async Task<bool> CheckHandshakeAsync(
         PeerConnection connection, Handshake theirs, Handshake mine, IPeerHandler handler, CancellationToken limit)
     {
         string? difference = Handshake.Compare(mine, theirs);
@@ -174,9 +174,9 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         return false;
     }
 
-    private string RefuseStranger(Handshake theirs, IPeerHandler handler)
+    private string RefuseNonMember(Handshake theirs, IPeerHandler handler)
     {
-        handler.Called(theirs);
+        handler.UnknownPeerDialed(theirs);
         return $"node {theirs.Node} is not a member on node {options.Self}";
     }
 
@@ -184,7 +184,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
     /// Checks that the peer's certificate names the peer's host, because a certificate authenticates only the node at that host.
     /// Returns the error, or null. The address of a node that is about to be added may not be known yet.
     /// </summary>
-    private static string? JudgeCertificate(PeerConnection connection, PeerLink link, IPeerHandler handler)
+    private static string? CheckCertificate(PeerConnection connection, PeerLink link, IPeerHandler handler)
     {
         if (!HostAndPort.TryParse(link.Address, out HostAndPort address) || connection.HasCertificateFor(address.Host)) return null;
         string reason = $"node {link.Peer} presented a certificate that is not valid for its address {link.Address} (see PeerTls)";
@@ -195,7 +195,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
     private async Task TransferAsync(
         PeerConnection connection, Handshake mine, Handshake theirs, ITransferSource? source, CancellationToken limit)
     {
-        connection.HandshakeIsComplete(mine, theirs);
+        connection.CompleteHandshake(mine, theirs);
         await connection.WriteAsync(FrameKind.HelloReply, mine, limit);
         await TransferServer.ServeAsync(connection, source, options, _budget, _stopping.Token);
     }

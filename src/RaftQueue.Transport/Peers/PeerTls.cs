@@ -20,7 +20,7 @@ public sealed class PeerTls(X509Certificate2 certificate, X509Certificate2Collec
     public DateTimeOffset ExpiresAt { get; } = certificate.NotAfter;
 
     /// <summary>Returns the reason why other nodes would not trust this node's certificate, or null if they would.</summary>
-    public string? FindFault()
+    public string? FindValidationError()
     {
         using var chain = new X509Chain { ChainPolicy = Policy() };
         chain.ChainPolicy.ExtraStore.AddRange(intermediates);
@@ -32,7 +32,7 @@ public sealed class PeerTls(X509Certificate2 certificate, X509Certificate2Collec
     /// <param name="stream">A connection on which nothing has been sent yet.</param>
     /// <param name="host">The host that this side dialed, or null for an inbound connection.</param>
     /// <exception cref="AuthenticationException">The other side has no trusted certificate, or does not use TLS.</exception>
-    internal async Task<SslStream> AuthenticateAsync(Stream stream, string? host, CancellationToken cancel)
+    internal async Task<SslStream> AuthenticateAsync(Stream stream, string? host, CancellationToken cancellationToken)
     {
         var secure = new SslStream(stream);
         try
@@ -43,14 +43,14 @@ public sealed class PeerTls(X509Certificate2 certificate, X509Certificate2Collec
                 ClientCertificateRequired = true,
                 AllowTlsResume = false, // a resumed session does not carry the intermediate certificates
                 CertificateChainPolicy = Policy(),
-            }, cancel);
+            }, cancellationToken);
             else await secure.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
             {
                 TargetHost = host,
                 AllowTlsResume = false,
                 ClientCertificateContext = _certificate,
                 CertificateChainPolicy = Policy(),
-            }, cancel);
+            }, cancellationToken);
             return secure;
         }
         catch (Exception exception)

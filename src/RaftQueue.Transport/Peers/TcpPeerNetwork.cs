@@ -10,7 +10,7 @@ namespace RaftQueue.Transport;
 public sealed class TcpPeerNetwork : IPeerNetwork
 {
     private readonly TransportOptions _options;
-    private readonly PeerListener _door;
+    private readonly PeerListener _listener;
     private readonly Lock _lock = new();
     private readonly Dictionary<NodeId, string> _wanted = [];
     private readonly Dictionary<NodeId, Task> _stopping = [];
@@ -22,8 +22,8 @@ public sealed class TcpPeerNetwork : IPeerNetwork
     public TcpPeerNetwork(TransportOptions options)
     {
         _options = options;
-        _door = new PeerListener(options);
-        LocalEndPoint = _door.LocalEndPoint;
+        _listener = new PeerListener(options);
+        LocalEndPoint = _listener.LocalEndPoint;
         Transfers = new TransferClient(options, FindAddress, OurHandshake);
     }
 
@@ -37,7 +37,7 @@ public sealed class TcpPeerNetwork : IPeerNetwork
     public ITransferSource? TransferSource { get; set; }
 
     /// <summary>Gets the number of open inbound connections in any state.</summary>
-    public int InboundConnections => _door.OpenConnections;
+    public int InboundConnections => _listener.OpenConnections;
 
     /// <summary>
     /// Starts listening and dialing. Nodes that are not peers are rejected, so call <see cref="UpdatePeers"/> first.
@@ -49,14 +49,14 @@ public sealed class TcpPeerNetwork : IPeerNetwork
             Invariant.That(_handler is null && !_disposed, "a network is started only once");
             _handler = handler;
             Reconcile();
-            _door.Start(handler, Find, () => TransferSource);
+            _listener.Start(handler, Find, () => TransferSource);
         }
     }
 
     public bool Send(NodeId to, FrameKind kind, ShardId shard, bool urgent, ReadOnlySpan<byte> payload, ReadOnlyMemory<byte> rest = default)
     {
         Invariant.That(
-            kind is FrameKind.Raft or FrameKind.Forward or FrameKind.BootstrapAsk or FrameKind.BootstrapAnswer,
+            kind is FrameKind.Raft or FrameKind.Forward or FrameKind.BootstrapRequest or FrameKind.BootstrapResponse,
             "callers do not send frame kinds that are internal to the network");
         return Find(to)?.Send(kind, shard, urgent, payload, rest) ?? false;
     }
@@ -91,8 +91,8 @@ public sealed class TcpPeerNetwork : IPeerNetwork
             stopping = [.. _stopping.Values];
         }
 
-        await Task.WhenAll([_door.StopAsync(), .. stopping]);
-        _door.Dispose();
+        await Task.WhenAll([_listener.StopAsync(), .. stopping]);
+        _listener.Dispose();
     }
 
     private PeerLink? Find(NodeId peer) => _links.GetValueOrDefault(peer);

@@ -11,21 +11,21 @@ public interface ITransferStream : IAsyncDisposable
     /// <summary>Gets the sender's metadata for the most recently opened checkpoint.</summary>
     ReadOnlyMemory<byte> Info { get; }
 
-    /// <summary>Gets the number of outstanding requests, at most <see cref="TransferLimits.MaxUnanswered"/>.</summary>
-    int Unanswered { get; }
+    /// <summary>Gets the number of outstanding requests, at most <see cref="TransferLimits.MaxOutstanding"/>.</summary>
+    int Outstanding { get; }
 
     /// <summary>
     /// Requests up to <see cref="TransferLimits.MaxNames"/> pages or tree nodes. Returns null on success, or the reason why the
     /// stream is broken.
     /// </summary>
-    ValueTask<string?> AskAsync(ReadOnlyMemory<PageName> names, CancellationToken cancellation);
+    ValueTask<string?> RequestAsync(ReadOnlyMemory<PageName> names, CancellationToken cancellation);
 
     /// <summary>Reads the response to the oldest outstanding request.</summary>
-    ValueTask<TransferAnswer> ReadAsync(CancellationToken cancellation);
+    ValueTask<TransferReadResult> ReadAsync(CancellationToken cancellation);
 
     /// <summary>
     /// Replaces the open checkpoint with the sender's newest one. No request may be outstanding. Returns <c>Opened</c>,
     /// <see cref="TransferOutcome.NotAvailable"/>, or <see cref="TransferOutcome.Unreachable"/> if the connection broke.
     /// </summary>
-    ValueTask<TransferOutcome> OpenAgainAsync(LogIndex atLeast, CancellationToken cancellation);
+    ValueTask<TransferOutcome> ReopenAsync(LogIndex atLeast, CancellationToken cancellation);
 }

@@ -9,7 +9,7 @@ namespace RaftQueue.Transport;
 public sealed class TransferBudget(long bytesPerSecond)
 {
     private readonly Lock _gate = new();
-    private readonly double _most = bytesPerSecond / 10.0;
+    private readonly double _capacity = bytesPerSecond / 10.0;
     private double _bytes = bytesPerSecond / 10.0;
     private long _filledAt = Stopwatch.GetTimestamp();
 
@@ -20,7 +20,7 @@ public sealed class TransferBudget(long bytesPerSecond)
         lock (_gate)
         {
             long now = Stopwatch.GetTimestamp();
-            _bytes = Math.Min(_most, _bytes + (Stopwatch.GetElapsedTime(_filledAt, now).TotalSeconds * bytesPerSecond)) - bytes;
+            _bytes = Math.Min(_capacity, _bytes + (Stopwatch.GetElapsedTime(_filledAt, now).TotalSeconds * bytesPerSecond)) - bytes;
             _filledAt = now;
             if (_bytes >= 0) return ValueTask.CompletedTask;
             wait = TimeSpan.FromSeconds(-_bytes / bytesPerSecond);

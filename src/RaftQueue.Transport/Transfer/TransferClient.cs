@@ -16,9 +16,9 @@ internal sealed class TransferClient(TransportOptions options, Func<NodeId, stri
             connection = await PeerConnector.ConnectAsync(from, address, options, limit);
             limit.CancelAfter(options.HandshakeTimeoutMs);
             var hello = new HelloMessage(ConnectionPurpose.Transfer, false, ourHandshake(from));
-            HelloAnswer answer = await PeerConnector.ShakeHandsAsync(connection, hello, limit.Token);
-            if (answer.Theirs is null) return new TransferOpening(TransferOutcome.Refused, null, answer.Refusal);
-            connection.HandshakeIsComplete(hello.Handshake, answer.Theirs);
+            HandshakeResult response = await PeerConnector.HandshakeAsync(connection, hello, limit.Token);
+            if (response.Theirs is null) return new TransferOpening(TransferOutcome.Refused, null, response.Refusal);
+            connection.CompleteHandshake(hello.Handshake, response.Theirs);
             limit.CancelAfter(options.TransferIdleMs);
             var stream = new TransferStream(connection, shard, options.TransferIdleMs);
             TransferOutcome outcome = await stream.OpenAsync(atLeast, limit.Token);

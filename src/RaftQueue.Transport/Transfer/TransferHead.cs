@@ -18,5 +18,5 @@ internal sealed record TransferHead([property: Key(0)] TransferOutcome Outcome, 
             : new TransferHead(TransferOutcome.Opened, reader.InfoBytes);
     }
 
-    public bool IsPossible() => Outcome <= TransferOutcome.NotAvailable && Info.Length <= TransferLimits.MaxInfoBytes;
+    public bool IsValid() => Outcome <= TransferOutcome.NotAvailable && Info.Length <= TransferLimits.MaxInfoBytes;
 }

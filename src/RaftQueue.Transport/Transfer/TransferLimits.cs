@@ -23,5 +23,5 @@ public static class TransferLimits
     public const int MaxContentBytes = MaxNames * PageName.PageBytes;
 
     /// <summary>The maximum number of outstanding requests, which limits the data in flight to 1 MiB.</summary>
-    public const int MaxUnanswered = 16;
+    public const int MaxOutstanding = 16;
 }

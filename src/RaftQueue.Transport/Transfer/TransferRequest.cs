@@ -7,5 +7,5 @@ namespace RaftQueue.Transport;
 [MessagePackObject]
 internal sealed record TransferRequest([property: Key(0)] ShardId Shard, [property: Key(1)] LogIndex AtLeast) : IControlMessage
 {
-    public bool IsPossible() => AtLeast >= LogIndex.Zero;
+    public bool IsValid() => AtLeast >= LogIndex.Zero;
 }

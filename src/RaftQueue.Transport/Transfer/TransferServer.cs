@@ -14,7 +14,7 @@ internal static class TransferServer
     {
         using var idle = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         ITransferReader? reader = null;
-        byte[] room = ArrayPool<byte>.Shared.Rent(TransferLimits.MaxContentBytes);
+        byte[] buffer = ArrayPool<byte>.Shared.Rent(TransferLimits.MaxContentBytes);
         try
         {
             while (true)
@@ -27,12 +27,12 @@ internal static class TransferServer
                     reader = source?.Open(request.Shard, request.AtLeast);
                     await connection.WriteAsync(FrameKind.TransferHead, TransferHead.Of(reader), idle.Token);
                 }
-                else if (header.Kind == FrameKind.PageQuestion && reader is not null && ControlMessageCodec.TryDecode(payload, out PageQuestion? question))
+                else if (header.Kind == FrameKind.PageRequest && reader is not null && ControlMessageCodec.TryDecode(payload, out PageRequest? pageRequest))
                 {
-                    PageAnswer answer = PageAnswer.Read(reader, question.Names, room);
+                    PageResponse response = PageResponse.Read(reader, pageRequest.Names, buffer);
                     idle.CancelAfter(options.TransferIdleMs);
-                    await connection.WriteAsync(FrameKind.PageAnswer, answer, idle.Token);
-                    await budget.TakeAsync(answer.Contents.Length, idle.Token);
+                    await connection.WriteAsync(FrameKind.PageResponse, response, idle.Token);
+                    await budget.TakeAsync(response.Contents.Length, idle.Token);
                 }
                 else
                 {
@@ -43,7 +43,7 @@ internal static class TransferServer
         finally
         {
             reader?.Dispose();
-            ArrayPool<byte>.Shared.Return(room);
+            ArrayPool<byte>.Shared.Return(buffer);
         }
     }
 }

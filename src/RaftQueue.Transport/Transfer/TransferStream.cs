@@ -5,24 +5,24 @@ namespace RaftQueue.Transport;
 /// <summary>The receiving side of one transfer connection.</summary>
 internal sealed class TransferStream(PeerConnection connection, ShardId shard, int idleMs) : ITransferStream
 {
-    private readonly Queue<PageName[]> _questions = new();
+    private readonly Queue<PageName[]> _requests = new();
     private string? _broken;
 
     public ReadOnlyMemory<byte> Info { get; private set; }
 
-    public int Unanswered => _questions.Count;
+    public int Outstanding => _requests.Count;
 
-    public async ValueTask<string?> AskAsync(ReadOnlyMemory<PageName> names, CancellationToken cancellation)
+    public async ValueTask<string?> RequestAsync(ReadOnlyMemory<PageName> names, CancellationToken cancellation)
     {
         Invariant.That(names.Length is > 0 and <= TransferLimits.MaxNames, "the number of names in a request is within the limit");
-        Invariant.That(Unanswered < TransferLimits.MaxUnanswered, "the number of outstanding requests is within the limit");
+        Invariant.That(Outstanding < TransferLimits.MaxOutstanding, "the number of outstanding requests is within the limit");
         if (_broken is not null) return _broken;
         try
         {
-            var question = new PageQuestion(names.ToArray());
+            var request = new PageRequest(names.ToArray());
             using CancellationTokenSource limit = Limit(cancellation);
-            await connection.WriteAsync(FrameKind.PageQuestion, question, limit.Token);
-            _questions.Enqueue(question.Names);
+            await connection.WriteAsync(FrameKind.PageRequest, request, limit.Token);
+            _requests.Enqueue(request.Names);
             return null;
         }
         catch (Exception exception) when (PeerConnection.IsConnectionError(exception) && !cancellation.IsCancellationRequested)
@@ -31,27 +31,27 @@ internal sealed class TransferStream(PeerConnection connection, ShardId shard, i
         }
     }
 
-    public async ValueTask<TransferAnswer> ReadAsync(CancellationToken cancellation)
+    public async ValueTask<TransferReadResult> ReadAsync(CancellationToken cancellation)
     {
-        Invariant.That(_questions.Count > 0, "a response is read only while a request is outstanding");
-        if (_broken is not null) return TransferAnswer.Break(_broken);
+        Invariant.That(_requests.Count > 0, "a response is read only while a request is outstanding");
+        if (_broken is not null) return TransferReadResult.Break(_broken);
         try
         {
             using CancellationTokenSource limit = Limit(cancellation);
             (FrameHeader header, byte[] payload) = await connection.ReadAsync(limit.Token);
-            PageName[] names = _questions.Dequeue();
-            if (header.Kind == FrameKind.PageAnswer && ControlMessageCodec.TryDecode(payload, out PageAnswer? said) && said.To(names) is { } answer) return answer;
-            return TransferAnswer.Break(_broken = "the response does not match the request");
+            PageName[] names = _requests.Dequeue();
+            if (header.Kind == FrameKind.PageResponse && ControlMessageCodec.TryDecode(payload, out PageResponse? response) && response.ToResult(names) is { } result) return result;
+            return TransferReadResult.Break(_broken = "the response does not match the request");
         }
         catch (Exception exception) when (PeerConnection.IsConnectionError(exception) && !cancellation.IsCancellationRequested)
         {
-            return TransferAnswer.Break(_broken = exception.Message);
+            return TransferReadResult.Break(_broken = exception.Message);
         }
     }
 
-    public async ValueTask<TransferOutcome> OpenAgainAsync(LogIndex atLeast, CancellationToken cancellation)
+    public async ValueTask<TransferOutcome> ReopenAsync(LogIndex atLeast, CancellationToken cancellation)
     {
-        Invariant.That(_questions.Count == 0, "another checkpoint is opened only when no request is outstanding");
+        Invariant.That(_requests.Count == 0, "another checkpoint is opened only when no request is outstanding");
         if (_broken is not null) return TransferOutcome.Unreachable;
         try
         {

@@ -9,10 +9,10 @@ namespace RaftQueue.Bench;
 /// </summary>
 internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Uri[] servers, int number) : IDisposable
 {
-    private const int MostEmptyLeases = 50;
+    private const int MaxEmptyLeases = 50;
     private const int RetryPauseMs = 20;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(15);
 
     private readonly BenchRequests[] _requests = [.. servers.Select(server => new BenchRequests(server, options))];
     private readonly BenchPace _pace = new(options, number);
@@ -59,7 +59,7 @@ internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Ur
     {
         bool more = true;
         int empty = 0;
-        while (!tally.IsOver && empty < MostEmptyLeases)
+        while (!tally.IsOver && empty < MaxEmptyLeases)
         {
             more = more && tally.TryTakeBatch();
             if (more) Enqueue(_pace.Await());
@@ -72,20 +72,20 @@ internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Ur
     private void Reschedule()
     {
         int empty = 0;
-        while (empty < MostEmptyLeases && tally.TryTakeBatch())
+        while (empty < MaxEmptyLeases && tally.TryTakeBatch())
         {
             if (!Send(static requests => requests.LeaseAhead, Leases, _pace.Await())) continue;
             if (!Finish(_delays)) empty++;
             else empty = 0;
         }
 
-        if (empty == MostEmptyLeases) tally.Fail("there are no jobs to reschedule");
+        if (empty == MaxEmptyLeases) tally.Fail("there are no jobs to reschedule");
     }
 
     private void Enqueue(long start)
     {
-        byte[]? made = null;
-        if (Send(requests => made ??= requests.Enqueue(_delays), Enqueues, start)) Interlocked.Add(ref tally.Enqueued, options.Batch);
+        byte[]? request = null;
+        if (Send(requests => request ??= requests.Enqueue(_delays), Enqueues, start)) Interlocked.Add(ref tally.Enqueued, options.Batch);
     }
 
     private bool LeaseAndAck(bool more)
@@ -117,9 +117,9 @@ internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Ur
                 int status = _socket!.Exchange(request(Requests));
                 if (status is 200 or 201)
                 {
-                    long took = Stopwatch.GetTimestamp() - start;
-                    latencies.Record(took);
-                    tally.Took(took);
+                    long elapsed = Stopwatch.GetTimestamp() - start;
+                    latencies.Record(elapsed);
+                    tally.RecordDuration(elapsed);
                     return true;
                 }
 
@@ -160,7 +160,7 @@ internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Ur
                 _socket = new HttpSocket(servers[_server], Timeout, options.Trust);
                 return;
             }
-            catch (Exception exception) when (exception is IOException or SocketException && Stopwatch.GetElapsedTime(start) < ConnectPatience)
+            catch (Exception exception) when (exception is IOException or SocketException && Stopwatch.GetElapsedTime(start) < ConnectTimeout)
             {
                 _server = (_server + 1) % servers.Length;
                 Thread.Sleep(RetryPauseMs);

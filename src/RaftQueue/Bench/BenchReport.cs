@@ -21,7 +21,7 @@ internal sealed record BenchReport
 
     public TimeSpan OwnProcessorTime { get; init; }
 
-    public required IReadOnlyList<ServerUse> Servers { get; init; }
+    public required IReadOnlyList<ServerUsage> Servers { get; init; }
 
     /// <summary>Gets whether all work was completed and every outcome is known.</summary>
     public bool IsComplete => Tally.Failure is null && Tally.Unknown == 0 && Jobs > 0 && (Options.Mode != BenchMode.Cycle || Tally.Acked >= Tally.Enqueued);
@@ -48,7 +48,7 @@ internal sealed record BenchReport
         var table = new TextTable("REQUEST", "COUNT", "PER SECOND", "P50 ms", "P90 ms", "P99 ms", "P99.9 ms", "MAX ms");
         foreach ((string name, LatencyHistogram latencies) in Rows) table.Add([name, .. latencies.Cells(Tally.Elapsed)]);
         table.Write(writer);
-        foreach (ServerUse server in Servers)
+        foreach (ServerUsage server in Servers)
         {
             string load = server.ProcessorSeconds is not { } seconds ? "no response" : $"CPU {seconds:0.00} s, {PerJob(seconds):0.0} µs per job  resident {server.ResidentBytes / 1048576.0:0} MiB";
             writer.WriteLine($"{(server.Leads switch { true => "leader  ", false => "follower", null => "server  " })} {server.Address.GetLeftPart(UriPartial.Authority)}  {load}");
@@ -108,4 +108,4 @@ internal sealed record BenchReport
 /// </param>
 /// <param name="ProcessorSeconds">User and system CPU time during the run.</param>
 /// <param name="ResidentBytes">Resident memory after the run.</param>
-internal sealed record ServerUse(Uri Address, bool? Leads, double? ProcessorSeconds, double? ResidentBytes);
+internal sealed record ServerUsage(Uri Address, bool? Leads, double? ProcessorSeconds, double? ResidentBytes);

@@ -38,7 +38,7 @@ internal static class BenchRun
             Leases = LatencyHistogram.Sum(connections.Select(connection => connection.Leases)),
             Acks = LatencyHistogram.Sum(connections.Select(connection => connection.Acks)),
             OwnProcessorTime = own,
-            Servers = [.. servers.Select((server, i) => new ServerUse(server, leader is not null && servers.Contains(leader) ? server == leader : null, after[i]?.ProcessorSeconds - before[i]?.ProcessorSeconds, after[i]?.ResidentBytes))],
+            Servers = [.. servers.Select((server, i) => new ServerUsage(server, leader is not null && servers.Contains(leader) ? server == leader : null, after[i]?.ProcessorSeconds - before[i]?.ProcessorSeconds, after[i]?.ResidentBytes))],
         };
     }
 

@@ -45,7 +45,7 @@ internal sealed class BenchTally(BenchOptions options)
     /// progress line.
     /// </summary>
     /// <param name="stopwatchTicks">The difference between two <see cref="Stopwatch.GetTimestamp"/> values.</param>
-    public void Took(long stopwatchTicks)
+    public void RecordDuration(long stopwatchTicks)
     {
         if (stopwatchTicks > Volatile.Read(ref _slowest)) Volatile.Write(ref _slowest, stopwatchTicks);
     }
@@ -53,7 +53,7 @@ internal sealed class BenchTally(BenchOptions options)
     /// <summary>Returns the duration of the slowest request since the last call.</summary>
     public TimeSpan TakeSlowest() => Stopwatch.GetElapsedTime(0, Interlocked.Exchange(ref _slowest, 0));
 
-    public void Fail(string why) => Failure ??= why;
+    public void Fail(string reason) => Failure ??= reason;
 
     public void Finish() => _done = Stopwatch.GetTimestamp();
 }

@@ -60,6 +60,6 @@ internal sealed class DiskBench
         p90Ms = _writes.PercentileMs(0.9),
         p99Ms = _writes.PercentileMs(0.99),
         p999Ms = _writes.PercentileMs(0.999),
-        maxMs = _writes.LargestMs,
+        maxMs = _writes.MaxMs,
     };
 }

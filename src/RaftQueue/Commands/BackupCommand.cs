@@ -23,15 +23,15 @@ internal static class BackupCommand
         string part = path + ".part";
         try
         {
-            await using (FileStream stream = Create(part)) await run.Client.BackUpAsync(stream);
+            await using (FileStream stream = Create(part)) await run.Client.BackupAsync(stream);
             DateTimeOffset taken;
             using (BackupFile backup = BackupFile.Open(part)) taken = DateTimeOffset.FromUnixTimeMilliseconds(backup.TakenAtMs);
             IDisk disk = SystemDisk.Create();
             using (IDiskFile file = disk.Open(part, create: false)) file.DataSync();
             disk.Rename(part, path);
             disk.SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
-            Tell(run, path, new FileInfo(path).Length, taken);
-            return ExitCode.Done;
+            Report(run, path, new FileInfo(path).Length, taken);
+            return ExitCode.Success;
         }
         finally
         {
@@ -47,7 +47,7 @@ internal static class BackupCommand
         return new FileStream(path, options);
     }
 
-    private static void Tell(ClientCommand run, string path, long bytes, DateTimeOffset taken)
+    private static void Report(ClientCommand run, string path, long bytes, DateTimeOffset taken)
     {
         string time = Times.Text(taken)!;
         if (run.IsJson) JsonLine.Write(new JsonObject { ["file"] = path, ["bytes"] = bytes, ["takenAt"] = time });

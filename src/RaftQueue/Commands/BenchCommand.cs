@@ -75,7 +75,7 @@ internal static class BenchCommand
         BenchReport report = await BenchRun.RunAsync(options, cluster, signals.Stop);
         if (run.IsJson) JsonLine.Write(report.ToJson());
         else report.WriteTo(Console.Out);
-        return report.IsComplete ? ExitCode.Done : ExitCode.Failed;
+        return report.IsComplete ? ExitCode.Success : ExitCode.Failed;
     }
 
     private static BenchOptions Read(ClientCommand run)
@@ -90,16 +90,16 @@ internal static class BenchCommand
         if (parsed.GetValue(RunAt) is not null && parsed.GetValue(DelayOver) is not null) throw new UsageException("--delay-over and --run-at cannot be used together.");
         BenchMode mode = parsed.GetValue(Mode);
         TimeSpan? delayOver = parsed.GetValue(DelayOver) ?? (mode == BenchMode.Reschedule ? TimeSpan.FromDays(30) : null);
-        UsageException.ThrowUnlessWithin("--payload-bytes", parsed.GetValue(PayloadBytes), 2, 1 << 20);
-        UsageException.ThrowUnlessWithin("--connections", parsed.GetValue(Connections), 1, 1024);
-        UsageException.ThrowUnlessWithin("--batch", parsed.GetValue(Batch), 1, 1000);
+        UsageException.ThrowIfOutOfRange("--payload-bytes", parsed.GetValue(PayloadBytes), 2, 1 << 20);
+        UsageException.ThrowIfOutOfRange("--connections", parsed.GetValue(Connections), 1, 1024);
+        UsageException.ThrowIfOutOfRange("--batch", parsed.GetValue(Batch), 1, 1000);
         return new BenchOptions
         {
             Mode = mode,
             Servers = run.Settings.Servers(parsed),
             Token = run.Settings.Token(parsed),
             Trust = Trust.Only(run.Settings.Authorities(parsed)),
-            ReadLoadAsync = server => run.AskAsync(server.AbsoluteUri, ServerLoad.ReadAsync),
+            ReadLoadAsync = server => run.QueryNodeAsync(server.AbsoluteUri, ServerLoad.ReadAsync),
             Queue = queue,
             Jobs = parsed.GetValue(Jobs),
             Time = seconds is { } time ? TimeSpan.FromSeconds(time) : null,

@@ -45,6 +45,6 @@ internal static class BenchDiskCommand
 
         if (json) JsonLine.Write(bench.ToJson());
         else bench.WriteTo(Console.Out);
-        return ExitCode.Done;
+        return ExitCode.Success;
     }
 }

@@ -25,10 +25,10 @@ internal static class CheckCommand
         if (File.Exists(directory)) return CheckBackup(directory, json);
         if (!Directory.Exists(directory)) throw new UsageException($"directory \"{directory}\" does not exist.");
         CheckReport report = DirectoryCheck.Check(SystemDisk.Create(), directory, Console.Error.WriteLine);
-        foreach (string note in report.Notes) Tell("note", note, json);
-        foreach (string problem in report.Problems) Tell("problem", problem, json);
-        Tell("result", report.IsSound ? "sound" : Words.Count(report.Problems.Count, "problem"), json);
-        return report.IsSound ? ExitCode.Done : ExitCode.Failed;
+        foreach (string note in report.Notes) Report("note", note, json);
+        foreach (string problem in report.Problems) Report("problem", problem, json);
+        Report("result", report.IsHealthy ? "sound" : Words.Count(report.Problems.Count, "problem"), json);
+        return report.IsHealthy ? ExitCode.Success : ExitCode.Failed;
     }
 
     private static int CheckBackup(string file, bool json)
@@ -36,19 +36,19 @@ internal static class CheckCommand
         try
         {
             using BackupFile backup = BackupFile.Open(file);
-            Tell("note", $"backup of cluster '{backup.ClusterId}' as of {DateTimeOffset.FromUnixTimeMilliseconds(backup.TakenAtMs):u}", json);
-            Tell("result", "sound", json);
-            return ExitCode.Done;
+            Report("note", $"backup of cluster '{backup.ClusterId}' as of {DateTimeOffset.FromUnixTimeMilliseconds(backup.TakenAtMs):u}", json);
+            Report("result", "sound", json);
+            return ExitCode.Success;
         }
-        catch (BackupDamagedException damaged)
+        catch (BackupCorruptException corrupt)
         {
-            Tell("problem", damaged.Message, json);
-            Tell("result", "1 problem", json);
+            Report("problem", corrupt.Message, json);
+            Report("result", "1 problem", json);
             return ExitCode.Failed;
         }
     }
 
-    private static void Tell(string kind, string text, bool json)
+    private static void Report(string kind, string text, bool json)
     {
         if (json) JsonLine.Write(new JsonObject { [kind] = text });
         else Colored.WriteLine(Console.Out, "", $"{kind}:", kind == "problem" ? ConsoleColor.Red : null, $" {text}");

@@ -38,15 +38,15 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
 
     /// <summary>Queries one specific node. Returns null if it does not respond.</summary>
     /// <param name="http">The node's address as other nodes know it, which may be unreachable from this machine.</param>
-    /// <param name="ask">The query to run.</param>
-    public async Task<T?> AskAsync<T>(string? http, Func<RaftQueueClient, Task<T>> ask)
+    /// <param name="query">The query to run.</param>
+    public async Task<T?> QueryNodeAsync<T>(string? http, Func<RaftQueueClient, Task<T>> query)
         where T : class
     {
         if (!Uri.TryCreate(http, UriKind.Absolute, out Uri? address)) return null;
         using RaftQueueClient client = Settings.ConnectTo(address, Parsed);
         try
         {
-            return await ask(client);
+            return await query(client);
         }
         catch (RaftQueueException)
         {
@@ -59,10 +59,10 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
     /// </summary>
     public async Task<int> ShowAsync<T>(string path, JsonTypeInfo<T> type, Action<T> write, TimeSpan wait = default)
     {
-        using JsonDocument answer = await Client.GetJsonAsync(path, wait);
-        if (IsJson) JsonLine.Write(answer.RootElement);
-        else write(answer.Deserialize(type)!);
-        return ExitCode.Done;
+        using JsonDocument response = await Client.GetJsonAsync(path, wait);
+        if (IsJson) JsonLine.Write(response.RootElement);
+        else write(response.Deserialize(type)!);
+        return ExitCode.Success;
     }
 
     /// <summary>Enumerates the items of a paginated list.</summary>
@@ -87,6 +87,6 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
         List<JsonElement> items = await ListAsync(path + "?limit=1000", member).Select(item => item.Clone()).ToListAsync();
         if (IsJson) items.ForEach(JsonLine.Write);
         else write([.. items.Select(item => item.Deserialize(type)!)]);
-        return ExitCode.Done;
+        return ExitCode.Success;
     }
 }

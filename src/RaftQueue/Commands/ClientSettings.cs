@@ -11,22 +11,22 @@ namespace RaftQueue.Commands;
 internal sealed class ClientSettings
 {
     /// <summary>The hint that is shown for a 401 response.</summary>
-    public const string HowToUnlock = "pass the cluster's token with --token or RAFTQUEUE_TOKEN";
+    public const string TokenHint = "pass the cluster's token with --token or RAFTQUEUE_TOKEN";
 
-    private const string HowToTrust = "if this machine does not trust the certificate's issuer, pass the CA certificate file with --ca or RAFTQUEUE_CA";
+    private const string CertificateHint = "if this machine does not trust the certificate's issuer, pass the CA certificate file with --ca or RAFTQUEUE_CA";
 
-    private const string HowToStart = "is a cluster running at that address? Start a local one with 'raftqueue dev', or set the address with --server or RAFTQUEUE_SERVER";
+    private const string UnreachableHint = "is a cluster running at that address? Start a local one with 'raftqueue dev', or set the address with --server or RAFTQUEUE_SERVER";
 
     public const string DefaultServers = "http://127.0.0.1:8001,http://127.0.0.1:8002,http://127.0.0.1:8003";
 
     /// <summary>The interval at which a long outage is reported again, so that not every waiting request reports it.</summary>
-    private const long TellAgainMs = 60_000;
+    private const long ReportIntervalMs = 60_000;
 
     /// <summary>How long requests are retried, so that a script survives a node restart.</summary>
     private static readonly TimeSpan RestartTime = TimeSpan.FromSeconds(30);
 
     private readonly Lock _lock = new();
-    private long? _toldAt;
+    private long? _reportedAt;
 
     private readonly Option<string?> _server = new("--server")
     {
@@ -58,11 +58,11 @@ internal sealed class ClientSettings
     public void AddServersTo(Command command)
     {
         command.Add(_server);
-        AddAccessTo(command);
+        AddAuthenticationTo(command);
     }
 
     /// <summary>Adds only the options for authentication.</summary>
-    public void AddAccessTo(Command command)
+    public void AddAuthenticationTo(Command command)
     {
         command.Add(_token);
         command.Add(_ca);
@@ -75,7 +75,7 @@ internal sealed class ClientSettings
     public RaftQueueClient Connect(ParseResult parsed)
     {
         RaftQueueClientOptions options = Options(Servers(parsed), parsed);
-        return new RaftQueueClient(options with { RetryFor = RestartTime, OnNoAnswer = error => TellOfNoAnswer(options.Servers, error) });
+        return new RaftQueueClient(options with { RetryFor = RestartTime, OnNoResponse = error => ReportNoResponse(options.Servers, error) });
     }
 
     /// <summary>Creates a client that does not report outages, for callers that do so themselves.</summary>
@@ -98,7 +98,7 @@ internal sealed class ClientSettings
     public string? Token(ParseResult parsed)
     {
         string? token = parsed.GetValue(_token) ?? FromEnvironment("RAFTQUEUE_TOKEN");
-        return token is null || token.All(static letter => letter is > ' ' and <= '~') ? token : throw new UsageException("--token must contain only printable ASCII characters and no spaces.");
+        return token is null || token.All(static character => character is > ' ' and <= '~') ? token : throw new UsageException("--token must contain only printable ASCII characters and no spaces.");
     }
 
     /// <summary>Returns the trusted CA certificates, or null to use the system's trust store.</summary>
@@ -122,22 +122,22 @@ internal sealed class ClientSettings
     /// <summary>Returns advice on how to resolve a failure, or null if there is none.</summary>
     public static string? HintFor(RaftQueueException? exception) => exception?.Code switch
     {
-        "unauthorized" => HowToUnlock,
-        "unreachable" => exception.GetBaseException() is AuthenticationException ? HowToTrust : HowToStart,
+        "unauthorized" => TokenHint,
+        "unreachable" => exception.GetBaseException() is AuthenticationException ? CertificateHint : UnreachableHint,
         _ => null,
     };
 
-    private void TellOfNoAnswer(IReadOnlyList<Uri> servers, RaftQueueException? error)
+    private void ReportNoResponse(IReadOnlyList<Uri> servers, RaftQueueException? error)
     {
         lock (_lock)
         {
             long now = Environment.TickCount64;
-            if (now - _toldAt < TellAgainMs) return;
-            _toldAt = now;
+            if (now - _reportedAt < ReportIntervalMs) return;
+            _reportedAt = now;
         }
 
-        string met = error?.Message ?? $"no response yet from {string.Join(", ", servers)}";
-        Colored.WriteError($"{met}; still trying");
+        string problem = error?.Message ?? $"no response yet from {string.Join(", ", servers)}";
+        Colored.WriteError($"{problem}; still trying");
         if (HintFor(error) is { } hint) Colored.WriteError($"{hint}");
     }
 

@@ -6,7 +6,7 @@ namespace RaftQueue.Commands;
 /// <summary>Runs a local cluster with one process per node.</summary>
 internal static class DevCommand
 {
-    private const int MostNodes = 9;
+    private const int MaxNodes = 9;
 
     public static Command Build()
     {
@@ -20,10 +20,10 @@ internal static class DevCommand
         var command = new Command("dev", "Run a local development cluster with one process per node.") { nodes, port, peerPort, data, restart, token, faktory };
         command.SetAction(async (parsed, _) =>
         {
-            UsageException.ThrowUnlessWithin("--nodes", parsed.GetValue(nodes), 1, MostNodes);
-            UsageException.ThrowUnlessWithin("--port", parsed.GetValue(port), 1, 65_535 - MostNodes);
-            UsageException.ThrowUnlessWithin("--peer-port", parsed.GetValue(peerPort), 1, 65_535 - MostNodes);
-            UsageException.ThrowUnlessWithin("--faktory", parsed.GetValue(faktory), 1, 65_535 - MostNodes);
+            UsageException.ThrowIfOutOfRange("--nodes", parsed.GetValue(nodes), 1, MaxNodes);
+            UsageException.ThrowIfOutOfRange("--port", parsed.GetValue(port), 1, 65_535 - MaxNodes);
+            UsageException.ThrowIfOutOfRange("--peer-port", parsed.GetValue(peerPort), 1, 65_535 - MaxNodes);
+            UsageException.ThrowIfOutOfRange("--faktory", parsed.GetValue(faktory), 1, 65_535 - MaxNodes);
             DevFiles files = DevFiles.Open(parsed.GetValue(data)!, parsed.GetValue(nodes), parsed.GetValue(port), parsed.GetValue(peerPort), parsed.GetValue(faktory));
             if (parsed.GetValue(token) is { } adminToken) Environment.SetEnvironmentVariable("RaftQueue__AdminToken", adminToken); // the nodes inherit it
             using var signals = new StopSignals();

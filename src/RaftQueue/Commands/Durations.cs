@@ -38,7 +38,7 @@ internal static partial class Durations
     }
 
     /// <summary>Formats a duration with at most its two largest units, such as 12s, 5m30s or 3d4h.</summary>
-    public static string Rough(TimeSpan value)
+    public static string Approximate(TimeSpan value)
     {
         long milliseconds = Math.Max(0, (long)value.TotalMilliseconds);
         long finest = milliseconds switch { < 1000 => 1, < 3_600_000 => 1000, < 86_400_000 => 60_000, _ => 3_600_000 };

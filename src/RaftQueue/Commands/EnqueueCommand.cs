@@ -74,7 +74,7 @@ internal static class EnqueueCommand
 
         NewJob job = payload is null ? template : template with { Payload = Parse(payload, parsed.GetValue(Text)) };
         Write(await run.Client.EnqueueAsync(queue, job, key, parsed.GetValue(Wait)), run.IsJson);
-        return ExitCode.Done;
+        return ExitCode.Success;
     }
 
     /// <summary>Prints one line for an enqueued job.</summary>

@@ -14,21 +14,21 @@ internal static class EventsCommand
 
     private static async Task<int> RunAsync(ClientCommand run)
     {
-        await foreach (JobEvent happened in run.Client.WatchAsync(run.Parsed.GetValue(Queue))) Write(happened, run.IsJson);
-        return ExitCode.Done;
+        await foreach (JobEvent jobEvent in run.Client.WatchAsync(run.Parsed.GetValue(Queue))) Write(jobEvent, run.IsJson);
+        return ExitCode.Success;
     }
 
-    private static void Write(JobEvent happened, bool isJson)
+    private static void Write(JobEvent jobEvent, bool isJson)
     {
-        if (happened.IsGap)
+        if (jobEvent.IsGap)
         {
             Colored.WriteError("some events were missed at this point.");
             return;
         }
 
-        string? from = happened.From?.ToString().ToLowerInvariant();
-        string? to = happened.To?.ToString().ToLowerInvariant();
-        if (isJson) JsonLine.Write(new { job = happened.Job, queue = happened.Queue, from, to, at = Times.Text(happened.At) });
-        else Console.Out.WriteLine($"{happened.At.ToLocalTime().ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)}  {happened.Queue}  {happened.Job}  {from ?? "new"} → {to ?? "deleted"}");
+        string? from = jobEvent.From?.ToString().ToLowerInvariant();
+        string? to = jobEvent.To?.ToString().ToLowerInvariant();
+        if (isJson) JsonLine.Write(new { job = jobEvent.Job, queue = jobEvent.Queue, from, to, at = Times.Text(jobEvent.At) });
+        else Console.Out.WriteLine($"{jobEvent.At.ToLocalTime().ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)}  {jobEvent.Queue}  {jobEvent.Job}  {from ?? "new"} → {to ?? "deleted"}");
     }
 }

@@ -5,15 +5,15 @@ namespace RaftQueue.Commands;
 /// <summary>The exit codes of the process.</summary>
 internal static class ExitCode
 {
-    public const int Done = 0;
+    public const int Success = 0;
     public const int Failed = 1;
-    public const int WrongUsage = 2;
+    public const int UsageError = 2;
     public const int OutcomeUnknown = 3;
 
     /// <summary>Prints an error and returns the failure exit code.</summary>
-    public static int Fail(string why)
+    public static int Fail(string message)
     {
-        Colored.WriteError(why);
+        Colored.WriteError(message);
         return Failed;
     }
 }

@@ -19,7 +19,7 @@ internal static class HealthCommand
         var command = new Command("health", "Check a node's health. Exits with 0 if the node is ready and 1 otherwise.") { url };
         var access = new ClientSettings();
         var json = new Option<bool>("--json") { Description = "Print the result as one JSON object." };
-        access.AddAccessTo(command);
+        access.AddAuthenticationTo(command);
         command.Add(json);
         command.SetAction(async (parsed, _) =>
         {
@@ -30,26 +30,26 @@ internal static class HealthCommand
 
             using HttpClient http = Connect(access.Authorities(parsed));
             if (access.Token(parsed) is { } token) http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
-            (bool isReady, string answer) = await AskAsync(http, address);
+            (bool isReady, string answer) = await ProbeAsync(http, address);
             if (parsed.GetValue(json)) JsonLine.Write(new { ready = isReady, answer });
             else Console.Out.WriteLine(answer);
-            return isReady ? ExitCode.Done : ExitCode.Failed;
+            return isReady ? ExitCode.Success : ExitCode.Failed;
         });
         return command;
     }
 
     public static HttpClient Connect(X509Certificate2Collection? authorities = null) =>
-        new(ApiClient.OwnHandler(authorities)) { Timeout = TimeSpan.FromSeconds(2) };
+        new(ApiClient.CreateDefaultHandler(authorities)) { Timeout = TimeSpan.FromSeconds(2) };
 
     /// <summary>Returns whether the node reports that it is ready, and a description of the result.</summary>
-    public static async Task<(bool IsReady, string Answer)> AskAsync(HttpClient http, Uri address)
+    public static async Task<(bool IsReady, string Answer)> ProbeAsync(HttpClient http, Uri address)
     {
         try
         {
             Uri target = address.AbsolutePath == "/" ? new Uri(address, "/healthz/ready") : address;
             using HttpResponseMessage response = await http.GetAsync(target);
             if (response.IsSuccessStatusCode) return (true, "ready");
-            return (false, $"not ready: {(int)response.StatusCode}{(response.StatusCode == HttpStatusCode.Unauthorized ? $"; {ClientSettings.HowToUnlock}" : "")}");
+            return (false, $"not ready: {(int)response.StatusCode}{(response.StatusCode == HttpStatusCode.Unauthorized ? $"; {ClientSettings.TokenHint}" : "")}");
         }
         catch (Exception exception) when (exception is HttpRequestException or TaskCanceledException)
         {

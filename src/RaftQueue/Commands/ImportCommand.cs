@@ -58,7 +58,7 @@ internal static class ImportCommand
         {
             IReadOnlyDictionary<string, QueueTally> queues = await importer.RunAsync(run.Client, options);
             progress.End();
-            return Tell(queues, options, run.IsJson);
+            return Report(queues, options, run.IsJson);
         }
         finally
         {
@@ -66,16 +66,16 @@ internal static class ImportCommand
         }
     }
 
-    private static int Tell(IReadOnlyDictionary<string, QueueTally> queues, ImportOptions options, bool json)
+    private static int Report(IReadOnlyDictionary<string, QueueTally> queues, ImportOptions options, bool json)
     {
         var table = new TextTable("QUEUE", "WAITING", "SCHEDULED", "RETRYING", "DEAD", "SCHEDULES", "HERE BEFORE", "NOT MOVED");
         foreach ((string queue, QueueTally tally) in queues)
         {
-            long staying = tally.Staying.Values.Sum(static jobs => jobs.Count);
+            long staying = tally.Skipped.Values.Sum(static jobs => jobs.Count);
             long[] moved = [.. Enum.GetValues<JobKind>().Select(kind => tally[kind])];
             if (json)
             {
-                var reasons = tally.Staying.Select(static jobs => new { reason = jobs.Key, count = jobs.Value.Count, firstId = jobs.Value.FirstId });
+                var reasons = tally.Skipped.Select(static jobs => new { reason = jobs.Key, count = jobs.Value.Count, firstId = jobs.Value.FirstId });
                 JsonLine.Write(new
                 {
                     queue,
@@ -84,23 +84,23 @@ internal static class ImportCommand
                     retrying = tally[JobKind.Retrying],
                     dead = tally[JobKind.Dead],
                     schedules = tally.Schedules,
-                    hereBefore = tally.Known,
+                    hereBefore = tally.AlreadyImported,
                     notMoved = reasons,
                 });
             }
 
-            Cell notMoved = Cell.Some(staying) with { Color = ConsoleColor.Yellow };
-            table.Add([queue, .. moved.Select(Cell.Some), Cell.Some(tally.Schedules), Cell.Some(tally.Known), notMoved]);
+            Cell notMoved = Cell.NonZero(staying) with { Color = ConsoleColor.Yellow };
+            table.Add([queue, .. moved.Select(Cell.NonZero), Cell.NonZero(tally.Schedules), Cell.NonZero(tally.AlreadyImported), notMoved]);
         }
 
         if (!json) table.Write("No jobs found.");
         foreach ((string queue, QueueTally tally) in queues)
         {
-            foreach ((string reason, StayingJobs jobs) in tally.Staying)
+            foreach ((string reason, SkippedJobs jobs) in tally.Skipped)
                 Colored.WriteError($"{queue}: {Words.Count(jobs.Count, "job")} not moved, for example {jobs.FirstId}: {reason}");
             if (tally.HasPriorities && !options.DryRun) Console.Error.WriteLine($"{queue} uses priorities (9 runs first); set a priority on new jobs too");
         }
 
-        return queues.Values.Any(static tally => tally.Staying.Count > 0) ? ExitCode.Failed : ExitCode.Done;
+        return queues.Values.Any(static tally => tally.Skipped.Count > 0) ? ExitCode.Failed : ExitCode.Success;
     }
 }

@@ -6,7 +6,7 @@ namespace RaftQueue.Commands;
 /// <summary>Waits for an operation that processes many jobs, such as a purge.</summary>
 internal static class OperationCommand
 {
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Waits until the operation is done, and prints its result.</summary>
     public static async Task<int> FollowAsync(ClientCommand run, string id)
@@ -21,7 +21,7 @@ internal static class OperationCommand
             }
 
             if (progress.IsDue) progress.Show($"{Words.Count(operation.Changed, "job")} …");
-            await Task.Delay(LookEvery);
+            await Task.Delay(PollInterval);
         }
 
         Colored.WriteError($"the record of operation {id} has expired, so its outcome is unknown.");

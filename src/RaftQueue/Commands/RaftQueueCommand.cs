@@ -31,8 +31,8 @@ internal static class RaftQueueCommand
         ParseResult parsed = root.Parse([.. WithEmptyValues(own)], new ParserConfiguration { EnablePosixBundling = false, ResponseFileTokenReplacer = null });
         if (parsed.Errors.Count > 0)
         {
-            WrongUsage.Tell(parsed);
-            return ExitCode.WrongUsage;
+            ParseErrorReporter.Report(parsed);
+            return ExitCode.UsageError;
         }
 
         return await InvokeAsync(parsed);
@@ -57,7 +57,7 @@ internal static class RaftQueueCommand
         catch (UsageException exception)
         {
             Colored.WriteError(exception.Message);
-            return ExitCode.WrongUsage;
+            return ExitCode.UsageError;
         }
         catch (RaftQueueException exception)
         {
@@ -74,7 +74,7 @@ internal static class RaftQueueCommand
     {
         Colored.WriteError($"{exception.Code}: {exception.Message.ReplaceLineEndings(" ")}");
         if (ClientSettings.HintFor(exception) is { } hint) Colored.WriteError(hint);
-        if (!exception.IsOutcomeUnknown) return exception.Code == "invalid_request" ? ExitCode.WrongUsage : ExitCode.Failed;
+        if (!exception.IsOutcomeUnknown) return exception.Code == "invalid_request" ? ExitCode.UsageError : ExitCode.Failed;
         Colored.WriteError("the request may or may not have taken effect.");
         return ExitCode.OutcomeUnknown;
     }

@@ -43,7 +43,7 @@ internal static class RelayCommand
         if (parsed.GetValue(PrintSchema) is { } kind)
         {
             Console.Out.WriteLine(kind == "postgres" ? OutboxSchema.PostgreSql : OutboxSchema.MySql);
-            return ExitCode.Done;
+            return ExitCode.Success;
         }
 
         string address = parsed.GetValue(Database) ?? Environment.GetEnvironmentVariable(Variable) ?? throw new UsageException($"DATABASE is missing, and {Variable} is not set.");
@@ -53,8 +53,8 @@ internal static class RelayCommand
             ? null
             : Sdk.CreateMeterProviderBuilder().AddMeter("RaftQueue.Outbox").AddOtlpExporter().Build();
         using var signals = new StopSignals();
-        var relay = new OutboxRelay(database, client, new ErrorLines());
+        var relay = new OutboxRelay(database, client, new StandardErrorLogger());
         await (parsed.GetValue(Drain) ? relay.DrainAsync(signals.Stop) : relay.RunAsync(signals.Stop));
-        return ExitCode.Done;
+        return ExitCode.Success;
     }
 }

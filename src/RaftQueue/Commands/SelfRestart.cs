@@ -20,7 +20,7 @@ internal static unsafe partial class SelfRestart
     /// The minimum time between restarts. If a node fails again sooner, restarting does not help and an operator has to
     /// investigate.
     /// </summary>
-    private const long LeastSeconds = 60;
+    private const long MinIntervalSeconds = 60;
 
     /// <summary>
     /// Restarts the process. Returns only if that is not possible: on a platform other than Linux, too soon after the last
@@ -30,8 +30,8 @@ internal static unsafe partial class SelfRestart
     {
         if (!Platform.IsLinux) return;
         long now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
-        bool wasBefore = long.TryParse(Environment.GetEnvironmentVariable(Variable), CultureInfo.InvariantCulture, out long last);
-        if (wasBefore && now - last < LeastSeconds) return;
+        bool hasRestarted = long.TryParse(Environment.GetEnvironmentVariable(Variable), CultureInfo.InvariantCulture, out long last);
+        if (hasRestarted && now - last < MinIntervalSeconds) return;
         string program = File.ResolveLinkTarget("/proc/self/exe", returnFinalTarget: true)!.FullName;
         string[] arguments = Encoding.UTF8.GetString(File.ReadAllBytes("/proc/self/cmdline")).Split('\0')[..^1];
         Environment.SetEnvironmentVariable(Variable, now.ToString(CultureInfo.InvariantCulture));

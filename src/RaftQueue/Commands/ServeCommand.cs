@@ -13,7 +13,7 @@ internal static class ServeCommand
     public const string StopWithInput = "--stop-with-input";
 
     /// <summary>How long a node may take to stop after its parent has exited.</summary>
-    private static readonly TimeSpan OrphanPatience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan OrphanTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>Builds the command for the help page only. The server parses the settings itself.</summary>
     public static Command Build() => new(
@@ -34,7 +34,7 @@ internal static class ServeCommand
         }
 
         int code = await RaftQueueServer.RunAsync(args, stop.Token);
-        if (code != RaftQueueServer.WantsStart) return code;
+        if (code != RaftQueueServer.NeedsRestart) return code;
         SelfRestart.Try();
         return ExitCode.Failed;
     }
@@ -44,7 +44,7 @@ internal static class ServeCommand
         using Stream input = Console.OpenStandardInput();
         input.CopyTo(Stream.Null);
         stop.Cancel();
-        Thread.Sleep(OrphanPatience);
+        Thread.Sleep(OrphanTimeout);
         Environment.FailFast("The parent process has exited and the node did not stop in time.");
     }
 }

@@ -9,7 +9,7 @@ namespace RaftQueue.Commands;
 internal static class WorkCommand
 {
     private static readonly TimeSpan DefaultGrace = TimeSpan.FromSeconds(25);
-    private static readonly TimeSpan LongestGrace = TimeSpan.FromDays(1);
+    private static readonly TimeSpan MaxGrace = TimeSpan.FromDays(1);
 
     private static readonly Argument<string[]> Queues = new("QUEUE")
     {
@@ -49,10 +49,10 @@ internal static class WorkCommand
     {
         ParseResult parsed = run.Parsed;
         if (childCommand.Length == 0) throw new UsageException("missing command; put it after the queues: raftqueue work QUEUE -- COMMAND");
-        UsageException.ThrowUnlessWithin("--concurrency", parsed.GetValue(Concurrency), 1, 1000);
-        UsageException.ThrowUnlessWithin("--lease-ms", parsed.GetValue(LeaseMs), 100, 43_200_000);
+        UsageException.ThrowIfOutOfRange("--concurrency", parsed.GetValue(Concurrency), 1, 1000);
+        UsageException.ThrowIfOutOfRange("--lease-ms", parsed.GetValue(LeaseMs), 100, 43_200_000);
         TimeSpan grace = parsed.GetValue(Grace) ?? DefaultGrace;
-        if (grace > LongestGrace) throw new UsageException("--grace must be at most 1d.");
+        if (grace > MaxGrace) throw new UsageException("--grace must be at most 1d.");
         using var followUps = new FollowUpFiles();
         var child = new ChildCommand(childCommand, followUps);
         child.Check();
@@ -70,20 +70,20 @@ internal static class WorkCommand
             Concurrency = parsed.GetValue(Concurrency),
             Lease = parsed.GetValue(LeaseMs) is { } milliseconds ? TimeSpan.FromMilliseconds(milliseconds) : null,
             StopWhenEmpty = parsed.GetValue(Drain),
-            MostJobs = parsed.GetValue(Once) ? 1 : null,
+            MaxJobs = parsed.GetValue(Once) ? 1 : null,
             OnFinished = jobs.Finished,
             OnError = error => Colored.WriteError($"{error.Code}: {error.Message.ReplaceLineEndings(" ")}"),
         };
         if (parsed.GetValue(Name) is { } name) options = options with { Name = name };
-        TellPerson($"waiting for jobs in {string.Join(", ", options.Queues)}; press Ctrl-C to stop");
+        PrintIfInteractive($"waiting for jobs in {string.Join(", ", options.Queues)}; press Ctrl-C to stop");
         await new Worker(run.Client, options, jobs.HandleAsync).RunAsync(signals.Stop, abort.Token);
-        TellPerson($"{jobs.Succeeded} succeeded, {jobs.Failed} failed, {jobs.HandedBack} handed back");
-        if (jobs.CannotStart is { } why) return ExitCode.Fail(why);
-        return parsed.GetValue(Once) && jobs.Failed + jobs.HandedBack > 0 ? ExitCode.Failed : ExitCode.Done;
+        PrintIfInteractive($"{jobs.Succeeded} succeeded, {jobs.Failed} failed, {jobs.HandedBack} handed back");
+        if (jobs.CannotStart is { } reason) return ExitCode.Fail(reason);
+        return parsed.GetValue(Once) && jobs.Failed + jobs.HandedBack > 0 ? ExitCode.Failed : ExitCode.Success;
     }
 
     /// <summary>Prints a message only on a terminal. A log already has one line per job and needs nothing else.</summary>
-    private static void TellPerson(string text)
+    private static void PrintIfInteractive(string text)
     {
         if (!Console.IsErrorRedirected) Console.Error.WriteLine($"raftqueue: {text}");
     }

@@ -10,7 +10,7 @@ namespace RaftQueue.Dev;
 internal sealed class DevCluster(DevFiles files, bool restart)
 {
     private static readonly TimeSpan RestartAfter = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan ReadyPoll = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
@@ -24,36 +24,36 @@ internal sealed class DevCluster(DevFiles files, bool restart)
     public async Task<int> RunAsync(CancellationToken stop, CancellationToken abort)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        Task[] nodes = [.. Enumerable.Range(1, files.Nodes).Select(node => KeepAsync(node, stop))];
-        foreach (int node in Enumerable.Range(1, files.Nodes)) Say($"node {node}  {files.Http(node)}{(files.Faktory(node) is { } faktory ? $"  Faktory tcp://{faktory}" : "")}  log {files.LogFile(node)}");
-        Say("Press Ctrl-C to stop all nodes.");
+        Task[] nodes = [.. Enumerable.Range(1, files.Nodes).Select(node => SuperviseAsync(node, stop))];
+        foreach (int node in Enumerable.Range(1, files.Nodes)) Print($"node {node}  {files.Http(node)}{(files.Faktory(node) is { } faktory ? $"  Faktory tcp://{faktory}" : "")}  log {files.LogFile(node)}");
+        Print("Press Ctrl-C to stop all nodes.");
         Task announcing = AnnounceAsync(ended.Token);
         Task allEnded = Task.WhenAll(nodes);
         await Task.WhenAny(allEnded, Task.Delay(Timeout.InfiniteTimeSpan, stop));
-        bool wasAsked = stop.IsCancellationRequested;
+        bool stopRequested = stop.IsCancellationRequested;
         await ended.CancelAsync();
         await announcing;
-        if (wasAsked) await StopAsync(allEnded, abort);
+        if (stopRequested) await StopAsync(allEnded, abort);
         await allEnded;
-        if (!wasAsked) Say("all nodes have exited");
-        return wasAsked && _badExits == 0 ? ExitCode.Done : ExitCode.Failed;
+        if (!stopRequested) Print("all nodes have exited");
+        return stopRequested && _badExits == 0 ? ExitCode.Success : ExitCode.Failed;
     }
 
-    private async Task KeepAsync(int node, CancellationToken stop)
+    private async Task SuperviseAsync(int node, CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
         {
             using NodeProcess process = NodeProcess.Start(files, node);
             lock (_lock) _running[node] = process;
-            Say($"node {node}  process {process.ProcessId}");
-            if (stop.IsCancellationRequested) process.AskToStop();
-            int code = await process.EndedAsync();
+            Print($"node {node}  process {process.ProcessId}");
+            if (stop.IsCancellationRequested) process.RequestStop();
+            int code = await process.WaitForExitAsync();
             lock (_lock) _running.Remove(node);
-            if (code != ExitCode.Done || !stop.IsCancellationRequested) Report(process, code);
+            if (code != ExitCode.Success || !stop.IsCancellationRequested) Report(process, code);
 
             // Exit code 2 means an invalid setting or a rejected data directory, so a restart would fail the same way. The same
             // applies to a removed node.
-            if (!restart || code is ExitCode.WrongUsage || IsRemoved(process)) return;
+            if (!restart || code is ExitCode.UsageError || IsRemoved(process)) return;
             await Task.Delay(RestartAfter, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -63,30 +63,30 @@ internal sealed class DevCluster(DevFiles files, bool restart)
     private void Report(NodeProcess process, int code)
     {
         string signal = code > 128 ? $" (signal {code - 128})" : "";
-        Say($"node {process.Node}  process {process.ProcessId} exited with code {code}{signal}");
-        if ((code > 128 || code == ExitCode.Done) && !restart && !IsRemoved(process)) Say($"node {process.Node}  to restart it, run: {Environment.ProcessPath} serve {string.Join(' ', files.ServeArguments(process.Node))}   (dev --restart does this automatically)");
-        if (code is ExitCode.Failed or ExitCode.WrongUsage or 134)
+        Print($"node {process.Node}  process {process.ProcessId} exited with code {code}{signal}");
+        if ((code > 128 || code == ExitCode.Success) && !restart && !IsRemoved(process)) Print($"node {process.Node}  to restart it, run: {Environment.ProcessPath} serve {string.Join(' ', files.ServeArguments(process.Node))}   (dev --restart does this automatically)");
+        if (code is ExitCode.Failed or ExitCode.UsageError or 134)
         {
-            foreach (string line in process.Tail.TakeLast(5)) Say($"node {process.Node}  | {line}");
+            foreach (string line in process.Tail.TakeLast(5)) Print($"node {process.Node}  | {line}");
         }
 
-        if (code != ExitCode.Done && (code <= 128 || code == 134)) Interlocked.Increment(ref _badExits);
+        if (code != ExitCode.Success && (code <= 128 || code == 134)) Interlocked.Increment(ref _badExits);
     }
 
     private async Task StopAsync(Task allEnded, CancellationToken abort)
     {
-        Say("stopping");
+        Print("stopping");
         lock (_lock)
         {
-            foreach (NodeProcess process in _running.Values) process.AskToStop();
+            foreach (NodeProcess process in _running.Values) process.RequestStop();
         }
 
-        await Task.WhenAny(allEnded, Task.Delay(StopPatience, abort));
+        await Task.WhenAny(allEnded, Task.Delay(StopTimeout, abort));
         lock (_lock)
         {
             foreach (NodeProcess process in _running.Values)
             {
-                Say($"node {process.Node}  did not stop in time; killing it");
+                Print($"node {process.Node}  did not stop in time; killing it");
                 process.Kill();
             }
         }
@@ -98,23 +98,23 @@ internal sealed class DevCluster(DevFiles files, bool restart)
         using HttpClient http = HealthCommand.Connect();
         for (int node = 1; node <= files.Nodes; node++)
         {
-            while (!(await HealthCommand.AskAsync(http, files.Http(node))).IsReady)
+            while (!(await HealthCommand.ProbeAsync(http, files.Http(node))).IsReady)
             {
                 await Task.Delay(ReadyPoll, ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 if (ended.IsCancellationRequested) return;
             }
         }
 
-        Say($"{files.Nodes} nodes ready");
-        Say($"dashboard  {files.Http(1)}");
+        Print($"{files.Nodes} nodes ready");
+        Print($"dashboard  {files.Http(1)}");
         if (ClientSettings.DefaultServers.StartsWith(files.Http(1).ToString().TrimEnd('/'), StringComparison.Ordinal)) return;
 
         // With non-default ports, other commands would connect to a different local cluster or to none.
         string servers = string.Join(',', Enumerable.Range(1, files.Nodes).Select(node => files.Http(node).ToString().TrimEnd('/')));
-        Say($"to use this cluster from other terminals:  export RAFTQUEUE_SERVER={servers}");
+        Print($"to use this cluster from other terminals:  export RAFTQUEUE_SERVER={servers}");
     }
 
-    private static void Say(string line)
+    private static void Print(string line)
     {
         lock (Console.Out) Console.Out.WriteLine(line);
     }

@@ -12,8 +12,8 @@ namespace RaftQueue.Dev;
 /// </summary>
 internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Directory = "")
 {
-    private const int PeerPortsAbove = 1000;
-    private const int OtherPortsAbove = 100;
+    private const int PeerPortOffset = 1000;
+    private const int SuggestedPortOffset = 100;
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
     private static readonly JsonSerializerOptions Strict = new(JsonSerializerDefaults.Web) { RespectRequiredConstructorParameters = true };
 
@@ -52,14 +52,14 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
         if (File.Exists(file))
         {
             DevFiles before = Read(directory, file) with { FaktoryPort = faktoryPort };
-            Same("--nodes", nodes, before.Nodes, directory);
-            Same("--port", port, before.Port, directory);
-            Same("--peer-port", peerPort, before.PeerPort, directory);
+            RequireSame("--nodes", nodes, before.Nodes, directory);
+            RequireSame("--port", port, before.Port, directory);
+            RequireSame("--peer-port", peerPort, before.PeerPort, directory);
             before.CheckPorts($" --data {directory}-2");
             return before;
         }
 
-        var files = new DevFiles(nodes ?? 3, port ?? 8001, peerPort ?? (port ?? 8001) + PeerPortsAbove, directory) { FaktoryPort = faktoryPort };
+        var files = new DevFiles(nodes ?? 3, port ?? 8001, peerPort ?? (port ?? 8001) + PeerPortOffset, directory) { FaktoryPort = faktoryPort };
         files.CheckPorts("");
         System.IO.Directory.CreateDirectory(directory);
         File.WriteAllText(Path.Combine(directory, ".gitignore"), "*\n");
@@ -81,11 +81,11 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
         }
     }
 
-    private static void Same(string option, int? asked, int before, string directory)
+    private static void RequireSame(string option, int? requested, int before, string directory)
     {
-        if (asked is not null && asked != before)
+        if (requested is not null && requested != before)
         {
-            throw new UsageException($"{option} is {asked}, but the cluster in {directory} was created with {before}; omit the option, or use a different --data directory.");
+            throw new UsageException($"{option} is {requested}, but the cluster in {directory} was created with {before}; omit the option, or use a different --data directory.");
         }
     }
 
@@ -97,11 +97,11 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
     {
         HashSet<int> taken = [.. IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Select(listener => listener.Port)];
         foreach (int port in Enumerable.Range(FaktoryPort ?? 0, FaktoryPort is null ? 0 : Nodes).Where(taken.Contains))
-            throw new IOException($"port {port} is in use, perhaps by Faktory itself; nothing was started. Try --faktory {port + OtherPortsAbove}");
+            throw new IOException($"port {port} is in use, perhaps by Faktory itself; nothing was started. Try --faktory {port + SuggestedPortOffset}");
         foreach (int port in Enumerable.Range(Port, Nodes).Concat(Enumerable.Range(PeerPort, Nodes)).Where(taken.Contains))
         {
             throw new IOException(
-                $"port {port} is in use, perhaps by another 'raftqueue dev'; nothing was started. Try --port {Port + OtherPortsAbove}{otherData}");
+                $"port {port} is in use, perhaps by another 'raftqueue dev'; nothing was started. Try --port {Port + SuggestedPortOffset}{otherData}");
         }
     }
 

@@ -9,7 +9,7 @@ namespace RaftQueue.Dev;
 /// </summary>
 internal sealed class NodeProcess : IDisposable
 {
-    private const int MostTail = 20;
+    private const int MaxTailLines = 20;
 
     private readonly Process _process;
     private readonly Queue<string> _tail = new();
@@ -55,7 +55,7 @@ internal sealed class NodeProcess : IDisposable
     /// <summary>
     /// Waits for the node to exit and returns its exit code, which is 128 plus the signal number if a signal terminated it.
     /// </summary>
-    public async Task<int> EndedAsync()
+    public async Task<int> WaitForExitAsync()
     {
         await _process.WaitForExitAsync();
         await _printed;
@@ -63,7 +63,7 @@ internal sealed class NodeProcess : IDisposable
     }
 
     /// <summary>Requests a graceful stop. The node transfers leadership, completes in-flight requests, and exits.</summary>
-    public void AskToStop()
+    public void RequestStop()
     {
         try
         {
@@ -97,7 +97,7 @@ internal sealed class NodeProcess : IDisposable
             lock (_tail)
             {
                 _tail.Enqueue(line);
-                if (_tail.Count > MostTail) _tail.Dequeue();
+                if (_tail.Count > MaxTailLines) _tail.Dequeue();
             }
 
             log.Write(line);

@@ -13,7 +13,7 @@ namespace RaftQueue.Help;
 internal static class QueueNames
 {
     /// <summary>The maximum time that tab completion waits for the cluster.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CompletionTimeout = TimeSpan.FromSeconds(1);
 
     public static void Install(Command command)
     {
@@ -30,17 +30,17 @@ internal static class QueueNames
 
     private static void RefuseOptions(ArgumentResult result)
     {
-        if (result.Tokens.FirstOrDefault(token => token.Value.StartsWith("--", StringComparison.Ordinal)) is { } wrong)
-            result.AddError($"unknown option {wrong.Value}.");
+        if (result.Tokens.FirstOrDefault(token => token.Value.StartsWith("--", StringComparison.Ordinal)) is { } unknown)
+            result.AddError($"unknown option {unknown.Value}.");
     }
 
     private static IEnumerable<CompletionItem> Complete(CompletionContext context)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(CompletionTimeout);
         try
         {
             using RaftQueueClient client = new ClientSettings().Connect(context.ParseResult);
-            return [.. client.GetQueuesAsync(patience.Token).GetAwaiter().GetResult().Select(queue => new CompletionItem(queue.Name))];
+            return [.. client.GetQueuesAsync(timeout.Token).GetAwaiter().GetResult().Select(queue => new CompletionItem(queue.Name))];
         }
         catch (Exception exception) when (exception is RaftQueueException or OperationCanceledException or UsageException)
         {

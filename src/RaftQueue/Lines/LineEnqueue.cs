@@ -11,9 +11,9 @@ namespace RaftQueue.Lines;
 /// </summary>
 internal sealed class LineEnqueue(RaftQueueClient client, string queue, NewJob template, bool text, bool json, string? key, TimeSpan? wait)
 {
-    private const int MostJobs = 1000;
-    private const int JobsOfAKeyedBatch = 100;
-    private const int MostBytes = 4 << 20;
+    private const int MaxJobs = 1000;
+    private const int KeyedBatchSize = 100;
+    private const int MaxBytes = 4 << 20;
     private static readonly Encoding StrictUtf8 = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     private long _confirmedLines;
@@ -27,21 +27,21 @@ internal sealed class LineEnqueue(RaftQueueClient client, string queue, NewJob t
     {
         // A batch's idempotency key includes its first line number, so a repeated run must split the batches at the same lines.
         bool isKeyed = key is not null;
-        var reader = new LineReader(input, isKeyed ? JobsOfAKeyedBatch : MostJobs, isKeyed ? int.MaxValue : MostBytes, wholeBatches: isKeyed);
+        var reader = new LineReader(input, isKeyed ? KeyedBatchSize : MaxJobs, isKeyed ? int.MaxValue : MaxBytes, fullBatches: isKeyed);
         long read = 0;
         while (await reader.ReadAsync() is { Count: > 0 } lines)
         {
             var jobs = new List<NewJob>();
-            string? wrong = null;
-            for (int i = 0; i < lines.Count && wrong is null; i++)
+            string? error = null;
+            for (int i = 0; i < lines.Count && error is null; i++)
             {
                 long line = read + i + 1;
-                if (line > skip) wrong = Add(lines[i], line, jobs);
+                if (line > skip) error = Add(lines[i], line, jobs);
             }
 
             int failure = await SendAsync(jobs, read);
-            if (failure != ExitCode.Done) return failure;
-            if (wrong is not null) return Fail(wrong);
+            if (failure != ExitCode.Success) return failure;
+            if (error is not null) return Fail(error);
             read += lines.Count;
             _confirmedLines = Math.Max(skip, read);
             if (_progress.IsDue) _progress.Show($"{Words.Count(_confirmedJobs, "job")} …");
@@ -49,12 +49,12 @@ internal sealed class LineEnqueue(RaftQueueClient client, string queue, NewJob t
 
         _progress.End();
         Console.Error.WriteLine($"{Words.Count(_confirmedJobs, "job")} enqueued{(_duplicates > 0 ? $", {_duplicates} of them duplicates" : "")}");
-        return ExitCode.Done;
+        return ExitCode.Success;
     }
 
     private async Task<int> SendAsync(List<NewJob> jobs, long firstLine)
     {
-        if (jobs.Count == 0) return ExitCode.Done;
+        if (jobs.Count == 0) return ExitCode.Success;
         try
         {
             string? batchKey = key is null ? null : $"{key}:{firstLine}";
@@ -65,14 +65,14 @@ internal sealed class LineEnqueue(RaftQueueClient client, string queue, NewJob t
             }
 
             _confirmedJobs += jobs.Count;
-            return ExitCode.Done;
+            return ExitCode.Success;
         }
         catch (RaftQueueException exception)
         {
             _progress.End();
             int code = RaftQueueCommand.Report(exception);
-            string open = code == ExitCode.OutcomeUnknown ? $"; the next {jobs.Count} may or may not have been enqueued" : "";
-            Colored.WriteError($"{Confirmed()}{open}. Resume with --skip {_confirmedLines}.");
+            string uncertain = code == ExitCode.OutcomeUnknown ? $"; the next {jobs.Count} may or may not have been enqueued" : "";
+            Colored.WriteError($"{Confirmed()}{uncertain}. Resume with --skip {_confirmedLines}.");
             return code;
         }
     }
@@ -95,10 +95,10 @@ internal sealed class LineEnqueue(RaftQueueClient client, string queue, NewJob t
         }
     }
 
-    private int Fail(string why)
+    private int Fail(string message)
     {
         _progress.End();
-        Colored.WriteError(why);
+        Colored.WriteError(message);
         Colored.WriteError($"{Confirmed()}; that line and the following ones were not enqueued.");
         return ExitCode.Failed;
     }

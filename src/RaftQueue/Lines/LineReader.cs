@@ -7,12 +7,12 @@ namespace RaftQueue.Lines;
 /// Reads the lines of a stream as bytes, in batches. Once a batch has one line, it does not wait for more input (unless full
 /// batches are requested), so a slow producer's jobs are enqueued as they arrive. The line length is limited.
 /// </summary>
-internal sealed class LineReader(Stream input, int mostLines, int mostBytes, bool wholeBatches)
+internal sealed class LineReader(Stream input, int maxLines, int maxBytes, bool fullBatches)
 {
     /// <summary>
     /// The maximum line length. It exceeds the default payload limit, because the server's setting may be raised.
     /// </summary>
-    public const int MostLineBytes = 8 << 20;
+    public const int MaxLineBytes = 8 << 20;
 
     private readonly PipeReader _pipe = PipeReader.Create(input, new StreamPipeReaderOptions(bufferSize: 64 * 1024));
     private bool _ended;
@@ -25,8 +25,8 @@ internal sealed class LineReader(Stream input, int mostLines, int mostBytes, boo
         int bytes = 0;
         while (!_ended)
         {
-            if (lines.Count > 0 && !wholeBatches && !_pipe.TryRead(out ReadResult result)) return lines;
-            else if (lines.Count == 0 || wholeBatches) result = await _pipe.ReadAsync();
+            if (lines.Count > 0 && !fullBatches && !_pipe.TryRead(out ReadResult result)) return lines;
+            else if (lines.Count == 0 || fullBatches) result = await _pipe.ReadAsync();
             else result = default;
             ReadOnlySequence<byte> buffer = result.Buffer;
             bool isFull = Take(ref buffer, lines, ref bytes);
@@ -36,7 +36,7 @@ internal sealed class LineReader(Stream input, int mostLines, int mostBytes, boo
                 return lines;
             }
 
-            if (buffer.Length > MostLineBytes) throw new IOException($"a line is longer than {MostLineBytes} bytes");
+            if (buffer.Length > MaxLineBytes) throw new IOException($"a line is longer than {MaxLineBytes} bytes");
             if (result.IsCompleted)
             {
                 _ended = true;
@@ -55,12 +55,12 @@ internal sealed class LineReader(Stream input, int mostLines, int mostBytes, boo
         while (buffer.PositionOf((byte)'\n') is { } end)
         {
             ReadOnlySequence<byte> line = buffer.Slice(0, end);
-            if (lines.Count == mostLines || (lines.Count > 0 && bytes + line.Length > mostBytes)) return true;
+            if (lines.Count == maxLines || (lines.Count > 0 && bytes + line.Length > maxBytes)) return true;
             lines.Add(line.ToArray());
             bytes += (int)line.Length;
             buffer = buffer.Slice(buffer.GetPosition(1, end));
         }
 
-        return lines.Count == mostLines;
+        return lines.Count == maxLines;
     }
 }

@@ -7,16 +7,16 @@ namespace RaftQueue.Output;
 /// </summary>
 internal static class Colored
 {
-    private static readonly Lock OneAtATime = new();
+    private static readonly Lock ConsoleLock = new();
 
     /// <summary>
     /// Replaces each control character, except tabs and line breaks, with its visible symbol, such as ␛ for Escape.
     /// </summary>
-    public static string Visible(string text) => text.Any(IsControl) ? string.Concat(text.ReplaceLineEndings("\n").Select(letter => IsControl(letter) ? Picture(letter) : letter)) : text;
+    public static string Visible(string text) => text.Any(IsControl) ? string.Concat(text.ReplaceLineEndings("\n").Select(character => IsControl(character) ? SymbolFor(character) : character)) : text;
 
     public static void Write(TextWriter writer, string text, ConsoleColor? color)
     {
-        lock (OneAtATime)
+        lock (ConsoleLock)
         {
             if (color is { } some) Console.ForegroundColor = some;
             writer.Write(Visible(text));
@@ -37,7 +37,7 @@ internal static class Colored
             return;
         }
 
-        lock (OneAtATime)
+        lock (ConsoleLock)
         {
             writer.Write(before);
             Write(writer, text, color);
@@ -48,8 +48,8 @@ internal static class Colored
     /// <summary>Writes an error message to standard error.</summary>
     public static void WriteError(string message) => WriteLine(Console.Error, "", "raftqueue:", ConsoleColor.Red, $" {message}");
 
-    private static bool IsControl(char letter) => char.IsControl(letter) && letter is not ('\t' or '\n');
+    private static bool IsControl(char character) => char.IsControl(character) && character is not ('\t' or '\n');
 
     /// <summary>Unicode has visible symbols for the ASCII control characters.</summary>
-    private static char Picture(char letter) => letter < ' ' ? (char)('\u2400' + letter) : letter == '\x7f' ? '\u2421' : '\ufffd';
+    private static char SymbolFor(char character) => character < ' ' ? (char)('\u2400' + character) : character == '\x7f' ? '\u2421' : '\ufffd';
 }

@@ -6,7 +6,7 @@ internal sealed class TextTable(params string[] header)
     private const string Gap = "  ";
 
     /// <summary>A column is never narrowed below this width or the width of its header.</summary>
-    private const int LeastWidth = 8;
+    private const int MinWidth = 8;
 
     private readonly List<Cell[]> _rows = [];
 
@@ -26,7 +26,7 @@ internal sealed class TextTable(params string[] header)
     {
         int[] columns = [.. Enumerable.Range(0, header.Length).Where(column => _rows.Exists(row => row[column].Text.Length > 0))];
         int[] widths = [.. columns.Select(column => Math.Max(header[column].Length, _rows.Max(row => row[column].Text.Length)))];
-        Narrow(widths, [.. columns.Select(column => Math.Max(LeastWidth, header[column].Length))], width);
+        Narrow(widths, [.. columns.Select(column => Math.Max(MinWidth, header[column].Length))], width);
         foreach (Cell[] row in _rows.Prepend([.. header.Select(name => new Cell(name))]))
         {
             int spaces = 0;
@@ -52,12 +52,12 @@ internal sealed class TextTable(params string[] header)
     /// Narrows the columns with the most spare width. The first column is never narrowed, because other commands take its names
     /// and ids as input.
     /// </summary>
-    private static void Narrow(int[] widths, int[] least, int width)
+    private static void Narrow(int[] widths, int[] minWidths, int width)
     {
         for (int over = widths.Sum() + Gap.Length * (widths.Length - 1) - width; over > 0 && widths.Length > 1; over--)
         {
-            int widest = Enumerable.Range(1, widths.Length - 1).MaxBy(column => widths[column] - least[column]);
-            if (widths[widest] <= least[widest]) return;
+            int widest = Enumerable.Range(1, widths.Length - 1).MaxBy(column => widths[column] - minWidths[column]);
+            if (widths[widest] <= minWidths[widest]) return;
             widths[widest]--;
         }
     }

@@ -12,7 +12,7 @@ namespace RaftQueue.Relay;
 /// </summary>
 internal static partial class DatabaseAddress
 {
-    private const string Form = "postgres://USER:PASSWORD@HOST/NAME or mysql://USER:PASSWORD@HOST/NAME; in a password, write / ? # @ : % as %2F %3F %23 %40 %3A %25";
+    private const string ExpectedFormat = "postgres://USER:PASSWORD@HOST/NAME or mysql://USER:PASSWORD@HOST/NAME; in a password, write / ? # @ : % as %2F %3F %23 %40 %3A %25";
 
     /// <summary>Creates a data source without connecting.</summary>
     /// <exception cref="UsageException">The URL is invalid, or has an option that the driver does not support.</exception>
@@ -20,12 +20,12 @@ internal static partial class DatabaseAddress
     {
         // An unescaped delimiter in the password ends that part of the URL early, and the rest of the password could then leak
         // into an error message.
-        if (!Uri.TryCreate(address, UriKind.Absolute, out Uri? uri) || uri.Fragment.Length > 0 || uri.PathAndQuery.Contains('@', StringComparison.Ordinal)) throw Wrong();
+        if (!Uri.TryCreate(address, UriKind.Absolute, out Uri? uri) || uri.Fragment.Length > 0 || uri.PathAndQuery.Contains('@', StringComparison.Ordinal)) throw InvalidAddress();
         return uri.Scheme switch
         {
             "postgres" or "postgresql" => NpgsqlDataSource.Create(Fill(new NpgsqlConnectionStringBuilder(), uri, "Host", "Username")),
             "mysql" or "mariadb" => new MySqlDataSource(Fill(new MySqlConnectionStringBuilder(), uri, "Server", "User ID").ConnectionString),
-            _ => throw Wrong(),
+            _ => throw InvalidAddress(),
         };
     }
 
@@ -35,11 +35,11 @@ internal static partial class DatabaseAddress
     private static T Fill<T>(T builder, Uri uri, string host, string user)
         where T : DbConnectionStringBuilder
     {
-        string[] who = uri.UserInfo.Split(':', 2);
+        string[] credentials = uri.UserInfo.Split(':', 2);
         if (uri.DnsSafeHost.Length > 0) builder[host] = uri.DnsSafeHost;
         if (uri.Port > 0) builder["Port"] = uri.Port;
-        if (who[0].Length > 0) builder[user] = Uri.UnescapeDataString(who[0]);
-        if (who.Length > 1) builder["Password"] = Uri.UnescapeDataString(who[1]);
+        if (credentials[0].Length > 0) builder[user] = Uri.UnescapeDataString(credentials[0]);
+        if (credentials.Length > 1) builder["Password"] = Uri.UnescapeDataString(credentials[1]);
         if (uri.AbsolutePath.Length > 1) builder["Database"] = Uri.UnescapeDataString(uri.AbsolutePath[1..]);
         foreach (string option in uri.Query.TrimStart('?').Split('&', StringSplitOptions.RemoveEmptyEntries))
         {
@@ -61,7 +61,7 @@ internal static partial class DatabaseAddress
         return builder;
     }
 
-    private static UsageException Wrong() => new($"DATABASE is not a valid database URL; expected {Form}.");
+    private static UsageException InvalidAddress() => new($"DATABASE is not a valid database URL; expected {ExpectedFormat}.");
 
     [GeneratedRegex(@"://[^\s']*@", RegexOptions.None, matchTimeoutMilliseconds: 1000)]
     private static partial Regex Password();

@@ -8,7 +8,7 @@ namespace RaftQueue.Top;
 /// <summary>Shows a live view of the cluster, or a single snapshot if there is no terminal.</summary>
 internal static class TopCommand
 {
-    private const int WidthInFile = 200;
+    private const int RedirectedWidth = 200;
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
 
     public static Command Build() => ClientCommand.Build(
@@ -17,32 +17,32 @@ internal static class TopCommand
     private static async Task<int> RunAsync(ClientCommand run)
     {
         var source = new TopSource(run);
-        TopPicture first = await source.ReadAsync();
+        TopSnapshot first = await source.ReadAsync();
         bool isLive = !Console.IsOutputRedirected && !Console.IsInputRedirected && !run.IsJson;
         if (isLive) return await ShowAsync(source, first);
 
         // Computing rates requires two samples.
         await Task.Delay(Period);
-        TopPicture picture = await source.ReadAsync();
-        AnsiConsole.Profile.Width = WidthInFile;
-        if (run.IsJson) JsonLine.Write(picture.ToJson());
-        else AnsiConsole.Write(TopScreen.Draw(picture, height: int.MaxValue));
-        return ExitCode.Done;
+        TopSnapshot snapshot = await source.ReadAsync();
+        AnsiConsole.Profile.Width = RedirectedWidth;
+        if (run.IsJson) JsonLine.Write(snapshot.ToJson());
+        else AnsiConsole.Write(TopScreen.Draw(snapshot, height: int.MaxValue));
+        return ExitCode.Success;
     }
 
-    private static async Task<int> ShowAsync(TopSource source, TopPicture picture)
+    private static async Task<int> ShowAsync(TopSource source, TopSnapshot snapshot)
     {
         using var signals = new StopSignals();
         // use the alternate screen, so that the terminal's content is restored on exit
         AnsiConsole.Write(new ControlCode("\e[?1049h\e[H"));
         try
         {
-            await AnsiConsole.Live(TopScreen.Draw(picture, Console.WindowHeight)).Overflow(VerticalOverflow.Crop).StartAsync(async live =>
+            await AnsiConsole.Live(TopScreen.Draw(snapshot, Console.WindowHeight)).Overflow(VerticalOverflow.Crop).StartAsync(async live =>
             {
                 while (await WaitAsync(signals.Stop))
                 {
-                    picture = await source.ReadAsync().WaitAsync(signals.Stop);
-                    live.UpdateTarget(TopScreen.Draw(picture, Console.WindowHeight));
+                    snapshot = await source.ReadAsync().WaitAsync(signals.Stop);
+                    live.UpdateTarget(TopScreen.Draw(snapshot, Console.WindowHeight));
                 }
             });
         }
@@ -55,7 +55,7 @@ internal static class TopCommand
             AnsiConsole.Write(new ControlCode("\e[?1049l"));
         }
 
-        return ExitCode.Done;
+        return ExitCode.Success;
     }
 
     /// <summary>Waits until the next refresh. Returns false if the user quits.</summary>

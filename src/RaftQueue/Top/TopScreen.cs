@@ -7,7 +7,7 @@ using Spectre.Console.Rendering;
 
 namespace RaftQueue.Top;
 
-/// <summary>Renders a <see cref="TopPicture"/>: nodes, queues and running jobs.</summary>
+/// <summary>Renders a <see cref="TopSnapshot"/>: nodes, queues and running jobs.</summary>
 internal static class TopScreen
 {
     /// <summary>The number of lines used by titles, table headers and blank lines.</summary>
@@ -15,15 +15,15 @@ internal static class TopScreen
 
     /// <summary>Renders a snapshot.</summary>
     /// <param name="height">The number of lines available.</param>
-    public static IRenderable Draw(TopPicture picture, int height)
+    public static IRenderable Draw(TopSnapshot snapshot, int height)
     {
-        int nodes = picture.Cluster.Shards.Sum(shard => shard.Members.Count);
-        int room = Math.Max(4, height - OtherLines - nodes);
-        int queues = Math.Min(picture.Queues.Count, Math.Max(room / 2, room - picture.Running.Count));
-        int running = Math.Min(picture.Running.Count, room - queues);
+        int nodes = snapshot.Cluster.Shards.Sum(shard => shard.Members.Count);
+        int available = Math.Max(4, height - OtherLines - nodes);
+        int queues = Math.Min(snapshot.Queues.Count, Math.Max(available / 2, available - snapshot.Running.Count));
+        int running = Math.Min(snapshot.Running.Count, available - queues);
         return new Rows(
-            new Text($"cluster {picture.Cluster.ClusterId}, {picture.Queues.Count} queues; press q to quit", new Style(decoration: Decoration.Dim)),
-            Nodes(picture.Cluster), Text.Empty, Queues(picture.Queues.Take(queues)), Text.Empty, Running(picture.Running.Take(running)));
+            new Text($"cluster {snapshot.Cluster.ClusterId}, {snapshot.Queues.Count} queues; press q to quit", new Style(decoration: Decoration.Dim)),
+            Nodes(snapshot.Cluster), Text.Empty, Queues(snapshot.Queues.Take(queues)), Text.Empty, Running(snapshot.Running.Take(running)));
     }
 
     public static string Role(ShardInfo shard, ClusterMember member) => member.Id == shard.Leader ? "leader" : member.Role == "learner" ? "learner" : "follower";
@@ -66,7 +66,7 @@ internal static class TopScreen
         Table table = New("WORKER", "QUEUE", "JOB", "ATTEMPT", "FOR");
         foreach (Job job in jobs)
         {
-            string time = job.StartedAt is { } start ? Durations.Rough(DateTimeOffset.UtcNow - start) : "";
+            string time = job.StartedAt is { } start ? Durations.Approximate(DateTimeOffset.UtcNow - start) : "";
             table.AddRow(new Text(Colored.Visible(job.Lease?.Worker ?? "-")), new Text(job.Queue), new Text(job.Id), new Text($"{job.Attempt}"), new Text(time));
         }
 

@@ -7,28 +7,28 @@ namespace RaftQueue.Top;
 /// <summary>Takes successive snapshots of the cluster.</summary>
 internal sealed class TopSource(ClientCommand run)
 {
-    private const int MostJobs = 50;
+    private const int MaxJobs = 50;
     private static readonly JobFilter Leased = new() { States = [JobState.Leased] };
 
     private Dictionary<string, QueueInfo> _before = [];
-    private long _lookedAt;
+    private long _sampledAt;
 
-    public async Task<TopPicture> ReadAsync()
+    public async Task<TopSnapshot> ReadAsync()
     {
         IReadOnlyList<QueueInfo> queues = await run.Client.GetQueuesAsync();
-        double seconds = _lookedAt == 0 ? double.PositiveInfinity : Stopwatch.GetElapsedTime(_lookedAt).TotalSeconds;
-        _lookedAt = Stopwatch.GetTimestamp();
+        double seconds = _sampledAt == 0 ? double.PositiveInfinity : Stopwatch.GetElapsedTime(_sampledAt).TotalSeconds;
+        _sampledAt = Stopwatch.GetTimestamp();
         QueueRates[] rates = [.. queues.Select(queue => Rates(queue, seconds)).OrderByDescending(Activity).ThenBy(queue => queue.Info.Name, StringComparer.Ordinal)];
         _before = queues.ToDictionary(queue => queue.Name, StringComparer.Ordinal);
 
         IEnumerable<Job> running = queues.Any(queue => queue.Counts.Leased > 0)
-            ? await run.Client.ListJobsAsync(Leased, withContent: false).Take(MostJobs).ToListAsync()
+            ? await run.Client.ListJobsAsync(Leased, includeContent: false).Take(MaxJobs).ToListAsync()
             : [];
         ClusterInfo cluster = await run.Client.GetClusterAsync();
         ShardInfo shard = cluster.Shards[0];
         if (shard.Members.FirstOrDefault(member => member.Id == shard.Leader && member.Id != cluster.NodeId) is { } leader)
-            cluster = await run.AskAsync(leader.Http, node => node.GetClusterAsync()) ?? cluster;
-        return new TopPicture(rates, [.. running.OrderBy(job => job.StartedAt)], cluster);
+            cluster = await run.QueryNodeAsync(leader.Http, node => node.GetClusterAsync()) ?? cluster;
+        return new TopSnapshot(rates, [.. running.OrderBy(job => job.StartedAt)], cluster);
     }
 
     private static double Activity(QueueRates queue) =>

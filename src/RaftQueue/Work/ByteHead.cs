@@ -12,15 +12,15 @@ internal sealed class ByteHead(int size)
     private readonly ArrayBufferWriter<byte> _bytes = new();
 
     /// <summary>Gets whether the stream had more bytes than are kept.</summary>
-    public bool IsCut { get; private set; }
+    public bool IsTruncated { get; private set; }
 
     public void Add(ReadOnlySpan<byte> bytes)
     {
         lock (_lock)
         {
-            int room = size - _bytes.WrittenCount;
-            IsCut |= bytes.Length > room;
-            _bytes.Write(bytes[..Math.Min(bytes.Length, room)]);
+            int remaining = size - _bytes.WrittenCount;
+            IsTruncated |= bytes.Length > remaining;
+            _bytes.Write(bytes[..Math.Min(bytes.Length, remaining)]);
         }
     }
 

@@ -14,11 +14,11 @@ namespace RaftQueue.Work;
 /// </summary>
 internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles followUps)
 {
-    private const int MostOutput = 1 << 20;
-    private const int MostError = 4096;
+    private const int MaxOutputBytes = 1 << 20;
+    private const int MaxErrorBytes = 4096;
 
     /// <summary>How long to wait after a command exits for leftover child processes to close its output pipes.</summary>
-    private static readonly TimeSpan PipePatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PipeTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// Verifies that the command can be started, before the first job arrives. On Windows and macOS, this is detected only by
@@ -34,12 +34,12 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
     /// <summary>Runs the command for a job.</summary>
     /// <exception cref="Win32Exception">The command cannot be started.</exception>
     /// <exception cref="OperationCanceledException">The command and its descendants were terminated.</exception>
-    public async Task<ChildResult> RunAsync(Job job, CancellationToken cancel)
+    public async Task<ChildResult> RunAsync(Job job, CancellationToken cancellationToken)
     {
         byte[] input = Input(job, out string placeholder);
         using Process process = Start(job, placeholder);
-        var output = new ByteHead(MostOutput);
-        var error = new ByteTail(MostError);
+        var output = new ByteHead(MaxOutputBytes);
+        var error = new ByteTail(MaxErrorBytes);
         using Stream ownError = Console.OpenStandardError(); // the command's standard error is forwarded to the worker's
         Task reading = Task.WhenAll(
             ReadAsync(process.StandardOutput.BaseStream, output.Add),
@@ -49,14 +49,14 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
                 ownError.Write(bytes);
             }),
             WriteAsync(process.StandardInput.BaseStream, input));
-        await process.WaitForExitAsync(cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await process.WaitForExitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         bool hasExited = process.HasExited;
 
         // The job may run again, so no process of this attempt may overlap with the next one.
-        if (!hasExited || process.ExitCode != 0) await EndAsync(process);
-        if (!hasExited) throw new OperationCanceledException(cancel);
-        await Task.WhenAny(reading, Task.Delay(PipePatience, CancellationToken.None));
-        return new ChildResult(process.ExitCode, output.ToArray(), output.IsCut, error.ToArray());
+        if (!hasExited || process.ExitCode != 0) await TerminateAsync(process);
+        if (!hasExited) throw new OperationCanceledException(cancellationToken);
+        await Task.WhenAny(reading, Task.Delay(PipeTimeout, CancellationToken.None));
+        return new ChildResult(process.ExitCode, output.ToArray(), output.IsTruncated, error.ToArray());
     }
 
     private static byte[] Input(Job job, out string placeholder)
@@ -101,9 +101,9 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
         return Process.Start(start) ?? throw new Win32Exception($"{start.FileName} did not start.");
     }
 
-    private static async Task EndAsync(Process process)
+    private static async Task TerminateAsync(Process process)
     {
-        if (Platform.IsLinux) await ProcessSession.EndAsync(process.Id);
+        if (Platform.IsLinux) await ProcessSession.TerminateAsync(process.Id);
         else process.Kill(entireProcessTree: true); // this misses the descendants of processes that have already exited
     }
 

@@ -63,7 +63,7 @@ internal sealed class FollowUpFiles : IDisposable
     }
 
     /// <summary>Deletes the files of a finished attempt.</summary>
-    public void Forget(Job job)
+    public void Delete(Job job)
     {
         if (!_directory.IsValueCreated) return;
         foreach (string file in new[] { FileOf(job, Then), FileOf(job, ThenIfDead) }.Where(File.Exists)) File.Delete(file);

@@ -21,7 +21,7 @@ internal static partial class ProcessSession
 
     private static readonly TimeSpan KillAfter = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan GiveUpAfter = TimeSpan.FromSeconds(4);
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Returns the start info for running a command as a session leader.</summary>
     /// <exception cref="Win32Exception">The command cannot be started.</exception>
@@ -35,7 +35,7 @@ internal static partial class ProcessSession
     /// Sends SIGTERM to all processes in the session, and kills those that are still running after two seconds.
     /// </summary>
     /// <param name="leader">The id of the process that was started through <c>setsid</c>.</param>
-    public static async Task EndAsync(int leader)
+    public static async Task TerminateAsync(int leader)
     {
         long begin = Environment.TickCount64;
         foreach (int process in Members(leader)) _ = Kill(process, SigTerm);
@@ -50,7 +50,7 @@ internal static partial class ProcessSession
             }
 
             if (passed >= KillAfter.TotalMilliseconds) left.ForEach(process => _ = Kill(process, SigKill));
-            await Task.Delay(LookEvery);
+            await Task.Delay(PollInterval);
         }
     }
 
@@ -66,7 +66,7 @@ internal static partial class ProcessSession
         bool isPath = file.Contains('/');
         string[] directories = isPath ? [""] : (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':');
         string[] found = [.. directories.Select(directory => Path.Combine(directory, file)).Where(File.Exists)];
-        if (found.FirstOrDefault(place => Access(place, MayExecute) == 0) is { } program) return program;
+        if (found.FirstOrDefault(path => Access(path, MayExecute) == 0) is { } program) return program;
         throw found.Length > 0
             ? new Win32Exception(NotAllowed, $"{file}{remark} is not executable")
             : new Win32Exception(NotFound, $"{file}{remark} was not found{(isPath ? "" : " in PATH")}");
@@ -91,8 +91,8 @@ internal static partial class ProcessSession
             // The format is PID (NAME) STATE PARENT GROUP SESSION …, and the name may contain any character. The leader is also
             // matched by id, because `setsid` may not have created the session yet.
             string[] fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ', 5);
-            bool hasEnded = fields[0] is "Z" or "X";
-            if (!hasEnded && (process == leader || fields[3] == leader.ToString(CultureInfo.InvariantCulture))) members.Add(process);
+            bool hasExited = fields[0] is "Z" or "X";
+            if (!hasExited && (process == leader || fields[3] == leader.ToString(CultureInfo.InvariantCulture))) members.Add(process);
         }
 
         return members;

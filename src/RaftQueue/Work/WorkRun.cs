@@ -10,7 +10,7 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
 {
     private const int NotFound = 2;
     private const int NotAllowed = 13;
-    private const int MostResultBytes = 1 << 20;
+    private const int MaxResultBytes = 1 << 20;
 
     // These counters are updated with Interlocked.
     public int Succeeded;
@@ -27,12 +27,12 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
     /// <summary>Gets the reason why the command cannot be started at all. If it is set, the worker has stopped.</summary>
     public string? CannotStart { get; private set; }
 
-    public async Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancel)
+    public async Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancellationToken)
     {
         Interlocked.Increment(ref Running);
         try
         {
-            JobOutcome outcome = Judge(run.Job, await command.RunAsync(run.Job, cancel));
+            JobOutcome outcome = ToOutcome(run.Job, await command.RunAsync(run.Job, cancellationToken));
             return await AddFollowUpsAsync(run, outcome);
         }
         catch (Win32Exception exception) when (exception.NativeErrorCode is NotFound or NotAllowed && !name.Contains("{}", StringComparison.Ordinal))
@@ -40,7 +40,7 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
             // Every other job would fail too, so release this one instead of using up its attempts.
             CannotStart = exception.Message;
             await abort.CancelAsync();
-            return JobOutcome.HandBack();
+            return JobOutcome.Release();
         }
         catch (Exception exception) when (exception is Win32Exception or ArgumentException)
         {
@@ -48,7 +48,7 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
         }
         finally
         {
-            followUps.Forget(run.Job);
+            followUps.Delete(run.Job);
             Interlocked.Decrement(ref Running);
         }
     }
@@ -57,13 +57,13 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
     {
         string word = result.Status switch
         {
-            LeaseStatus.Ok => outcome.IsSuccess ? "succeeded" : outcome.IsHandBack ? "handed back" : "failed",
+            LeaseStatus.Ok => outcome.IsSuccess ? "succeeded" : outcome.IsRelease ? "handed back" : "failed",
             LeaseStatus.LeaseLost => "lease lost",
             LeaseStatus.Invalid => $"refused: {result.Detail}",
             _ => "outcome unknown",
         };
         Interlocked.Increment(ref word == "succeeded" ? ref Succeeded : ref word == "handed back" ? ref HandedBack : ref Failed);
-        string? error = outcome.FailureText;
+        string? error = outcome.ErrorMessage;
         if (json) JsonLine.Write(new { id = run.Job.Id, queue = run.Job.Queue, attempt = run.Job.Attempt, fence = run.Fence, outcome = word, error });
         else Colored.WriteLine(Console.Out, $"{run.Job.Id} ", word, word == "succeeded" ? ConsoleColor.Green : ConsoleColor.Red, error is null ? "" : ": " + Headline(error));
     }
@@ -73,7 +73,7 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
     /// </summary>
     private async Task<JobOutcome> AddFollowUpsAsync(JobRun run, JobOutcome outcome)
     {
-        if (outcome.IsHandBack) return outcome;
+        if (outcome.IsRelease) return outcome;
         try
         {
             foreach (NewJob job in await followUps.ReadAsync(run.Job, FollowUpFiles.ThenIfDead)) run.ThenIfDead(job.Queue!, job);
@@ -83,38 +83,38 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
         }
         catch (FormatException exception)
         {
-            return JobOutcome.Failed(outcome.FailureText is { } error ? $"{exception.Message}\n{error}" : exception.Message);
+            return JobOutcome.Failed(outcome.ErrorMessage is { } error ? $"{exception.Message}\n{error}" : exception.Message);
         }
     }
 
-    private JobOutcome Judge(Job job, ChildResult result)
+    private JobOutcome ToOutcome(Job job, ChildResult result)
     {
         // A service manager may signal all processes of the service, including the command. That is not a failure of the job.
-        if (stop.IsCancellationRequested && result.Exit is 130 or 143) return JobOutcome.HandBack();
+        if (stop.IsCancellationRequested && result.Exit is 130 or 143) return JobOutcome.Release();
         string error = ByteTail.Text(result.Error);
         if (result.Exit != 0) return JobOutcome.Failed(error.Length > 0 ? error : $"exit code {result.Exit}");
         string output = Encoding.UTF8.GetString(result.Output);
-        bool isJson = JsonText.TryParse(output, out JsonText value, out _) && !result.IsOutputCut;
+        bool isJson = JsonText.TryParse(output, out JsonText value, out _) && !result.IsOutputTruncated;
         if (!isJson) value = JsonText.FromString(output);
-        if (!result.IsOutputCut && Encoding.UTF8.GetByteCount(value.Text) <= MostResultBytes) return JobOutcome.Done(value);
+        if (!result.IsOutputTruncated && Encoding.UTF8.GetByteCount(value.Text) <= MaxResultBytes) return JobOutcome.Done(value);
 
         // The job still succeeded, and a retry would print just as much.
         Console.Error.WriteLine($"raftqueue: {job.Id}: the command's output exceeds the result limit of 1 MiB and was truncated");
-        return JobOutcome.Done(Cut(output));
+        return JobOutcome.Done(Truncate(output));
     }
 
     /// <summary>
     /// Returns a prefix of the text that fits the result limit when encoded as JSON, where a line break takes two bytes and a
     /// control character six.
     /// </summary>
-    private static JsonText Cut(string text)
+    private static JsonText Truncate(string text)
     {
         while (true)
         {
             JsonText value = JsonText.FromString(text);
             int bytes = Encoding.UTF8.GetByteCount(value.Text);
-            if (bytes <= MostResultBytes) return value;
-            int length = Math.Min(text.Length - 1, (int)((long)text.Length * MostResultBytes / bytes));
+            if (bytes <= MaxResultBytes) return value;
+            int length = Math.Min(text.Length - 1, (int)((long)text.Length * MaxResultBytes / bytes));
             text = text[..(char.IsHighSurrogate(text[length - 1]) ? length - 1 : length)];
         }
     }

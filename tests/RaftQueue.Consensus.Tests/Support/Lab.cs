@@ -58,7 +58,7 @@ internal sealed class Lab : ISimWorld
         for (int other = 1; other <= _nodes.Count; other++) Cut(node, other);
     }
 
-    public void Join() => Cuts.Clear();
+    public void HealLinks() => Cuts.Clear();
 
     /// <summary>Delivers messages and syncs disks until the cluster is idle. Messages on cut links are lost.</summary>
     public void Settle()
@@ -82,10 +82,10 @@ internal sealed class Lab : ISimWorld
     /// <summary>
     /// Delivers the matching messages in order, including matching messages that they trigger. Returns the number delivered.
     /// </summary>
-    public int Deliver(Func<Message, bool> chosen)
+    public int Deliver(Func<Message, bool> filter)
     {
         int count = 0;
-        for (int at = InFlight.FindIndex(packet => chosen(packet.Message)); at >= 0; at = InFlight.FindIndex(packet => chosen(packet.Message)))
+        for (int at = InFlight.FindIndex(packet => filter(packet.Message)); at >= 0; at = InFlight.FindIndex(packet => filter(packet.Message)))
         {
             DeliverAt(at);
             Assert.True(++count < 10_000, "the nodes never stopped sending messages");
@@ -94,7 +94,7 @@ internal sealed class Lab : ISimWorld
         return count;
     }
 
-    public void Drop(Func<Message, bool> chosen) => InFlight.RemoveAll(packet => chosen(packet.Message));
+    public void Drop(Func<Message, bool> filter) => InFlight.RemoveAll(packet => filter(packet.Message));
 
     public void Sync(int id)
     {

@@ -50,11 +50,11 @@ internal sealed class SafetyChecks(ISimWorld cluster)
         }
     }
 
-    public void Leaves(SimNode node, RaftNode core, Message message)
+    public void MessageSent(SimNode node, RaftNode core, Message message)
     {
-        bool asksOnly = message.Kind is MessageKind.PreVote or MessageKind.PreVoteReply;
-        Assert.True(asksOnly || message.Term <= node.Disk.DurableHardState.Term, $"{message.Kind} was sent in a term that is not durable");
-        Assert.True(asksOnly || message.Term <= core.Term, "a message was sent with a future term");
+        bool isPreVote = message.Kind is MessageKind.PreVote or MessageKind.PreVoteReply;
+        Assert.True(isPreVote || message.Term <= node.Disk.DurableHardState.Term, $"{message.Kind} was sent in a term that is not durable");
+        Assert.True(isPreVote || message.Term <= core.Term, "a message was sent with a future term");
         switch (message.Kind)
         {
             case MessageKind.Vote:
@@ -72,12 +72,12 @@ internal sealed class SafetyChecks(ISimWorld cluster)
         }
     }
 
-    public void ReadAnswered(SimNode node, ReadResult read)
+    public void ReadResolved(SimNode node, ReadResult read)
     {
-        Assert.True(node.Reads.Remove(read.Context, out LogIndex asked), "a read must be resolved only once");
+        Assert.True(node.Reads.Remove(read.Context, out LogIndex committedAtRequest), "a read must be resolved only once");
         if (!read.Granted) return;
         ReadsGranted++;
-        Assert.True(read.Index >= asked, $"stale read: granted at {read.Index}, but {asked} was already committed when it was requested");
+        Assert.True(read.Index >= committedAtRequest, $"stale read: granted at {read.Index}, but {committedAtRequest} was already committed when it was requested");
     }
 
     public void AfterDrain(SimNode node, RaftNode core)
@@ -85,16 +85,16 @@ internal sealed class SafetyChecks(ISimWorld cluster)
         if (core.Role == Role.Leader && _leaders.TryAdd(core.Term, node.Info.Incarnation))
         {
             Assert.True(node.Disk.DurableHardState == new HardState(core.Term, node.Id), "a leader counted its own vote before that was durable");
-            LeaderIsComplete(node, core);
+            AssertLeaderCompleteness(node, core);
         }
 
         if (core.Role == Role.Leader) Assert.True(_leaders[core.Term] == node.Info.Incarnation, $"two leaders in term {core.Term}");
         Assert.True(core.CommitIndex >= node.Checked, "the commit index decreased");
-        for (LogIndex at = node.Checked.Next; at <= core.CommitIndex; at = at.Next) Commits(node, core, at);
+        for (LogIndex at = node.Checked.Next; at <= core.CommitIndex; at = at.Next) CheckCommit(node, core, at);
         node.Checked = core.CommitIndex;
     }
 
-    private void Commits(SimNode node, RaftNode core, LogIndex at)
+    private void CheckCommit(SimNode node, RaftNode core, LogIndex at)
     {
         LogEntry? entry = node.Disk.EntryAt(at);
         Assert.True(entry is not null, $"node {node.Id} committed {at} without holding it");
@@ -109,10 +109,10 @@ internal sealed class SafetyChecks(ISimWorld cluster)
         // committed.
         Assert.True(at == HighestCommitted.Next && _leaders.ContainsValue(node.Info.Incarnation), "only a leader may commit a new entry");
         _committed.Add(entry);
-        if (at == core.CommitIndex && core.Role == Role.Leader) IsOnAQuorum(core, at, entry.Term);
+        if (at == core.CommitIndex && core.Role == Role.Leader) AssertDurableOnQuorum(core, at, entry.Term);
     }
 
-    private void IsOnAQuorum(RaftNode core, LogIndex at, Term term)
+    private void AssertDurableOnQuorum(RaftNode core, LogIndex at, Term term)
     {
         MembershipRecord members = core.Membership!;
 
@@ -128,7 +128,7 @@ internal sealed class SafetyChecks(ISimWorld cluster)
         Assert.True(term == core.Term, "a leader may only commit entries of its own term by counting replicas");
     }
 
-    private void LeaderIsComplete(SimNode node, RaftNode core)
+    private void AssertLeaderCompleteness(SimNode node, RaftNode core)
     {
         for (LogIndex at = node.Disk.CheckpointIndex.Next; at <= HighestCommitted; at = at.Next)
         {

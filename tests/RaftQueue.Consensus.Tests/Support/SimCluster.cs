@@ -68,7 +68,7 @@ internal sealed class SimCluster : ISimWorld
         else if (dice < 650) SyncAll();
         else if (dice < 780) PassTime(1 + Random.NextBelow(20));
         else if (dice < 870) ProposeSomewhere();
-        else if (dice < 915) AskLeadersToRead();
+        else if (dice < 915) RequestReadsOnLeaders();
         else if (dice < 920) PassTime(50 + Random.NextBelow(400));
         else if (dice < 932) CrashOrRestart(node);
         else if (dice < 960) node.TakeCheckpoint();
@@ -79,7 +79,7 @@ internal sealed class SimCluster : ISimWorld
         else if (dice < 993) MaybeWipe(node);
         else CloseConnection(node);
         if (Random.NextBelow(8) != 0) node.Drain();
-        if (Random.NextBelow(4) == 0) TellIncarnations();
+        if (Random.NextBelow(4) == 0) ReportIncarnations();
     }
 
     /// <summary>
@@ -101,17 +101,17 @@ internal sealed class SimCluster : ISimWorld
         string? missing = "nothing happened";
         for (int round = 0; NowMs < end; round++)
         {
-            RunAWhile(round);
+            RunRound(round);
             if (round % 16 != 0) continue;
             if (Checks.HighestCommitted == before) ProposeSomewhere();
-            missing = Missing();
+            missing = FindUnmetCondition();
             if (missing is null && Checks.HighestCommitted > before) return null;
         }
 
         return missing ?? "nothing new was committed";
     }
 
-    private void RunAWhile(int round)
+    private void RunRound(int round)
     {
         NowMs += 3;
         foreach (SimNode node in Nodes)
@@ -124,10 +124,10 @@ internal sealed class SimCluster : ISimWorld
 
         for (int i = _packets.Count; i > 0; i--) Deliver();
         if (round % 7 == 0) ReceiveCheckpoint(crashInside: false);
-        if (round % 16 == 0) TellIncarnations();
+        if (round % 16 == 0) ReportIncarnations();
     }
 
-    private string? Missing()
+    private string? FindUnmetCondition()
     {
         SimNode? leader = Nodes.Find(node => node.Core is { LeaderReady: true });
         if (leader is null) return "no leader";
@@ -137,7 +137,7 @@ internal sealed class SimCluster : ISimWorld
         {
             RaftNode core = node.Core!;
             if (core.CommitIndex != leader.Core.LastIndex) return $"node {node.Id} committed {core.CommitIndex} of {leader.Core.LastIndex}";
-            if (!core.Membership!.Names(node.Id, node.Info.Incarnation)) return $"node {node.Id} is not in the membership";
+            if (!core.Membership!.Contains(node.Id, node.Info.Incarnation)) return $"node {node.Id} is not in the membership";
             if (core.Leader != leader.Id) return $"node {node.Id} follows {core.Leader}";
         }
 
@@ -175,9 +175,9 @@ internal sealed class SimCluster : ISimWorld
         }
     }
 
-    private void AskLeadersToRead()
+    private void RequestReadsOnLeaders()
     {
-        foreach (SimNode leader in Nodes.Where(node => node.Core is { Role: Role.Leader })) leader.AskToRead();
+        foreach (SimNode leader in Nodes.Where(node => node.Core is { Role: Role.Leader })) leader.RequestRead();
     }
 
     private void PassTime(long ms)
@@ -285,7 +285,7 @@ internal sealed class SimCluster : ISimWorld
     }
 
     /// <summary>Reports each peer's incarnation to the leaders, as the connection handshake would.</summary>
-    private void TellIncarnations()
+    private void ReportIncarnations()
     {
         foreach (SimNode leader in Nodes.Where(node => node.Core is { Role: Role.Leader }))
         {

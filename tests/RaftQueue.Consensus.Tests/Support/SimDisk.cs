@@ -9,7 +9,7 @@ namespace RaftQueue.Consensus.Tests.Support;
 internal sealed class SimDisk : IStoredLog
 {
     private readonly Queue<Write> _pending = new();
-    private LogIndex _askedFor;
+    private LogIndex _lastRequested;
     private Image _durable = new(new HardState(), new LogIndex(1), []);
     private Image _view = new(new HardState(), new LogIndex(1), []);
 
@@ -60,14 +60,14 @@ internal sealed class SimDisk : IStoredLog
     public bool IsCold { get; set; }
 
     /// <summary>Gets the number of reads that missed the cache.</summary>
-    public int Waited { get; private set; }
+    public int CacheMisses { get; private set; }
 
     public int ReadNow(LogIndex from, LogIndex to, long maxBytes, List<LogEntry> into)
     {
-        if (IsCold && _askedFor != from)
+        if (IsCold && _lastRequested != from)
         {
-            _askedFor = from;
-            Waited++;
+            _lastRequested = from;
+            CacheMisses++;
             return 0;
         }
 

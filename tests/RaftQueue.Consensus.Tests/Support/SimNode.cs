@@ -86,7 +86,7 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
         if (log is { } end) Core?.Persisted(end.Index, end.Term, cluster.NowMs);
     }
 
-    public void AskToRead()
+    public void RequestRead()
     {
         ulong context = (ulong)++_nextContext;
         Reads[context] = cluster.Checks.HighestCommitted;
@@ -141,7 +141,7 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
         {
             TakeEffects(core);
         }
-        while (ProposeWhatIsWanted(core));
+        while (ProposeRequiredEntry(core));
 
         cluster.Trace?.Invoke("  " + Show.Text(this, core));
         cluster.Checks.AfterDrain(this, core);
@@ -161,16 +161,16 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
 
         foreach (Message message in effects.Messages)
         {
-            cluster.Checks.Leaves(this, core, message);
+            cluster.Checks.MessageSent(this, core, message);
             cluster.Send(this, message);
         }
 
-        foreach (ReadResult read in effects.Reads) cluster.Checks.ReadAnswered(this, read);
+        foreach (ReadResult read in effects.Reads) cluster.Checks.ReadResolved(this, read);
         if (effects.Checkpoint is { } needed) cluster.Fetch(this, needed);
         effects.Clear();
     }
 
-    private bool ProposeWhatIsWanted(RaftNode core)
+    private bool ProposeRequiredEntry(RaftNode core)
     {
         if (core.IsTransferring) return false;
         if (core.WantsMembership is { } wanted)

@@ -155,13 +155,13 @@ internal sealed class Transcript
                     term = new Term(words.Number());
                     break;
                 case "at":
-                    at = words.Place();
+                    at = words.Position();
                     break;
                 case "hint":
-                    hint = words.Place();
+                    hint = words.Position();
                     break;
                 case "entries":
-                    entries.AddRange(words.Take().Split(',').Select(Words.ToPlace).Select(place => Entries.Job(place.Term.Value, place.Index.Value, 0)));
+                    entries.AddRange(words.Take().Split(',').Select(Words.ParsePosition).Select(position => Entries.Job(position.Term.Value, position.Index.Value, 0)));
                     break;
                 case "commit":
                     commit = words.Number();
@@ -239,9 +239,9 @@ internal sealed class Transcript
 
         public long Number() => long.Parse(_words.Dequeue(), CultureInfo.InvariantCulture);
 
-        public (Term Term, LogIndex Index) Place() => ToPlace(_words.Dequeue());
+        public (Term Term, LogIndex Index) Position() => ParsePosition(_words.Dequeue());
 
-        public static (Term Term, LogIndex Index) ToPlace(string text)
+        public static (Term Term, LogIndex Index) ParsePosition(string text)
         {
             string[] parts = text.Split('/');
             return (new Term(long.Parse(parts[0], CultureInfo.InvariantCulture)), new LogIndex(long.Parse(parts[1], CultureInfo.InvariantCulture)));

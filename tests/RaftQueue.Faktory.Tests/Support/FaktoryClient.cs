@@ -32,7 +32,7 @@ internal sealed class FaktoryClient : IDisposable
         Stream stream = socket.GetStream();
         if (certificate is not null)
         {
-            var secure = new SslStream(stream, leaveInnerStreamOpen: false, (_, shown, _, _) => certificate.RawDataMemory.Span.SequenceEqual(shown!.GetRawCertData()));
+            var secure = new SslStream(stream, leaveInnerStreamOpen: false, (_, presented, _, _) => certificate.RawDataMemory.Span.SequenceEqual(presented!.GetRawCertData()));
             await secure.AuthenticateAsClientAsync("node1");
             stream = secure;
         }
@@ -52,7 +52,7 @@ internal sealed class FaktoryClient : IDisposable
         var hello = new JsonObject { ["v"] = 2 };
         if (worker is not null) hello["wid"] = worker;
         if (password is not null) hello["pwdhash"] = client.Hash(password);
-        Assert.Equal("+OK", await client.AskAsync($"HELLO {hello.ToJsonString()}"));
+        Assert.Equal("+OK", await client.RequestAsync($"HELLO {hello.ToJsonString()}"));
         return client;
     }
 
@@ -64,7 +64,7 @@ internal sealed class FaktoryClient : IDisposable
         return Convert.ToHexStringLower(hash);
     }
 
-    public async Task<string?> AskAsync(string line)
+    public async Task<string?> RequestAsync(string line)
     {
         await WriteAsync($"{line}\r\n");
         return await ReadAsync();
@@ -76,15 +76,15 @@ internal sealed class FaktoryClient : IDisposable
         await _stream.FlushAsync();
     }
 
-    public async Task PushAsync(string job) => Assert.Equal("+OK", await AskAsync($"PUSH {job}"));
+    public async Task PushAsync(string job) => Assert.Equal("+OK", await RequestAsync($"PUSH {job}"));
 
     /// <summary>Fetches the next job, or returns null if there is none.</summary>
     public async Task<JsonNode?> FetchAsync(params string[] queues)
     {
-        string answer = (await AskAsync($"FETCH {string.Join(' ', queues)}"))!;
-        if (answer == "$-1") return null;
-        Assert.StartsWith("{", answer, StringComparison.Ordinal);
-        return JsonNode.Parse(answer);
+        string response = (await RequestAsync($"FETCH {string.Join(' ', queues)}"))!;
+        if (response == "$-1") return null;
+        Assert.StartsWith("{", response, StringComparison.Ordinal);
+        return JsonNode.Parse(response);
     }
 
     /// <summary>Repeats FETCH until a job is available.</summary>
@@ -104,11 +104,11 @@ internal sealed class FaktoryClient : IDisposable
     /// </summary>
     public async Task<string?> ReadAsync()
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(40));
-        if (await ReadLineAsync(patience.Token) is not { } line) return null;
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(40));
+        if (await ReadLineAsync(timeout.Token) is not { } line) return null;
         if (line[0] != '$' || line == "$-1") return line;
         byte[] text = new byte[int.Parse(line[1..], CultureInfo.InvariantCulture) + 2];
-        await _stream.ReadExactlyAsync(text, patience.Token);
+        await _stream.ReadExactlyAsync(text, timeout.Token);
         Assert.Equal("\r\n", Encoding.UTF8.GetString(text[^2..]));
         return Encoding.UTF8.GetString(text[..^2]);
     }
@@ -121,13 +121,13 @@ internal sealed class FaktoryClient : IDisposable
 
     public void Dispose() => _socket.Dispose();
 
-    private async Task<string?> ReadLineAsync(CancellationToken patience)
+    private async Task<string?> ReadLineAsync(CancellationToken timeout)
     {
         var line = new List<byte>();
         byte[] next = new byte[1];
         try
         {
-            while (await _stream.ReadAsync(next, patience) == 1)
+            while (await _stream.ReadAsync(next, timeout) == 1)
             {
                 if (next[0] != '\n') line.Add(next[0]);
                 else return Encoding.UTF8.GetString([.. line]).TrimEnd('\r');

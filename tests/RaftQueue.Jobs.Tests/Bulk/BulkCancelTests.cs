@@ -140,7 +140,7 @@ public sealed class BulkCancelTests : IDisposable
     {
         JobId job = _shard.Enqueue(Queue, Old)[0];
         OperationId cancel = _shard.Begin(BulkAction.Cancel, Tagged);
-        _shard.Run(CommandType.Retry, Bodies.Steer(job));
+        _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(job));
         AssertEndsWith(cancel, "done 201/201/0");
         Assert.Equal(job, Assert.Single(_shard.Lease(Queue)).Job);
     }

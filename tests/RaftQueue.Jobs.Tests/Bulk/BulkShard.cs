@@ -32,7 +32,7 @@ internal static class BulkShard
         var ids = new List<JobId>();
         foreach ((JobId filler, PlainJob job) in fillers.Zip(jobs))
         {
-            shard.Run(CommandType.Cancel, Bodies.Steer(filler));
+            shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(filler));
             ids.Add(shard.Enqueue(queue, job)[0]);
         }
 

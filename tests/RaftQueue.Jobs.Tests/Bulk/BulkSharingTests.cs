@@ -77,7 +77,7 @@ public sealed class BulkSharingTests : IDisposable
     }
 
     [Fact]
-    public void OneRunningOperationTooManyIsRefusedUntilAnotherIsDone()
+    public void AnOperationOverTheLimitIsRejectedUntilAnotherIsDone()
     {
         using Shard shard = BulkShard.Create(jobsPerEntry: 1);
         shard.EnqueueMany("q", 500);

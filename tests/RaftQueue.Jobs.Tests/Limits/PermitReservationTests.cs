@@ -52,7 +52,7 @@ public sealed class PermitReservationTests : IDisposable
     }
 
     [Fact]
-    public void TheReservationEndsWhenNoWorkerAsksForTheQueue()
+    public void TheReservationEndsWhenNoWorkerPollsTheQueue()
     {
         ReserveA(["a", "b"]);
         for (int i = 0; i < 5; i++)
@@ -76,7 +76,7 @@ public sealed class PermitReservationTests : IDisposable
         JobId both = ReserveA(["a", "b"]).Both;
         if (change == "stop limit") _shard.SetLimit("b", 0);
         else if (change == "pause") _shard.Run(CommandType.Pause, Bodies.Operation("q"));
-        else if (change == "cancel") _shard.Run(CommandType.Cancel, Bodies.Steer(both));
+        else if (change == "cancel") _shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(both));
         else _shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("q", force: true));
         for (int i = 0; i < 3; i++)
         {

@@ -15,13 +15,13 @@ public sealed partial class ModelRun
     private static readonly ShardId OtherShard = new(1);
 
     // The registration numbers under which local jobs wait for jobs of the other shard.
-    private readonly List<ulong> _awaitedThere = [];
+    private readonly List<ulong> _remoteWaits = [];
 
     /// <summary>Adds random dependencies to one job in three.</summary>
     /// <param name="earlierJobs">
     /// The number of jobs that precede this one in the same enqueue, or null if it is not part of an enqueue.
     /// </param>
-    private PlainJob Depending(PlainJob job, Choices choices, int? earlierJobs)
+    private PlainJob WithDependencies(PlainJob job, Choices choices, int? earlierJobs)
     {
         if (!choices.OneIn(3)) return job;
         var dependsOn = new List<Dependency>();
@@ -43,7 +43,7 @@ public sealed partial class ModelRun
     /// Simulates a message from the other shard: either its jobs depend on local jobs, or one of its jobs that a local job waits
     /// for has changed.
     /// </summary>
-    private void HearFromOthers(Choices choices)
+    private void ReceiveFromOtherShard(Choices choices)
     {
         (int, int)? key = choices.OneIn(3) ? (39 + choices.Below(2), 0) : null;
         if (choices.OneIn(6))
@@ -66,7 +66,7 @@ public sealed partial class ModelRun
             return;
         }
 
-        ulong number = _awaitedThere.Count == 0 || choices.OneIn(20) ? 1 + (ulong)choices.Below(50) : _awaitedThere[choices.Below(_awaitedThere.Count)];
+        ulong number = _remoteWaits.Count == 0 || choices.OneIn(20) ? 1 + (ulong)choices.Below(50) : _remoteWaits[choices.Below(_remoteWaits.Count)];
         DependencyStatus status = choices.OneIn(2) ? DependencyStatus.Failed : choices.Of(Enum.GetValues<DependencyStatus>());
         Report(number, (ulong)(_index + choices.Below(4)), status, choices.OneIn(3), choices.Of(null, "\"there\"", "7"), key);
     }
@@ -77,28 +77,28 @@ public sealed partial class ModelRun
         () => _model.DependencyChanged(number, version, status, wasCancelled, result, key));
 
     /// <summary>Simulates the other shard receiving a message.</summary>
-    private void TakeThere(ShardMessage message)
+    private void DeliverToOtherShard(ShardMessage message)
     {
         if (message.Type != CommandType.Await) return;
         Assert.True(AwaitCommand.TryRead(message.Body, out AwaitCommand command));
-        while (command.TryNext(out Dependency one)) _awaitedThere.Add(one.Number);
+        while (command.TryNext(out Dependency one)) _remoteWaits.Add(one.Number);
     }
 
     /// <summary>
     /// Exchanges messages until neither shard has any left and no local job waits for a job of the other shard.
     /// </summary>
-    private void HearAllFromOthers()
+    private void DrainShardMessages()
     {
         do
         {
             foreach (ShardMessage message in _local.Store.Messages())
             {
-                TakeThere(message);
+                DeliverToOtherShard(message);
                 Add(CommandType.Delivered, Bodies.Delivered(message.From, null), () => _model.Moved(message.From.Sequence, null));
             }
 
-            foreach (ulong number in _awaitedThere) Report(number, ulong.MaxValue, DependencyStatus.Lost, wasCancelled: false, result: null);
-            _awaitedThere.Clear();
+            foreach (ulong number in _remoteWaits) Report(number, ulong.MaxValue, DependencyStatus.Lost, wasCancelled: false, result: null);
+            _remoteWaits.Clear();
             Tick();
             while (_local.Store.HasDueWork) Tick();
         }

@@ -29,7 +29,7 @@ public sealed partial class ModelRun
     {
         var followUps = new List<ModelFollowUp>();
         for (int i = choices.OneIn(3) ? 1 + choices.Below(2) : 0; i > 0; i--)
-            followUps.Add(new ModelFollowUp(choices.OneIn(6) ? choices.Of(QueueNames) : choices.Of("a", "b"), Depending(Job(choices), choices, earlierJobs: null)));
+            followUps.Add(new ModelFollowUp(choices.OneIn(6) ? choices.Of(QueueNames) : choices.Of("a", "b"), WithDependencies(Job(choices), choices, earlierJobs: null)));
         return followUps;
     }
 

@@ -35,7 +35,7 @@ public sealed partial class ModelRun
                 Add(CommandType.DeleteSchedule, Bodies.Schedule(name), () => _model.DeleteSchedule(name));
                 break;
             default:
-                TellTimes(name, choices);
+                ProposeTimes(name, choices);
                 break;
         }
     }
@@ -50,7 +50,7 @@ public sealed partial class ModelRun
         Missed = choices.Of(MissedChoice.One, MissedChoice.Skip, MissedChoice.All),
         SkipsOverlap = choices.OneIn(2),
         Queue = choices.Of("a", "b", "d"),
-        Job = OfKey(new PlainJob
+        Job = NormalizeUniqueOptions(new PlainJob
         {
             Payload = choices.Of("1", null),
             DelayMs = choices.OneIn(3) ? 200 : null,
@@ -59,7 +59,7 @@ public sealed partial class ModelRun
         }),
     };
 
-    private void TellTimes(string name, Choices choices)
+    private void ProposeTimes(string name, Choices choices)
     {
         if (_model.Schedules.FirstOrDefault(schedule => schedule.Name == name) is not { } known) return;
         ulong number = known.Number - (choices.OneIn(8) ? 1u : 0u);
@@ -68,7 +68,7 @@ public sealed partial class ModelRun
         long[] times = [.. Enumerable.Range(1, choices.Below(17)).Select(i => after + (i * step))];
         Add(CommandType.ScheduleTimes, Bodies.ScheduleTimes(name, number, after, times), () =>
         {
-            _model.Tell(name, number, after, times);
+            _model.AddOccurrences(name, number, after, times);
             return ResultText.Head(ResultCode.Ok, false, _index);
         });
         if (!choices.OneIn(6)) return;

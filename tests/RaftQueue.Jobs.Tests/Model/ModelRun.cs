@@ -45,7 +45,7 @@ public sealed partial class ModelRun : IDisposable
     private readonly Dictionary<ulong, JobId> _ids = [];
     private readonly List<LeaseToken> _tokens = [];
     private readonly List<OperationId> _operations = [];
-    private readonly List<string> _story = [];
+    private readonly List<string> _timeline = [];
     private readonly List<(Command Command, Func<string> Expected, bool Single)> _pending = [];
     private ulong _number;
     private long _now = 1_000_000;
@@ -60,7 +60,7 @@ public sealed partial class ModelRun : IDisposable
         _follower = new Replica(residentPages: followerPages, file: _followerFile);
         _follower.Output.Local = new Incarnation(0xB0B);
         _model.GroupNumber = group => _local.Store.GroupNumber(Encoding.UTF8.GetBytes(group));
-        _model.LineNumber = limits => _local.Store.GroupNumber(PlainJob.Encode(limits));
+        _model.WaitListNumber = limits => _local.Store.GroupNumber(PlainJob.Encode(limits));
         GroupWatch.Attach(_model, Assert.Fail);
         UniqueWatch.Attach(_model, Assert.Fail);
         Add(CommandType.Settings, Bodies.Settings(Settings), () => ResultText.Head(ResultCode.Ok, false, _index));
@@ -73,14 +73,14 @@ public sealed partial class ModelRun : IDisposable
         try
         {
             run._hasLimits = steps.Count > 0 && steps[0].Seed % 2 == 0;
-            if (steps.Count > 0 && steps[0].Seed % 8 == 0) run.Crowd();
-            foreach (RawStep step in steps) run.Take(step);
+            if (steps.Count > 0 && steps[0].Seed % 8 == 0) run.EnqueueBacklog();
+            foreach (RawStep step in steps) run.RunStep(step);
             run.Flush();
-            run.End();
+            run.DrainAndCheckForLeaks();
         }
         catch (Exception failure)
         {
-            throw new InvalidOperationException($"{failure.Message}\nafter:\n{string.Join("\n", run._story)}", failure);
+            throw new InvalidOperationException($"{failure.Message}\nafter:\n{string.Join("\n", run._timeline)}", failure);
         }
     }
 
@@ -93,7 +93,7 @@ public sealed partial class ModelRun : IDisposable
         _follower.Dispose();
     }
 
-    private void Take(RawStep step)
+    private void RunStep(RawStep step)
     {
         if (!step.SameEntry)
         {
@@ -115,8 +115,8 @@ public sealed partial class ModelRun : IDisposable
             case 11: Cancel(choices); break;
             case 12: PutQueue(choices); break;
             case 13: Revoke(choices); break;
-            case 14: Again(); break;
-            case 15: Operate(choices); break;
+            case 14: ResendLast(); break;
+            case 15: PurgeOrRedrive(choices); break;
             case 16: Retry(choices); break;
             case 17: Bulk(choices); break;
             case 18 or 19: Change(choices); break;
@@ -124,14 +124,14 @@ public sealed partial class ModelRun : IDisposable
             case 22: Pause(choices); break;
             case 23: DeleteQueue(choices); break;
             case 25 or 26: Move(choices); break;
-            case 27: HearFromOthers(choices); break;
+            case 27: ReceiveFromOtherShard(choices); break;
             case 28 when _hasLimits: PutLimit(choices); break;
             default: Add(CommandType.Tick, Bodies.Empty(), () => ResultText.Head(ResultCode.Ok, false, _index)); break;
         }
     }
 
     /// <summary>Enqueues enough long-delayed jobs into one queue that operations on it span many entries.</summary>
-    private void Crowd()
+    private void EnqueueBacklog()
     {
         PlainJob[] jobs = [.. Enumerable.Repeat(new PlainJob { Payload = "1", DelayMs = 100_000_000 }, 130)];
         Add(CommandType.Enqueue, Bodies.Enqueue("a", false, jobs), () => _model.Enqueue("a", false, jobs, null), single: false);
@@ -145,7 +145,7 @@ public sealed partial class ModelRun : IDisposable
         // Otherwise the same key and body hash would identify different kinds of request.
         bool single = key is null && choices.OneIn(2);
         var jobs = new List<PlainJob>();
-        for (int i = single ? 1 : 1 + choices.Below(4); i > 0; i--) jobs.Add(choices.OneIn(20) ? Dead(Job(choices), choices) : Depending(Job(choices), choices, earlierJobs: jobs.Count));
+        for (int i = single ? 1 : 1 + choices.Below(4); i > 0; i--) jobs.Add(choices.OneIn(20) ? Dead(Job(choices), choices) : WithDependencies(Job(choices), choices, earlierJobs: jobs.Count));
         Add(CommandType.Enqueue, Bodies.Enqueue(queue, single, jobs, key), () => _model.Enqueue(queue, single, jobs, key), single);
     }
 
@@ -182,13 +182,13 @@ public sealed partial class ModelRun : IDisposable
             Group = choices.OneIn(2) ? choices.Of("g", "h") : null,
             Limits = _hasLimits && choices.OneIn(2) ? SomeLimits(choices) : [],
         };
-        return OfKey(job);
+        return NormalizeUniqueOptions(job);
     }
 
     /// <summary>
     /// Resets the uniqueness options of a job without a key, because they are only encoded together with a key.
     /// </summary>
-    private static PlainJob OfKey(PlainJob job) => job.Key is null ? job with { Until = UniqueUntil.Finished, OnConflict = ConflictChoice.Return } : job;
+    private static PlainJob NormalizeUniqueOptions(PlainJob job) => job.Key is null ? job with { Until = UniqueUntil.Finished, OnConflict = ConflictChoice.Return } : job;
 
     private void Lease(Choices choices)
     {
@@ -206,7 +206,7 @@ public sealed partial class ModelRun : IDisposable
     {
         JobId id = AnyJob(choices);
         long? version = choices.OneIn(4) ? 1 + choices.Below(4) : null;
-        Add(CommandType.Cancel, Bodies.Steer(id, version), () => _model.Cancel(id.Sequence, version));
+        Add(CommandType.Cancel, Bodies.CancelOrRetry(id, version), () => _model.Cancel(id.Sequence, version));
     }
 
     private JobId AnyJob(Choices choices) => _ids.Count == 0 || choices.OneIn(20)
@@ -217,7 +217,7 @@ public sealed partial class ModelRun : IDisposable
     {
         JobId id = AnyJob(choices);
         long? version = choices.OneIn(6) ? 1 + choices.Below(4) : null;
-        Add(CommandType.Retry, Bodies.Steer(id, version), () => _model.Retry(id.Sequence, version));
+        Add(CommandType.Retry, Bodies.CancelOrRetry(id, version), () => _model.Retry(id.Sequence, version));
     }
 
     private void Change(Choices choices)
@@ -231,12 +231,12 @@ public sealed partial class ModelRun : IDisposable
         Add(CommandType.Change, Bodies.Change(id, fields, job, version, key), () => _model.Change(id.Sequence, version, fields, job, key));
     }
 
-    private void Operate(Choices choices)
+    private void PurgeOrRedrive(Choices choices)
     {
         string queue = choices.OneIn(12) ? choices.Of(QueueNames) : choices.Of("a", "b");
         bool isPurge = choices.OneIn(2);
         (int, int)? key = Key(choices, isPurge ? 15 : 17);
-        Add(isPurge ? CommandType.Purge : CommandType.Redrive, Bodies.Operation(queue, key), () => _model.Operate(queue, isPurge, key));
+        Add(isPurge ? CommandType.Purge : CommandType.Redrive, Bodies.Operation(queue, key), () => _model.PurgeOrRedrive(queue, isPurge, key));
     }
 
     /// <summary>
@@ -261,19 +261,19 @@ public sealed partial class ModelRun : IDisposable
             Int128 key = (Int128)move.From.Sequence - 1; // Another command may use the same key.
             ShardMessage[] earlier = [.. moves.TakeWhile(other => other.From != move.From).Where(other => other.Type == move.Type)];
             Int128? predecessor = earlier.Length == 0 ? null : (Int128)earlier[^1].From.Sequence - 1;
-            AddMessage(move, key, () => _model.TakeMoved(moved, (key, key), predecessor));
+            AddMessage(move, key, () => _model.ReceiveMoved(moved, (key, key), predecessor));
             return;
         }
 
         if (move.Type != CommandType.DeadLetter || choices.OneIn(2))
         {
-            TakeThere(move);
+            DeliverToOtherShard(move);
             JobId? there = move.Type != CommandType.MovedJob && choices.OneIn(3) ? null : new JobId(77, new ShardId(1), 7);
             Add(CommandType.Delivered, Bodies.Delivered(move.From, there), () => _model.Moved(move.From.Sequence, there is null ? null : "77 in there"));
             return;
         }
 
-        ModelLetter letter = pending.Single(message => message.Number == move.From.Sequence).Dead!.Value.Letter;
+        ModelDeadLetter letter = pending.Single(message => message.Number == move.From.Sequence).Dead!.Value.Letter;
         Int128 letterKey = (Int128)move.From.Sequence - 1;
         AddMessage(move, letterKey, () => _model.DeadLetter(letter, (letterKey, letterKey)));
     }
@@ -344,7 +344,7 @@ public sealed partial class ModelRun : IDisposable
         }
         while (slot != 0);
 
-        ulong[] expected = [.. _model.Jobs.Where(job => _model.Find(job.Sequence) is not null && filter.FitsOutside(job) && filter.FitsInside(job)).Select(job => job.Sequence).Order()];
+        ulong[] expected = [.. _model.Jobs.Where(job => _model.Find(job.Sequence) is not null && filter.MatchesSummary(job) && filter.MatchesDetails(job)).Select(job => job.Sequence).Order()];
         ulong[] actual = [.. MemoryMarshal.Cast<byte, ListedJob>(found.WrittenSpan).ToArray().Select(job => job.Sequence).Order()];
         Assert.True(expected.SequenceEqual(actual), $"{filter} should match {string.Join(' ', expected)}, but found {string.Join(' ', actual)}");
     }
@@ -410,7 +410,7 @@ public sealed partial class ModelRun : IDisposable
         () => _model.PutQueue(queue, patch.ReplaceAll, patch.ToMap()));
 
     /// <summary>Resends the last request, as a node does if it does not know that the request was applied.</summary>
-    private void Again()
+    private void ResendLast()
     {
         if (_pending.Count == 0 || _pending[^1].Command.Type is CommandType.Lease or CommandType.Tick or CommandType.ScheduleTimes or CommandType.Delivered) return;
         _pending.Add((_pending[^1].Command, () => ResultText.Head(ResultCode.DuplicateRequest, false, _index), false));
@@ -467,8 +467,8 @@ public sealed partial class ModelRun : IDisposable
         var ids = new List<JobId>();
         string actual = ResultText.Of(pending.Command.Type, pending.Single, result, ids, _tokens);
         string expected = pending.Expected();
-        _model.GoOn();
-        _story.Add($"{_now} {pending.Command.Type}: {expected}");
+        _model.FireDueTimers();
+        _timeline.Add($"{_now} {pending.Command.Type}: {expected}");
         Assert.Equal(expected, actual);
         foreach (JobId id in ids) _ids[id.Sequence] = id;
         if (ResultText.OperationOf(pending.Command.Type, result) is { } operation) _operations.Add(operation);
@@ -478,7 +478,7 @@ public sealed partial class ModelRun : IDisposable
     {
         foreach (ModelJob job in _model.Jobs)
         {
-            string? expected = _model.Find(job.Sequence)?.Shot(withPayload: true).ToString();
+            string? expected = _model.Find(job.Sequence)?.Snapshot(withPayload: true).ToString();
             Assert.Equal(expected, _local.Job(_ids[job.Sequence]));
             Assert.Equal(expected is not null && job.State.IsFinished(), _local.Store.IsFinished(_ids[job.Sequence], out bool exists));
             Assert.Equal(expected is not null, exists);
@@ -489,7 +489,7 @@ public sealed partial class ModelRun : IDisposable
         foreach (OperationId id in _operations) Assert.Equal(_model.Operation(id.Number)?.ToString(), _local.Operation(id));
         Assert.Equal(_model.Schedules.Select(schedule => schedule.ToString()), _local.Schedules());
         CompareNextDue();
-        SamePages(_local, _follower);
+        AssertSamePages(_local, _follower);
     }
 
     private void Tick()
@@ -501,7 +501,7 @@ public sealed partial class ModelRun : IDisposable
     /// <summary>
     /// Waits until no operation could retry a job, cancels all jobs, lets all timers expire, and checks that nothing has leaked.
     /// </summary>
-    private void End()
+    private void DrainAndCheckForLeaks()
     {
         DeleteSchedules();
         while (_local.Store.HasDueWork) Tick();
@@ -512,14 +512,14 @@ public sealed partial class ModelRun : IDisposable
 
         DeleteLimits();
         Flush();
-        HearAllFromOthers();
-        foreach (JobId id in _ids.Values) Add(CommandType.Cancel, Bodies.Steer(id), () => _model.Cancel(id.Sequence, null));
+        DrainShardMessages();
+        foreach (JobId id in _ids.Values) Add(CommandType.Cancel, Bodies.CancelOrRetry(id), () => _model.Cancel(id.Sequence, null));
         Flush();
-        HearAllFromOthers();
+        DrainShardMessages();
         for (int i = 0; i < 4 || _local.Store.HasDueWork; i++)
         {
             _now += 100_000; // Leases expire, and finished jobs and operations are removed.
-            HearAllFromOthers();
+            DrainShardMessages();
         }
 
         BulkChecker.CheckOrderAndPace(_model.AllOperations, _index, queueCount: QueueNames.Length);
@@ -535,7 +535,7 @@ public sealed partial class ModelRun : IDisposable
         Assert.True(_local.Pages.AllocatedPages <= fresh.Pages.AllocatedPages + marked + receipts, "pages were leaked");
     }
 
-    public static void SamePages(Replica one, Replica other)
+    public static void AssertSamePages(Replica one, Replica other)
     {
         Assert.Equal(one.Store.StateHash, other.Store.StateHash);
         Assert.Equal(one.Pages.AllocatedPages, other.Pages.AllocatedPages);

@@ -14,7 +14,7 @@ public sealed class ModelTests
     [Theory]
     [InlineData(0, 16)]
     [InlineData(16, 0)]
-    public void TheStoreDoesWhatTheModelDoes(int localPages, int followerPages)
+    public void TheStoreMatchesTheReferenceModel(int localPages, int followerPages)
     {
         Gen<RawStep> step =
             from verb in Gen.Choose(0, 28)

@@ -33,11 +33,11 @@ public sealed class CrossShardDependencyTests : IDisposable
         JobId shipment = EnqueueShipment(payment);
         _payments.Ack([.. _payments.Lease("payments")]);
         _payments.Advance(delayMs);
-        Assert.Null(_payments.Replica.Shot(payment));
+        Assert.Null(_payments.Replica.Snapshot(payment));
 
         Deliver(_shipments.Store.Messages(), _payments);
         Deliver(_payments.Store.Messages(), _shipments);
-        Assert.Equal(expected, _shipments.Replica.Shot(shipment)!.State);
+        Assert.Equal(expected, _shipments.Replica.Snapshot(shipment)!.State);
     }
 
     [Fact]
@@ -56,7 +56,7 @@ public sealed class CrossShardDependencyTests : IDisposable
 
         Deliver(_shipments.Store.Messages(), _payments);
         Deliver(_payments.Store.Messages(), _shipments);
-        Assert.Equal(JobState.Ready, _shipments.Replica.Shot(shipment)!.State);
+        Assert.Equal(JobState.Ready, _shipments.Replica.Snapshot(shipment)!.State);
     }
 
     [Fact]
@@ -66,22 +66,22 @@ public sealed class CrossShardDependencyTests : IDisposable
         JobId shipment = EnqueueShipment(payment);
         Deliver(_shipments.Store.Messages(), _payments);
         _payments.Run(CommandType.Nack, Bodies.Nack(_payments.Lease("payments"), dead: true));
-        _payments.Run(CommandType.Retry, Bodies.Steer(payment));
+        _payments.Run(CommandType.Retry, Bodies.CancelOrRetry(payment));
 
         Deliver(_payments.Store.Messages().Reverse(), _shipments);
-        Assert.Equal(JobState.Blocked, _shipments.Replica.Shot(shipment)!.State);
+        Assert.Equal(JobState.Blocked, _shipments.Replica.Snapshot(shipment)!.State);
     }
 
     [Fact]
-    public void ASuccessThatOvertakesTheRetryStillReturnsTheDependent()
+    public void ASuccessThatOvertakesTheRetryStillRevivesTheDependent()
     {
         JobId payment = _payments.Enqueue("payments", new PlainJob())[0];
         JobId shipment = EnqueueShipment(payment);
         Deliver(_shipments.Store.Messages(), _payments);
         _payments.Run(CommandType.Nack, Bodies.Nack(_payments.Lease("payments"), dead: true));
         Deliver(_payments.Store.Messages(), _shipments);
-        Assert.Equal(JobState.Dead, _shipments.Replica.Shot(shipment)!.State);
-        _payments.Run(CommandType.Retry, Bodies.Steer(payment));
+        Assert.Equal(JobState.Dead, _shipments.Replica.Snapshot(shipment)!.State);
+        _payments.Run(CommandType.Retry, Bodies.CancelOrRetry(payment));
         _payments.Ack([.. _payments.Lease("payments")]);
 
         Deliver(_payments.Store.Messages().Reverse(), _shipments);

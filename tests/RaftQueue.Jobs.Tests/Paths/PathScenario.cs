@@ -24,7 +24,7 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
     /// <summary>Runs the scenario and returns the word that the table cell should begin with.</summary>
     public string Observe(string path)
     {
-        if (Take(path, JobWithProperty()) is not { } job) return "rejected";
+        if (FollowPath(path, JobWithProperty()) is not { } job) return "rejected";
         string queue = _cluster.Read(job).Queue;
         return !IsInForce(job, queue) ? "no" : queue == _queue ? "yes" : "stays";
     }
@@ -50,7 +50,7 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
     }
 
     /// <summary>Returns the job that is left to run at the end of the path; null if the path rejects the job.</summary>
-    private JobId? Take(string path, PlainJob job) => path switch
+    private JobId? FollowPath(string path, PlainJob job) => path switch
     {
         "enqueue, outbox, import" => _cluster.Enqueue(_queue, job),
         "`then`" => FollowUp(job),
@@ -59,7 +59,7 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
         "`replace`: the newcomer's" => Replace(new PlainJob(), job),
         "PATCH of payload or priority" => Then(_cluster.Enqueue(_queue, job), CommandType.Change, id =>
             Bodies.Change(id, ChangedFields.Payload | ChangedFields.Priority, new PlainJob { Payload = "2", Priority = 5 })),
-        "retry" => Then(Dead(_queue, job), CommandType.Retry, id => Bodies.Steer(id)),
+        "retry" => Then(Dead(_queue, job), CommandType.Retry, id => Bodies.CancelOrRetry(id)),
         "bulk retry" => Then(Dead(_queue, job), CommandType.Bulk, _ => Bodies.Bulk(BulkAction.Retry, new ModelFilter { Queue = _queue })),
         "redrive" => Then(Dead(_queue, job), CommandType.Redrive, _ => Bodies.Operation(_queue)),
         "move" => Move(job),
@@ -154,10 +154,10 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
             case "dependency":
                 return RunsOnlyAfter(job, queue, () =>
                 {
-                    _cluster.Run(queue, CommandType.Retry, Bodies.Steer(job));
+                    _cluster.Run(queue, CommandType.Retry, Bodies.CancelOrRetry(job));
                     if (_cluster.Read(_dependency).State == JobState.Succeeded) return;
                     Assert.Empty(_cluster.Lease(queue));
-                    _cluster.Run(_dependencies, CommandType.Retry, Bodies.Steer(_dependency));
+                    _cluster.Run(_dependencies, CommandType.Retry, Bodies.CancelOrRetry(_dependency));
                     _cluster.Run(_dependencies, CommandType.Ack, Bodies.Ack(_cluster.Lease(_dependencies)));
                 });
             case "group":

@@ -38,16 +38,16 @@ public sealed class BlobStoreTests
         Check(Open(pages), second, data);
         Assert.Equal(1, store.Count);
         store.Free(second);
-        TestPages.OnlyHeaderLeft(pages, BlobStore.HeaderSize);
+        TestPages.AssertOnlyHeaderLeft(pages, BlobStore.HeaderSize);
     });
 
     [Fact]
-    public void MoreThanTheLongestIsABugAndLeavesNothing()
+    public void AnOversizedBlobThrowsAndAllocatesNothing()
     {
         using PageStore pages = TestPages.Create();
         BlobStore store = Open(pages);
         Assert.Throws<InvariantViolationException>(() => store.Write(new byte[BlobStore.MaxLength + 1]));
-        TestPages.OnlyHeaderLeft(pages, BlobStore.HeaderSize);
+        TestPages.AssertOnlyHeaderLeft(pages, BlobStore.HeaderSize);
     }
 
     [Theory]
@@ -65,12 +65,12 @@ public sealed class BlobStoreTests
             if (model.Count == 0 || random.Below(10) < (growing ? 7 : 3))
             {
                 byte[] data = random.Bytes(Length(random));
-                model.Add((store.Write(data, District(random)), data));
+                model.Add((store.Write(data, RandomCluster(random)), data));
             }
             else if (random.Below(3) == 0)
             {
                 int at = random.Below(model.Count);
-                model[at] = (store.Move(model[at].Blob, District(random)), model[at].Data);
+                model[at] = (store.Move(model[at].Blob, RandomCluster(random)), model[at].Data);
             }
             else
             {
@@ -85,49 +85,49 @@ public sealed class BlobStoreTests
         Assert.Equal(model.Count, store.Count);
         foreach ((BlobRef blob, byte[] data) in model) Check(store, blob, data);
         foreach ((BlobRef blob, byte[] _) in model) store.Free(blob);
-        TestPages.OnlyHeaderLeft(pages, BlobStore.HeaderSize);
+        TestPages.AssertOnlyHeaderLeft(pages, BlobStore.HeaderSize);
     });
 
-    private static int District(SplitMix64 random) => random.Below(2) == 0 ? 0 : random.Below(2) == 0 ? 1 + random.Below(4) : 1 + random.Below(BlobStore.MaxDistrict);
+    private static int RandomCluster(SplitMix64 random) => random.Below(2) == 0 ? 0 : random.Below(2) == 0 ? 1 + random.Below(4) : 1 + random.Below(BlobStore.MaxDistrict);
 
     [Fact]
-    public void BlobsOfDifferentDistrictsShareNoPage()
+    public void BlobsOfDifferentClustersShareNoPage()
     {
         using PageStore pages = TestPages.Create();
         BlobStore store = Open(pages);
-        var districts = new Dictionary<uint, int>();
+        var clusters = new Dictionary<uint, int>();
         var firstOf = new Dictionary<int, BlobRef>();
         for (int i = 0; i < 4_000; i++)
         {
-            int district = i / 80 * 7 % 50;
-            BlobRef blob = store.Write(new byte[96], district);
-            Assert.Equal(district, districts.TryGetValue(blob.Page, out int known) ? known : district);
-            districts[blob.Page] = district;
-            firstOf.TryAdd(district, blob);
+            int cluster = i / 80 * 7 % 50;
+            BlobRef blob = store.Write(new byte[96], cluster);
+            Assert.Equal(cluster, clusters.TryGetValue(blob.Page, out int known) ? known : cluster);
+            clusters[blob.Page] = cluster;
+            firstOf.TryAdd(cluster, blob);
         }
 
-        foreach ((int district, BlobRef blob) in firstOf)
+        foreach ((int cluster, BlobRef blob) in firstOf)
         {
-            int other = (district + 1) % 50;
+            int other = (cluster + 1) % 50;
             Assert.Equal(other, store.DistrictOf(store.Move(blob, other)));
         }
 
-        Assert.InRange(districts.Count, 4_000 / 42, 4_000 / 42 + 50);
+        Assert.InRange(clusters.Count, 4_000 / 42, 4_000 / 42 + 50);
     }
 
     /// <summary>
     /// Writes 200 blobs into each of 1,000 successive due-time clusters, and frees 95% of them before they become due.
     /// </summary>
     [Fact]
-    public void BlobsThatGoBeforeTheirDistrictIsDueLeaveTheirRoomToOthers()
+    public void SpaceFreedBeforeAClusterIsDueIsReused()
     {
         using PageStore pages = TestPages.Create();
         BlobStore store = Open(pages);
         var waiting = new Queue<BlobRef>();
         int left = 0;
-        for (int district = 1; district <= 1_000; district++)
+        for (int cluster = 1; cluster <= 1_000; cluster++)
         {
-            for (int i = 0; i < 200; i++) waiting.Enqueue(store.Write(new byte[96], district));
+            for (int i = 0; i < 200; i++) waiting.Enqueue(store.Write(new byte[96], cluster));
             for (int i = 0; waiting.Count > 2_000; i++)
             {
                 BlobRef blob = waiting.Dequeue();
@@ -141,7 +141,7 @@ public sealed class BlobStoreTests
     }
 
     [Fact]
-    public void BlobsOfManyLengthsInManyDistrictsFillTheirPages()
+    public void BlobsOfManyLengthsInManyClustersFillTheirPages()
     {
         using PageStore pages = TestPages.Create();
         BlobStore store = Open(pages);
@@ -167,7 +167,7 @@ public sealed class BlobStoreTests
     }
 
     [Fact]
-    public void AFreedReferenceIsABug()
+    public void UsingAFreedReferenceThrows()
     {
         using PageStore pages = TestPages.Create();
         BlobStore store = Open(pages);
@@ -185,13 +185,13 @@ public sealed class BlobStoreTests
         ulong seed = random.NextUInt64();
         using PageStore one = TestPages.Create(checkReads: true);
         using PageStore other = TestPages.Create();
-        Busy(Open(one), seed, betweenSteps: null);
+        RunRandomOperations(Open(one), seed, betweenSteps: null);
         int step = 0;
-        Busy(Open(other), seed, betweenSteps: () =>
+        RunRandomOperations(Open(other), seed, betweenSteps: () =>
         {
             if (step++ == 1_000) other.Freeze(TestPages.Checkpoint(1));
         });
-        TestPages.Same(one, other);
+        TestPages.AssertSame(one, other);
     });
 
     private static int Length(SplitMix64 random) => random.Below(20) switch
@@ -201,7 +201,7 @@ public sealed class BlobStoreTests
         _ => random.Below(260),
     };
 
-    private static void Busy(BlobStore store, ulong seed, Action? betweenSteps)
+    private static void RunRandomOperations(BlobStore store, ulong seed, Action? betweenSteps)
     {
         var random = new SplitMix64(seed);
         var blobs = new List<BlobRef>();

@@ -28,7 +28,7 @@ public sealed class CheckpointedStateTests
         {
             for (int step = 0; step < 4_000; step++) state.Step(random, growing: round != 2);
             (uint Page, byte[] Bytes)[] frozen = [.. TestPages.Dump(pages)];
-            MixedState remembered = state.In(pages);
+            MixedState remembered = state.OpenIn(pages);
             ulong later = random.NextUInt64();
 
             using CheckpointWriter writer = file.BeginWrite(pages.Freeze(TestPages.Checkpoint(round)));
@@ -41,11 +41,11 @@ public sealed class CheckpointedStateTests
             using PageStore loaded = file.Load(new PageStoreOptions());
             Assert.Equal(frozen.Select(p => p.Page), TestPages.Dump(loaded).Select(p => p.Page));
             foreach ((uint page, byte[] bytes) in frozen) Assert.Equal(bytes, TestPages.Copy(loaded, page));
-            Run(remembered.In(loaded), later, between: _ => { });
-            TestPages.Same(pages, loaded);
+            Run(remembered.OpenIn(loaded), later, between: _ => { });
+            TestPages.AssertSame(pages, loaded);
         }
 
-        state.TakeOutAll();
+        state.RemoveAll();
         Assert.Equal(1, pages.AllocatedPages);
     });
 
@@ -55,7 +55,7 @@ public sealed class CheckpointedStateTests
         using PageStore pages = TestPages.Create();
         MixedState state = MixedState.Create(pages);
         for (int step = 0; step < 10_000; step++) state.Step(random, growing: true);
-        state.TakeOutAll();
+        state.RemoveAll();
         for (int step = 0; step < 8_000; step++) state.Step(random, growing: true);
 
         // The runtime may allocate once on this thread when it recompiles a method; the state would allocate in every round.

@@ -67,11 +67,11 @@ public sealed class HashIndexTests
 
         Assert.Equal(all.Count, index.Count);
         foreach ((ulong hash, long value) in all) Assert.True(index.Remove(hash, value));
-        TestPages.OnlyHeaderLeft(pages, HashIndex.HeaderSize);
+        TestPages.AssertOnlyHeaderLeft(pages, HashIndex.HeaderSize);
     });
 
     [Fact]
-    public void RunsOfAdditionsAndRemovalsKeepTheForm()
+    public void RunsOfAdditionsAndRemovalsKeepTheIndexValid()
     {
         Gen<(bool Add, int Start, int Length)> run =
             from add in Gen.Frequency((3, Gen.Constant(true)), (2, Gen.Constant(false)))
@@ -100,7 +100,7 @@ public sealed class HashIndexTests
     }
 
     [Fact]
-    public void EqualHashesDoNotMakeBucketsWithoutEnd()
+    public void EqualHashesDoNotCauseEndlessSplitting()
     {
         using PageStore pages = TestPages.Create();
         HashIndex index = Open(pages);
@@ -109,11 +109,11 @@ public sealed class HashIndexTests
         Assert.Equal(20_000, Find(index, 42).Distinct().Count());
         IndexValidator.Validate(pages);
         for (int i = 0; i < 20_000; i++) Assert.True(index.Remove(42, i));
-        TestPages.OnlyHeaderLeft(pages, HashIndex.HeaderSize);
+        TestPages.AssertOnlyHeaderLeft(pages, HashIndex.HeaderSize);
     }
 
     [Fact]
-    public void EmptyIndexAnswers()
+    public void AnEmptyIndexFindsNothingAndChecksValueBounds()
     {
         using PageStore pages = TestPages.Create();
         HashIndex index = Open(pages);
@@ -157,23 +157,23 @@ public sealed class HashIndexTests
         ulong seed = random.NextUInt64();
         using PageStore one = TestPages.Create();
         using PageStore other = TestPages.Create();
-        Busy(Open(one), seed, 20_000, afterStep: _ => { });
-        Busy(Open(other), seed, 20_000, afterStep: step =>
+        RunRandomOperations(Open(one), seed, 20_000, afterStep: _ => { });
+        RunRandomOperations(Open(other), seed, 20_000, afterStep: step =>
         {
             if (step == 7_000) other.Freeze(TestPages.Checkpoint(1));
         });
-        TestPages.Same(one, other);
+        TestPages.AssertSame(one, other);
     });
 
     [Fact]
-    public void NoPageIsWrittenUnderAReadingPin() => Replay.Run(33, random =>
+    public void NoPageIsWrittenUnderAReadPin() => Replay.Run(33, random =>
     {
         using PageStore pages = TestPages.Create(checkReads: true);
-        Busy(Open(pages), random.NextUInt64(), 5_000, afterStep: _ => Assert.Equal(0, pages.LivePins));
+        RunRandomOperations(Open(pages), random.NextUInt64(), 5_000, afterStep: _ => Assert.Equal(0, pages.LivePins));
         IndexValidator.Validate(pages);
     });
 
-    private static void Busy(HashIndex index, ulong seed, int steps, Action<int> afterStep)
+    private static void RunRandomOperations(HashIndex index, ulong seed, int steps, Action<int> afterStep)
     {
         var random = new SplitMix64(seed);
         for (int step = 0; step < steps; step++)

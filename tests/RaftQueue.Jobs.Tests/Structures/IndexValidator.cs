@@ -50,7 +50,7 @@ internal static class IndexValidator
         {
             uint hash = BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(8 + i * 4));
             ReadOnlySpan<byte> value = bytes.AsSpan(8 + Capacity * 4 + i * 6, 6);
-            Assert.Equal(Expected(hash, buckets), bucket);
+            Assert.Equal(ExpectedBucket(hash, buckets), bucket);
             entries.Add((hash, BinaryPrimitives.ReadUInt32LittleEndian(value)
                 | ((long)BinaryPrimitives.ReadUInt16LittleEndian(value[4..]) << 32)));
         }
@@ -58,7 +58,7 @@ internal static class IndexValidator
         return BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(4));
     }
 
-    private static int Expected(uint hash, int buckets)
+    private static int ExpectedBucket(uint hash, int buckets)
     {
         int groups = 1;
         while (groups * 4 <= buckets) groups *= 2;
@@ -68,8 +68,8 @@ internal static class IndexValidator
         double fraction = 0;
         double weight = 0.5;
         for (uint rest = hash / (uint)groups; rest > 0; rest /= 2, weight /= 2) fraction += rest % 2 * weight;
-        int place = (int)(fraction * members);
-        if (members == 4) place = place / 2 + place % 2 * 2;
-        return group + place * groups;
+        int position = (int)(fraction * members);
+        if (members == 4) position = position / 2 + position % 2 * 2;
+        return group + position * groups;
     }
 }

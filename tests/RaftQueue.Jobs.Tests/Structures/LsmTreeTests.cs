@@ -4,7 +4,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests.Structures;
 
-public sealed class TieredTreeTests
+public sealed class LsmTreeTests
 {
     private static LsmTree Open(PageStore pages) => new(pages, PageNumber.Root, TestPages.HeaderOffset);
 
@@ -24,7 +24,7 @@ public sealed class TieredTreeTests
             bool growing = step / 15_000 % 2 == 0;
             if (random.Below(10) < (growing ? 7 : 3))
             {
-                if (model.Add(entry)) tree.Insert(entry, settles: step / 7_000 % 3 != 1);
+                if (model.Add(entry)) tree.Insert(entry, mayMerge: step / 7_000 % 3 != 1);
             }
             else if (model.Count > 0 && random.Below(2) == 0)
             {
@@ -42,39 +42,39 @@ public sealed class TieredTreeTests
             TreeEntry expected = model.GetViewBetween(entry, new TreeEntry(range, 0, 0)).FirstOrDefault(e => e != entry);
             Assert.Equal((expected != default, expected), (found, next));
             Assert.Equal(model.Count, tree.Count);
-            if (step % 300 == 0) SameBeginning(model, tree, random.Below(range / 3 + 1), random.Below(900));
+            if (step % 300 == 0) AssertSamePrefix(model, tree, random.Below(range / 3 + 1), random.Below(900));
         }
 
         foreach (TreeEntry entry in model) Assert.True(tree.Remove(entry));
         Assert.False(tree.TryFirst(out _));
-        TestPages.OnlyHeaderLeft(pages, LsmTree.HeaderSize);
+        TestPages.AssertOnlyHeaderLeft(pages, LsmTree.HeaderSize);
     });
 
-    private static void SameBeginning(SortedSet<TreeEntry> model, LsmTree tree, long time, int max)
+    private static void AssertSamePrefix(SortedSet<TreeEntry> model, LsmTree tree, long time, int max)
     {
         TreeEntry[] expected = [.. model.TakeWhile(e => e.Time <= time).Take(max)];
         var copied = new TreeEntry[max];
-        int most = Math.Min(expected.Length, PageStore.MostPrefetched);
-        Assert.Equal(most, tree.CopyThrough(time, copied));
-        Assert.Equal(expected[..most], copied[..most]);
+        int copyCount = Math.Min(expected.Length, PageStore.MaxPrefetchedPages);
+        Assert.Equal(copyCount, tree.CopyThrough(time, copied));
+        Assert.Equal(expected[..copyCount], copied[..copyCount]);
         Assert.Equal(expected.Length, tree.CountThrough(time, max));
     }
 
     /// <summary>In a single B-tree, each of these inserts would dirty one of about 550 leaves.</summary>
     [Fact]
-    public void WhatComesAtRandomChangesFewPages()
+    public void RandomInsertsDirtyFewPages()
     {
         using PageStore pages = TestPages.Create();
         LsmTree tree = Open(pages);
         var random = new SplitMix64(1);
-        for (int i = 0; i < 80_000; i++) tree.Insert(new TreeEntry(random.Below(1 << 30), i, 0), settles: true);
+        for (int i = 0; i < 80_000; i++) tree.Insert(new TreeEntry(random.Below(1 << 30), i, 0), mayMerge: true);
         for (int round = 0; round < 20; round++)
         {
             FrozenPages frozen = pages.Freeze(TestPages.Checkpoint(round + 1)); // Freezing resets the count of dirty pages.
-            for (int i = 0; i < 500; i++) tree.Insert(new TreeEntry(random.Below(1 << 30), 80_000 + (round * 500) + i, 0), settles: true);
+            for (int i = 0; i < 500; i++) tree.Insert(new TreeEntry(random.Below(1 << 30), 80_000 + (round * 500) + i, 0), mayMerge: true);
             Assert.InRange(pages.DirtyPages, 10, 130);
             frozen.Abort();
-            while (pages.Settle())
+            while (pages.CleanUpStep())
             {
             }
         }

@@ -30,17 +30,17 @@ internal sealed class MixedState
     public static MixedState Create(PageStore pages) => new(pages, []);
 
     /// <summary>Returns a view of this state over another store that holds the same pages.</summary>
-    public MixedState In(PageStore pages) => new(pages, [.. _items]);
+    public MixedState OpenIn(PageStore pages) => new(pages, [.. _items]);
 
     public void Step(SplitMix64 random, bool growing)
     {
         if (_items.Count == 0 || random.Below(10) < (growing ? 7 : 3)) Add(random);
-        else TakeOut(random.Below(_items.Count));
+        else Remove(random.Below(_items.Count));
     }
 
-    public void TakeOutAll()
+    public void RemoveAll()
     {
-        while (_items.Count > 0) TakeOut(_items.Count - 1);
+        while (_items.Count > 0) Remove(_items.Count - 1);
     }
 
     private void Add(SplitMix64 random)
@@ -56,7 +56,7 @@ internal sealed class MixedState
         _items.Add(item);
     }
 
-    private void TakeOut(int at)
+    private void Remove(int at)
     {
         Item item = _items[at];
         _items[at] = _items[^1];

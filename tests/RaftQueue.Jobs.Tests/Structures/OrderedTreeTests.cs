@@ -71,12 +71,12 @@ public sealed class OrderedTreeTests
         foreach (TreeEntry entry in model.OrderBy(e => SplitMix64.Mix((ulong)e.Time ^ (ulong)e.Sequence ^ (ulong)e.Value)))
             Assert.True(tree.Remove(entry));
         Assert.False(tree.TryFirst(out _));
-        TestPages.OnlyHeaderLeft(pages, OrderedTree.HeaderSize);
+        TestPages.AssertOnlyHeaderLeft(pages, OrderedTree.HeaderSize);
     });
 
     /// <summary>Long runs of entries let short histories, which shrink well, reach a tree height of three.</summary>
     [Fact]
-    public void RunsOfInsertsAndRemovalsKeepTheForm()
+    public void RunsOfInsertsAndRemovalsKeepTheTreeValid()
     {
         Gen<(int Kind, int Start, int Length, int Stride)> run =
             from kind in Gen.Choose(0, 6)
@@ -139,7 +139,7 @@ public sealed class OrderedTreeTests
     }
 
     [Fact]
-    public void EmptyTreeAnswers()
+    public void AnEmptyTreeFindsNothing()
     {
         using PageStore pages = TestPages.Create();
         OrderedTree tree = Open(pages);
@@ -147,11 +147,11 @@ public sealed class OrderedTreeTests
         Assert.False(tree.TryNext(default, out _));
         Assert.False(tree.Remove(Entry(1)));
         Assert.Equal(0, tree.Count);
-        TestPages.OnlyHeaderLeft(pages, OrderedTree.HeaderSize);
+        TestPages.AssertOnlyHeaderLeft(pages, OrderedTree.HeaderSize);
     }
 
     [Fact]
-    public void ExtremeEntriesAreHeldAndLargerOnesAreABug()
+    public void ExtremeEntriesAreStoredAndOutOfRangeEntriesThrow()
     {
         using PageStore pages = TestPages.Create();
         OrderedTree tree = Open(pages);
@@ -213,23 +213,23 @@ public sealed class OrderedTreeTests
         ulong seed = random.NextUInt64();
         using PageStore one = TestPages.Create();
         using PageStore other = TestPages.Create();
-        Busy(Open(one), seed, 20_000, afterStep: _ => { });
-        Busy(Open(other), seed, 20_000, afterStep: step =>
+        RunRandomOperations(Open(one), seed, 20_000, afterStep: _ => { });
+        RunRandomOperations(Open(other), seed, 20_000, afterStep: step =>
         {
             if (step == 7_000) other.Freeze(TestPages.Checkpoint(1));
         });
-        TestPages.Same(one, other);
+        TestPages.AssertSame(one, other);
     });
 
     [Fact]
-    public void NoPageIsWrittenUnderAReadingPin() => Replay.Run(23, random =>
+    public void NoPageIsWrittenUnderAReadPin() => Replay.Run(23, random =>
     {
         using PageStore pages = TestPages.Create(checkReads: true);
-        Busy(Open(pages), random.NextUInt64(), 3_000, afterStep: _ => Assert.Equal(0, pages.LivePins));
+        RunRandomOperations(Open(pages), random.NextUInt64(), 3_000, afterStep: _ => Assert.Equal(0, pages.LivePins));
         TreeValidator.Validate(pages);
     });
 
-    private static void Busy(OrderedTree tree, ulong seed, int steps, Action<int> afterStep)
+    private static void RunRandomOperations(OrderedTree tree, ulong seed, int steps, Action<int> afterStep)
     {
         var random = new SplitMix64(seed);
         for (int step = 0; step < steps; step++)

@@ -82,7 +82,7 @@ public sealed class RecordSlabTests
         foreach (long slot in slots) slab.Free(slot);
         Assert.Equal(0, slab.Count);
         Assert.Equal(0, slab.HighWater);
-        TestPages.OnlyHeaderLeft(pages, RecordSlab.HeaderSize);
+        TestPages.AssertOnlyHeaderLeft(pages, RecordSlab.HeaderSize);
     });
 
     [Fact]
@@ -126,7 +126,7 @@ public sealed class RecordSlabTests
     }
 
     [Fact]
-    public void ADirectoryOfTwoLevelsComesAndGoes()
+    public void ATwoLevelDirectoryIsCreatedAndFreed()
     {
         using PageStore pages = TestPages.Create();
         RecordSlab slab = Open(pages, 1024);
@@ -135,7 +135,7 @@ public sealed class RecordSlabTests
         slab = Open(pages, 1024);
         foreach (long slot in slots) Assert.True(TestPages.Holds(slab, slot));
         foreach (long slot in slots) slab.Free(slot);
-        TestPages.OnlyHeaderLeft(pages, RecordSlab.HeaderSize);
+        TestPages.AssertOnlyHeaderLeft(pages, RecordSlab.HeaderSize);
         Assert.Equal(1, slab.Allocate());
     }
 
@@ -145,13 +145,13 @@ public sealed class RecordSlabTests
         ulong seed = random.NextUInt64();
         using PageStore one = TestPages.Create(checkReads: true);
         using PageStore other = TestPages.Create();
-        Busy(Open(one, 72), seed, reopen: null);
-        Busy(Open(other, 72), seed, reopen: () => Open(other, 72));
-        TestPages.Same(one, other);
+        RunRandomOperations(Open(one, 72), seed, reopen: null);
+        RunRandomOperations(Open(other, 72), seed, reopen: () => Open(other, 72));
+        TestPages.AssertSame(one, other);
     });
 
     [Fact]
-    public void FrozenPagesAreLeftAlone()
+    public void RecordsCanBeChangedAfterAFreeze()
     {
         using PageStore pages = TestPages.Create();
         RecordSlab slab = Open(pages, 100);
@@ -165,10 +165,10 @@ public sealed class RecordSlabTests
         Check(slab, later, 13);
         slab.Free(kept);
         slab.Free(later);
-        TestPages.OnlyHeaderLeft(pages, RecordSlab.HeaderSize);
+        TestPages.AssertOnlyHeaderLeft(pages, RecordSlab.HeaderSize);
     }
 
-    private static void Busy(RecordSlab slab, ulong seed, Func<RecordSlab>? reopen)
+    private static void RunRandomOperations(RecordSlab slab, ulong seed, Func<RecordSlab>? reopen)
     {
         var random = new SplitMix64(seed);
         var slots = new List<long>();

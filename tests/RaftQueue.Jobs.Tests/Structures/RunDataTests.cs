@@ -9,19 +9,19 @@ public sealed class RunDataTests
 {
     private const long Begin = 1_790_000_000_000;
 
-    private sealed record Past(uint Number, string Worker, long StartedAt, AttemptOutcome Outcome, long EndedAt, string Error);
+    private sealed record ExpectedAttempt(uint Number, string Worker, long StartedAt, AttemptOutcome Outcome, long EndedAt, string Error);
 
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void WhateverHappenedIsReadAgain(ulong seed) => Replay.Run(seed, random =>
+    public void AnyAttemptHistoryRoundTrips(ulong seed) => Replay.Run(seed, random =>
     {
         using PageStore pages = TestPages.Create();
         BlobStore blobs = Open(pages);
         RunData run = new(blobs), other = new(blobs);
         BlobRef blob = default;
-        var expected = new List<Past>();
+        var expected = new List<ExpectedAttempt>();
         long now = Begin;
         string result = "";
         for (int step = 0; step < 300; step++)
@@ -31,7 +31,7 @@ public sealed class RunDataTests
             now += random.Below(4) == 0 ? 0 : 1L << random.Below(42);
             uint number = (uint)random.Below(300);
             run.Begin(number, Encoding.UTF8.GetBytes(worker), now, leaseKey: (long)random.Below(3) << random.Below(40));
-            expected.Add(new Past(number, worker, now, AttemptOutcome.Running, 0, ""));
+            expected.Add(new ExpectedAttempt(number, worker, now, AttemptOutcome.Running, 0, ""));
             Save();
             if (random.Below(10) == 0) continue; // A revoked lease leaves its attempt unchanged.
             run.Load(blob);
@@ -52,7 +52,7 @@ public sealed class RunDataTests
             blob = run.Save(blob);
             other.Load(blob);
             Assert.Equal((started, finished, key, progress, result), (other.StartedAt, other.FinishedAt, other.LeaseKey, Encoding.UTF8.GetString(other.Progress), Encoding.UTF8.GetString(other.Result)));
-            Assert.Equal(expected.TakeLast(JobLimits.RememberedAttempts), Attempts(other));
+            Assert.Equal(expected.TakeLast(JobLimits.RetainedAttempts), Attempts(other));
         }
     });
 
@@ -76,12 +76,12 @@ public sealed class RunDataTests
 
     private static BlobStore Open(PageStore pages) => new(pages, PageNumber.Root, TestPages.HeaderOffset);
 
-    private static IEnumerable<Past> Attempts(RunData run)
+    private static IEnumerable<ExpectedAttempt> Attempts(RunData run)
     {
         for (int i = 0; i < run.AttemptCount; i++)
         {
             RunAttempt attempt = run.Attempt(i);
-            yield return new Past(
+            yield return new ExpectedAttempt(
                 attempt.Number, Encoding.UTF8.GetString(run.Bytes(attempt.Worker)), attempt.StartedAt, attempt.Outcome, attempt.EndedAt, Encoding.UTF8.GetString(run.Bytes(attempt.Error)));
         }
     }

@@ -25,14 +25,14 @@ public sealed class StableHashTests
     }
 
     [Fact]
-    public void IsTheSameForEver()
+    public void HashValuesNeverChange()
     {
         Assert.Equal(FixedEmpty, StableHash.Hash64([]));
         Assert.Equal(FixedDefault, StableHash.Hash64("default"u8));
     }
 
     [Fact]
-    public void TheKeyDecides() =>
+    public void TheHashDependsOnTheKey() =>
         Assert.NotEqual(StableHash.Hash64("default"u8, 1, 2), StableHash.Hash64("default"u8, 1, 3));
 
     private const ulong FixedEmpty = 9372677285468198336;

@@ -32,7 +32,7 @@ internal static class TestPages
         return handle.Read.ToArray();
     }
 
-    public static void Same(PageStore one, PageStore other)
+    public static void AssertSame(PageStore one, PageStore other)
     {
         (uint Page, byte[] Bytes)[] left = [.. Dump(one)];
         (uint Page, byte[] Bytes)[] right = [.. Dump(other)];
@@ -45,7 +45,7 @@ internal static class TestPages
     }
 
     /// <summary>Asserts that only the root page is allocated and that it is all zeros outside the structure's header.</summary>
-    public static void OnlyHeaderLeft(PageStore pages, int headerSize)
+    public static void AssertOnlyHeaderLeft(PageStore pages, int headerSize)
     {
         Assert.Equal(1, pages.AllocatedPages);
         byte[] root = Copy(pages, 1);

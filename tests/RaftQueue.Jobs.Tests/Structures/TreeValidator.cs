@@ -39,24 +39,24 @@ internal sealed class TreeValidator
         }
         else
         {
-            validator.Node(root, height - 1, isRoot: true, lower: null, upper: null);
+            validator.CheckNode(root, height - 1, isRoot: true, lower: null, upper: null);
             Assert.Equal(first, validator._levels[0][0].Page);
         }
 
         Assert.Equal(count, validator._entries.Count);
         Assert.Equal(pages.AllocatedPages, validator._nodes + 1);
-        validator.Links();
+        validator.CheckLinks();
         return validator._entries;
     }
 
-    private void Links()
+    private void CheckLinks()
     {
         foreach (List<(uint Page, uint Next)> level in _levels.Values)
             for (int i = 0; i < level.Count; i++)
                 Assert.Equal(i + 1 < level.Count ? level[i + 1].Page : 0, level[i].Next);
     }
 
-    private void Node(uint page, int level, bool isRoot, TreeEntry? lower, TreeEntry? upper)
+    private void CheckNode(uint page, int level, bool isRoot, TreeEntry? lower, TreeEntry? upper)
     {
         _nodes++;
         byte[] bytes = TestPages.Copy(_pages, page);
@@ -65,9 +65,9 @@ internal sealed class TreeValidator
         Assert.Equal(level, bytes[2]);
         Assert.Equal(0, bytes[3]);
         int capacity = level == 0 ? LeafCapacity : InnerCapacity;
-        int least = level == 0 ? 1 : 2;
-        if (!isRoot && next != 0) least = capacity * 7 / 16;
-        Assert.InRange(count, least, capacity);
+        int minCount = level == 0 ? 1 : 2;
+        if (!isRoot && next != 0) minCount = capacity * 7 / 16;
+        Assert.InRange(count, minCount, capacity);
         if (!_levels.TryGetValue(level, out List<(uint, uint)>? nodes)) _levels[level] = nodes = [];
         nodes.Add((page, next));
 
@@ -90,7 +90,7 @@ internal sealed class TreeValidator
 
             if (i == 0) Assert.Equal(lower ?? default, key);
             TreeEntry? end = i + 1 < count ? Decode(bytes.AsSpan(8 + (i + 1) * stride, stride)) : upper;
-            Node(BinaryPrimitives.ReadUInt32LittleEndian(entry[19..]), level - 1, isRoot: false, i == 0 ? lower : key, end);
+            CheckNode(BinaryPrimitives.ReadUInt32LittleEndian(entry[19..]), level - 1, isRoot: false, i == 0 ? lower : key, end);
         }
     }
 

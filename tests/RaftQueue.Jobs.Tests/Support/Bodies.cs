@@ -80,7 +80,7 @@ public static class Bodies
             }.Write(writer));
 
     /// <summary>Encodes the body of a cancel or retry command.</summary>
-    public static byte[] Steer(JobId id, long? ifVersion = null, (int Key, int Body)? idempotency = null) =>
+    public static byte[] CancelOrRetry(JobId id, long? ifVersion = null, (int Key, int Body)? idempotency = null) =>
         Command.Encode((in MessagePackWriter writer) => CancelOrRetryCommand.Write(writer, Envelope(idempotency), id, ifVersion));
 
     public static byte[] Change(JobId id, ChangedFields fields, PlainJob job, long? ifVersion = null, (int Key, int Body)? idempotency = null) =>
@@ -126,7 +126,7 @@ public static class Bodies
     public static byte[] DeadLetter(string queue, PlainJob job, (int Key, int Body)? idempotency = null) => Command.Encode((in MessagePackWriter writer) =>
     {
         var origin = new JobReference { Id = new JobId(5, new Primitives.ShardId(1), 5), Queue = "q"u8 };
-        DeadLetterCommand.WriteStart(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(queue), origin, JobReason.Attempts, BitConverter.GetBytes(ModelLetter.HashOf("q")));
+        DeadLetterCommand.WriteStart(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(queue), origin, JobReason.Attempts, BitConverter.GetBytes(ModelDeadLetter.HashOf("q")));
         writer.WriteArrayHeader(1);
         writer.WriteArrayHeader(6);
         writer.WriteInt64(1);

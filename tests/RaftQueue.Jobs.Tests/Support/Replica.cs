@@ -73,17 +73,17 @@ public sealed class Replica : IDisposable
         Output.Results.ConvertAll(result => Output.Encoded(result).ToArray());
 
     /// <summary>Returns the job as text, or null if it does not exist.</summary>
-    public string? Job(JobId id) => Shot(id)?.ToString();
+    public string? Job(JobId id) => Snapshot(id)?.ToString();
 
     /// <summary>Returns a snapshot of the job, or null if it does not exist.</summary>
-    public JobShot? Shot(JobId id)
+    public JobShot? Snapshot(JobId id)
     {
         using var buffer = new PooledBuffer();
         if (!Store.TryWriteJob(id, withPayload: true, new MessagePackWriter(buffer))) return null;
         var reader = new MessagePackReader(buffer.WrittenSpan);
         Assert.True(JobView.TryRead(ref reader, out JobView view));
         Assert.True(reader.IsAtEnd);
-        return Shots.Of(view);
+        return ViewText.Of(view);
     }
 
     /// <summary>Returns the queue as text, or null if it does not exist.</summary>
@@ -93,7 +93,7 @@ public sealed class Replica : IDisposable
         if (!Store.TryWriteQueue(System.Text.Encoding.UTF8.GetBytes(name), new MessagePackWriter(buffer))) return null;
         var reader = new MessagePackReader(buffer.WrittenSpan);
         Assert.True(QueueView.TryRead(ref reader, out QueueView view));
-        return Shots.Of(view).ToString();
+        return ViewText.Of(view).ToString();
     }
 
     /// <summary>Returns all recurring schedules as text.</summary>
@@ -106,7 +106,7 @@ public sealed class Replica : IDisposable
         while (!reader.IsAtEnd)
         {
             Assert.True(ScheduleView.TryRead(ref reader, out ScheduleView view));
-            schedules.Add(Shots.Of(view));
+            schedules.Add(ViewText.Of(view));
         }
 
         return schedules;

@@ -27,7 +27,7 @@ public sealed class CronTests
     [InlineData("0 0,2,4 * * *", "2026-03-28 23:00", "00:00 03:00 04:00")]
     [InlineData("0 */2 * * *", "2026-10-24 23:00", "00:00+2 02:00+2 02:00+1 04:00+1")]
     [InlineData("0 2 29 3 1", "2026-03-28 23:00", "03:00 02:00")]
-    public void ItFollowsTheLocalClockWhenThatChanges(string cron, string after, string expected)
+    public void FollowsTheLocalClockAcrossDaylightSavingChanges(string cron, string after, string expected)
     {
         TimeZoneInfo berlin = TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin");
         Cron parsed = Parse(cron, berlin);
@@ -50,7 +50,7 @@ public sealed class CronTests
     [Theory]
     [InlineData("30 */24 * * *")]
     [InlineData("30 */36 * * *")]
-    public void AStepOfADayMeansWheneverItIsMidnight(string cron)
+    public void AStepOfADayMatchesEveryMidnightHour(string cron)
     {
         Cron parsed = Parse(cron, TimeZoneInfo.FindSystemTimeZoneById("America/Havana"));
         long time = DateTimeOffset.Parse("2026-10-31T12:00Z", CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();
@@ -106,7 +106,7 @@ public sealed class CronTests
     public void SixFieldsBeginWithTheSecond() => Assert.Equal(1_010_000, Parse("*/10 * * * * *", TimeZoneInfo.Utc).Next(1_000_000));
 
     [Fact]
-    public void ADateThatNeverComesHasNoTime() => Assert.Null(Parse("0 0 31 2 *", TimeZoneInfo.Utc).Next(0));
+    public void AnImpossibleDateHasNoOccurrence() => Assert.Null(Parse("0 0 31 2 *", TimeZoneInfo.Utc).Next(0));
 
     [Theory]
     [InlineData("61 * * * *", "61 is not a valid minute: use 0 to 59.")]
@@ -120,15 +120,15 @@ public sealed class CronTests
     [InlineData("* * * *", "Has 4 fields, but must have five (minute, hour, day of the month, month, day of the week) or six with seconds first.")]
     [InlineData("1,,2 * * * *", " is not a valid minute: use 0 to 59.")]
     [InlineData("@reboot", "Unknown macro. The supported macros are @yearly, @annually, @monthly, @weekly, @daily, @midnight, @hourly.")]
-    public void WhatIsWrongNamesTheFieldItsValueAndWhatItMayBe(string cron, string wrong)
+    public void AnErrorNamesTheFieldItsValueAndTheValidRange(string cron, string error)
     {
-        Assert.False(Cron.TryParse(cron, TimeZoneInfo.Utc, out _, out string told));
-        Assert.Equal(wrong, told);
+        Assert.False(Cron.TryParse(cron, TimeZoneInfo.Utc, out _, out string actualError));
+        Assert.Equal(error, actualError);
     }
 
     private static Cron Parse(string text, TimeZoneInfo zone)
     {
-        Assert.True(Cron.TryParse(text, zone, out Cron? cron, out string wrong), wrong);
+        Assert.True(Cron.TryParse(text, zone, out Cron? cron, out string error), error);
         return cron;
     }
 }

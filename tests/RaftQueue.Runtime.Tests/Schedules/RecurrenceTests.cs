@@ -10,7 +10,7 @@ public sealed class RecurrenceTests
     [InlineData("0 0 * * *", 0, 100 * Hour, 96 * Hour)]
     [InlineData(null, 500, 10 * Hour, (9 * Hour) + 500)]
     [InlineData(null, 500, (10 * Hour) + 500, (10 * Hour) + 500)]
-    public void AfterALongTimeTheLastMissedOneComesNext(string? cron, long after, long until, long expected)
+    public void AfterALongGapTheLastMissedOccurrenceIsNext(string? cron, long after, long until, long expected)
     {
         Recurrence recurrence = Of(cron);
         Assert.Equal(expected, recurrence.Next(recurrence.BeforeLast(after, until), 1)[0]);
@@ -19,12 +19,12 @@ public sealed class RecurrenceTests
     [Theory]
     [InlineData("0 * * * *")]
     [InlineData(null)]
-    public void WhereNoneWasMissedNothingIsLeftOut(string? cron) => Assert.Equal(5, Of(cron).BeforeLast(5, Hour - 1));
+    public void NothingIsSkippedIfNoOccurrenceWasMissed(string? cron) => Assert.Equal(5, Of(cron).BeforeLast(5, Hour - 1));
 
     private static Recurrence Of(string? cron)
     {
         if (cron is null) return Recurrence.Every(Hour);
-        Assert.True(Recurrence.TryOfCron(cron, TimeZoneInfo.Utc, out Recurrence? recurrence, out _));
+        Assert.True(Recurrence.TryFromCron(cron, TimeZoneInfo.Utc, out Recurrence? recurrence, out _));
         return recurrence;
     }
 }

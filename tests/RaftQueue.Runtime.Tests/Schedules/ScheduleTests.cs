@@ -40,7 +40,7 @@ public sealed class ScheduleTests
     [InlineData(MissedChoice.All)]
     [InlineData(MissedChoice.One)]
     [InlineData(MissedChoice.Skip)]
-    public void AnOutageLongerThanTheKnownTimesIsMadeUpForAsWished(MissedChoice missed)
+    public void AnOutageBeyondThePrecomputedTimesFollowsTheMissedPolicy(MissedChoice missed)
     {
         Put(new PlainSchedule { Cron = "* * * * *", Missed = missed });
         _cluster.RunFor(2 * Minute);

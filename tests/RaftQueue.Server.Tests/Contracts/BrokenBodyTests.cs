@@ -20,7 +20,7 @@ public sealed class BrokenBodyTests
     [InlineData("{}x")]
     [InlineData("// a\n{}")]
     [InlineData("{\"payload\":NaN}")]
-    public void BrokenJsonIsRefused(string json)
+    public void MalformedJsonIsRejected(string json)
     {
         Problem? problem = Parsing.Enqueue(json, out _);
         Assert.Equal(ProblemCode.InvalidRequest, problem!.Code);
@@ -28,7 +28,7 @@ public sealed class BrokenBodyTests
     }
 
     [Fact]
-    public void APayloadMayBeNested64LevelsDeepWhereverItStands()
+    public void APayloadMayBeNested64LevelsDeepAloneOrInABatch()
     {
         string Nested(int depth) => $"{{\"payload\":{new string('[', depth)}{new string(']', depth)}}}";
         Assert.Null(Parsing.Enqueue(Nested(RequestLimits.MaxDepth), out _));
@@ -48,7 +48,7 @@ public sealed class BrokenBodyTests
     [InlineData("""{"payload":{"a":[1,{"\ud800":1}]}}""", "/payload/a/1")]
     [InlineData("""{"type":"\uDFFF"}""", "/type")]
     [InlineData("""{"jobs":[{},{"tags":["a","\uD83D"]}]}""", "/jobs/1/tags/1")]
-    public void LoneSurrogatesAreRefusedWherever(string json, string pointer)
+    public void LoneSurrogatesAreRejectedAnywhere(string json, string pointer)
     {
         Problem? problem = Parsing.Enqueue(json, out _);
         Assert.Equal(pointer, Assert.Single(problem!.Errors).Pointer);
@@ -59,7 +59,7 @@ public sealed class BrokenBodyTests
     [InlineData("""{"payload":"\ud83d\ude00"}""")]
     [InlineData("""{"payload":"\\ud800"}""")]
     [InlineData("""{"payload":"\\\\ud800 \u0041"}""")]
-    public void PairsAndWhatOnlyLooksLikeASurrogateAreTaken(string json) => Assert.Null(Parsing.Enqueue(json, out _));
+    public void SurrogatePairsAndLookalikesAreAccepted(string json) => Assert.Null(Parsing.Enqueue(json, out _));
 
     [Theory]
     [InlineData(new byte[] { 0xff })]
@@ -67,7 +67,7 @@ public sealed class BrokenBodyTests
     [InlineData(new byte[] { 0xe2, 0x82 })]
     [InlineData(new byte[] { 0xed, 0xa0, 0x80 })]
     [InlineData(new byte[] { 0xf5, 0x80, 0x80, 0x80 })]
-    public void InvalidUtf8IsRefusedWherever(byte[] bad)
+    public void InvalidUtf8IsRejectedAnywhere(byte[] bad)
     {
         foreach ((string before, string pointer) in new[] { ("{\"payload\":\"", "/payload"), ("{\"type\":\"a", "/type") })
         {
@@ -79,5 +79,5 @@ public sealed class BrokenBodyTests
     }
 
     [Fact]
-    public void ABodyWithAByteOrderMarkIsNoJson() => Assert.NotNull(Parsing.Enqueue("\ufeff{}", out _));
+    public void ABodyWithAByteOrderMarkIsRejected() => Assert.NotNull(Parsing.Enqueue("\ufeff{}", out _));
 }

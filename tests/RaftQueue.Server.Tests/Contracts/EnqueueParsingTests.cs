@@ -13,7 +13,7 @@ public sealed class EnqueueParsingTests
     private static readonly string AnId = Some.ToString();
 
     [Fact]
-    public void EveryFieldArrives()
+    public void EveryFieldIsParsed()
     {
         const string Json = """
             {"payload":{"b":1,"a":[1.0]},"type":"mail","priority":7,"runAt":"2026-01-31T13:00:00.500+01:00",
@@ -40,7 +40,7 @@ public sealed class EnqueueParsingTests
     [InlineData("{}")]
     [InlineData("""{"payloadBase64":null,"type":null,"priority":null,"delayMs":null,"runAt":null,"unique":null,"tags":null,"headers":null}""")]
     [InlineData("""{"maxAttempts":null,"retry":null,"expireAfterMs":null,"keepMs":null,"keepDeadMs":null,"contentType":null}""")]
-    public void WhatIsAbsentOrNullIsNotGiven(string json)
+    public void AbsentAndNullFieldsAreUnset(string json)
     {
         Assert.Null(Parsing.Enqueue(json, out RequestScratch scratch));
         ParsedJob job = Assert.Single(Parsing.Jobs(scratch));
@@ -62,7 +62,7 @@ public sealed class EnqueueParsingTests
     }
 
     [Fact]
-    public void TheTraceContextOfTheRequestIsPutWhereAJobHasNone()
+    public void TheRequestTraceContextIsAddedToJobsWithoutOne()
     {
         const string Json = """{"jobs":[{},{"headers":{"a":"b"}},{"headers":{"TraceParent":"own"}}]}""";
         Assert.Null(Parsing.Enqueue(Json, out RequestScratch scratch, traceParent: "theirs"));
@@ -81,7 +81,7 @@ public sealed class EnqueueParsingTests
         Assert.Equal(["\n"], job.Tags);
     }
 
-    public static TheoryData<string, string> Wrong
+    public static TheoryData<string, string> InvalidBodies
     {
         get
         {
@@ -153,8 +153,8 @@ public sealed class EnqueueParsingTests
     }
 
     [Theory]
-    [MemberData(nameof(Wrong))]
-    public void WhatIsWrongIsNamed(string json, string pointer)
+    [MemberData(nameof(InvalidBodies))]
+    public void AnErrorPointsToTheInvalidField(string json, string pointer)
     {
         Problem? problem = Parsing.Enqueue(json, out _);
         Assert.NotNull(problem);
@@ -165,7 +165,7 @@ public sealed class EnqueueParsingTests
     }
 
     [Fact]
-    public void AJobNamesThoseItWaitsForByIdAndByRef()
+    public void DependenciesAreSpecifiedByIdOrByRef()
     {
         string json = $$"""
             {"jobs":[{"ref":"a"},{},{"dependsOn":["#a","{{AnId}}"],"ref":"b"},{"onDependencyFailure":"run","dependsOn":["#b"]},
@@ -186,14 +186,14 @@ public sealed class EnqueueParsingTests
     [InlineData("")]
     [InlineData("nothing")]
     [InlineData("00000000000000000000000000")]
-    public void WhatIsNoIdNamesNoJob(string id)
+    public void AMalformedDependencyIdIsReportedAsJobNotFound(string id)
     {
         Problem? problem = Parsing.Enqueue($$"""{"jobs":[{},{"dependsOn":["{{id}}"]}]}""", out _);
         Assert.Equal((ProblemCode.JobNotFound, "/jobs/1/dependsOn/0"), (problem!.Code, Assert.Single(problem.Errors).Pointer));
     }
 
     [Fact]
-    public void AllErrorsOfABodyAreNamed()
+    public void AllErrorsInABodyAreReported()
     {
         Problem? problem = Parsing.Enqueue("""{"jobs":[{"priority":-1,"x":1},{},{"type":5,"tags":[1,""]}]}""", out _);
         Assert.Equal(
@@ -205,11 +205,11 @@ public sealed class EnqueueParsingTests
     [InlineData("""{"orderId":17,"customer":"x"}""")]
     [InlineData("[17]")]
     [InlineData("\"hello\"")]
-    public void APayloadInPlaceOfAJobIsToldWhereItBelongs(string json) =>
+    public void APayloadSentInsteadOfAJobGetsAHint(string json) =>
         Assert.Contains("goes under \"payload\"", Parsing.Enqueue(json, out _)!.Detail, StringComparison.Ordinal);
 
     [Fact]
-    public void NamedErrorsAreBounded()
+    public void TheNumberOfReportedErrorsIsBounded()
     {
         Problem? problem = Parsing.Enqueue($"{{\"jobs\":[{string.Join(',', Enumerable.Repeat("{\"x\":1}", 1000))}]}}", out _);
         Assert.Equal(RequestLimits.MaxErrors, problem!.Errors.Count);
@@ -226,7 +226,7 @@ public sealed class EnqueueParsingTests
     }
 
     [Fact]
-    public void APayloadHasItsLimitInBytes()
+    public void ThePayloadLimitIsMeasuredInBytes()
     {
         string Json(int bytes) => $"{{\"payload\":\"{new string('x', bytes - 2)}\"}}";
         Assert.Null(Parsing.Enqueue(Json(1 << 20), out _));

@@ -35,10 +35,10 @@ public sealed class FuzzTests
     ];
 
     [Fact]
-    public void MutatedJsonIsTakenOrRefused() => Run(JsonSeeds, BodyFormat.Json, seed: 4711);
+    public void MutatedJsonIsAcceptedOrRejected() => Run(JsonSeeds, BodyFormat.Json, seed: 4711);
 
     [Fact]
-    public void MutatedMessagePackIsTakenOrRefused() => Run(PackSeeds, BodyFormat.MessagePack, seed: 4712);
+    public void MutatedMessagePackIsAcceptedOrRejected() => Run(PackSeeds, BodyFormat.MessagePack, seed: 4712);
 
     private static void Run(byte[][] seeds, BodyFormat format, ulong seed)
     {

@@ -7,7 +7,7 @@ namespace RaftQueue.Server.Tests.Contracts;
 public sealed class MessagePackBodyTests
 {
     [Fact]
-    public void EveryFieldArrives()
+    public void EveryFieldIsParsed()
     {
         byte[] body = Pack.Map(
             ("payloadBytes", Pack.Binary([0, 255, 128])), ("contentType", Pack.Text("image/png")), ("type", Pack.Text("t")),
@@ -28,7 +28,7 @@ public sealed class MessagePackBodyTests
     /// JavaScript libraries encode <c>undefined</c> as an extension value and integers wider than 32 bits as floats.
     /// </summary>
     [Fact]
-    public void ValuesOfJavaScriptArrive()
+    public void JavaScriptEncodingsAreAccepted()
     {
         byte[] undefined = [0xd4, 0, 0];
         byte[] body = Pack.Map(("payload", undefined), ("type", undefined), ("unique", undefined), ("delayMs", Pack.Double(5e9)), ("keepMs", undefined));
@@ -37,7 +37,7 @@ public sealed class MessagePackBodyTests
         Assert.Equal((PayloadKind.None, "", 5_000_000_000L, null), (job.Kind, job.Type, job.DelayMs, job.KeepMs));
     }
 
-    public static TheoryData<byte[], string> Wrong => new()
+    public static TheoryData<byte[], string> InvalidBodies => new()
     {
         { Pack.Map(("payload", Pack.Integer(1))), "/payload" },
         { Pack.Map(("payload", Pack.Text("{"))), "/payload" },
@@ -60,8 +60,8 @@ public sealed class MessagePackBodyTests
     };
 
     [Theory]
-    [MemberData(nameof(Wrong))]
-    public void WhatIsWrongIsNamed(byte[] body, string pointer)
+    [MemberData(nameof(InvalidBodies))]
+    public void AnErrorPointsToTheInvalidField(byte[] body, string pointer)
     {
         Problem? problem = Parsing.Enqueue(body, BodyFormat.MessagePack, out _);
         Assert.Equal(ProblemCode.InvalidRequest, problem!.Code);
@@ -69,7 +69,7 @@ public sealed class MessagePackBodyTests
     }
 
     [Fact]
-    public void EveryTruncationIsRefused()
+    public void EveryTruncationIsRejected()
     {
         byte[] body = Pack.Map(
             ("payload", Pack.Text("{\"a\":1}")), ("tags", Pack.Array(Pack.Text("a"))), ("unique", Pack.Map(("key", Pack.Text("k")))));

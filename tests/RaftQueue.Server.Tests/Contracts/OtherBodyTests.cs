@@ -43,7 +43,7 @@ public sealed class OtherBodyTests
     [InlineData("""{"queues":["a"],"finish":{"releases":[]}}""", "/finish/releases")]
     [InlineData("""{"queues":["a"],"finish":{"acks":[{"token":"t"}],"nacks":[{"token":"t"},{"tokens":"t","token":"t"}]}}""", "/finish/nacks/1/tokens")]
     [InlineData("""{"queues":["a"],"waitMs":1,"waitMs":1}""", "/waitMs")]
-    public void AWrongLeaseRequestIsNamed(string json, string pointer)
+    public void ALeaseRequestErrorPointsToTheInvalidField(string json, string pointer)
     {
         Problem? problem = Parsing.Lease(Encoding.UTF8.GetBytes(json), BodyFormat.Json);
         Assert.Equal(pointer, Assert.Single(problem!.Errors).Pointer);
@@ -69,7 +69,7 @@ public sealed class OtherBodyTests
     [InlineData(CommandType.Release, """{"releases":[{"token":"t","delayMs":true}]}""", "/releases/0/delayMs")]
     [InlineData(CommandType.Reschedule, """{"reschedules":[{"token":"t"}]}""", "/reschedules/0/delayMs")]
     [InlineData(CommandType.Reschedule, """{"reschedules":[{"token":"t","delayMs":1,"payload":1,"payloadBase64":"YQ=="}]}""", "/reschedules/0/payloadBase64")]
-    public void AnItemWithoutSenseRefusesTheRequest(CommandType verb, string json, string pointer)
+    public void AMalformedItemRejectsTheWholeRequest(CommandType verb, string json, string pointer)
     {
         Problem? problem = Parsing.Tokens(Encoding.UTF8.GetBytes(json), BodyFormat.Json, verb);
         Assert.Contains(pointer, problem!.Errors.Select(error => error.Pointer));
@@ -81,7 +81,7 @@ public sealed class OtherBodyTests
     [InlineData(CommandType.Release, """{"releases":[{"token":"t","delayMs":9223372036854775807},{"token":"u"}]}""")]
     [InlineData(CommandType.Reschedule, """{"reschedules":[{"token":"t","runAt":"soon"},{"token":"u","delayMs":0}]}""")]
     [InlineData(CommandType.Reschedule, """{"reschedules":[{"token":"t","delayMs":1,"priority":10},{"token":"u","delayMs":0}]}""")]
-    public void AValueOutOfBoundsRefusesItsOwnTokenOnly(CommandType verb, string json)
+    public void AnOutOfRangeValueRejectsOnlyItsOwnToken(CommandType verb, string json)
     {
         using var scratch = new RequestScratch();
         scratch.Body.Write(Encoding.UTF8.GetBytes(json));
@@ -103,7 +103,7 @@ public sealed class OtherBodyTests
     }
 
     [Fact]
-    public void TokensRefusedForOneReasonKeepItOnce()
+    public void TokensRejectedForTheSameReasonShareOneProblem()
     {
         using var scratch = new RequestScratch();
         scratch.Body.Write("""{"nacks":[{"token":"t","delayMs":-1},{"token":"u","delayMs":-2}]}"""u8);
@@ -114,7 +114,7 @@ public sealed class OtherBodyTests
     }
 
     [Fact]
-    public void AResultTooLargeRefusesItsOwnTokenOnly()
+    public void AnOversizedResultRejectsOnlyItsOwnToken()
     {
         using var scratch = new RequestScratch();
         scratch.Body.Write(Encoding.UTF8.GetBytes($"{{\"acks\":[{{\"token\":\"a\",\"result\":\"{new string('x', 1 << 20)}\"}},{{\"token\":\"b\"}}]}}"));
@@ -146,7 +146,7 @@ public sealed class OtherBodyTests
     [InlineData("""{"rate":{}}""", "/rate")]
     [InlineData("""{"deadLetterQueue":"a b"}""", "/deadLetterQueue")]
     [InlineData("""{"deadLetterQueue":"q"}""", "/deadLetterQueue")]
-    public void AWrongSettingIsNamed(string json, string pointer)
+    public void ASettingsErrorPointsToTheInvalidField(string json, string pointer)
     {
         Problem? problem = Parsing.Settings(Encoding.UTF8.GetBytes(json), out _);
         Assert.Equal(pointer, Assert.Single(problem!.Errors).Pointer);
@@ -173,7 +173,7 @@ public sealed class OtherBodyTests
     [InlineData("""{"filter":{"createdAfter":"soon"},"action":"cancel"}""", "/filter/createdAfter")]
     [InlineData("""{"filter":{"group":""},"action":"cancel"}""", "/filter/group")]
     [InlineData("""{"filter":{"priority":1},"action":"cancel"}""", "/filter/priority")]
-    public void AWrongBulkChangeIsNamed(string json, string pointer)
+    public void ABulkChangeErrorPointsToTheInvalidField(string json, string pointer)
     {
         Problem? problem = Parsing.Bulk(Encoding.UTF8.GetBytes(json), out _);
         Assert.Equal(pointer, Assert.Single(problem!.Errors).Pointer);

@@ -41,7 +41,7 @@ public sealed class PayloadTextTests
     }).Check(Config.QuickThrowOnFailure);
 
     [Fact]
-    public void RepliesHoldTheTextAsItIs() => Prop.ForAll(Value(3).ToArbitrary(), text =>
+    public void RepliesContainTheTextVerbatim() => Prop.ForAll(Value(3).ToArbitrary(), text =>
     {
         using var reply = new ReplyWriter();
         reply.Start(BodyFormat.Json);

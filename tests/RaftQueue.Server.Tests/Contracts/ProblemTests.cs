@@ -32,7 +32,7 @@ public sealed class ProblemTests
     }
 
     [Fact]
-    public void AProblemIsWrittenWithWhatItHas()
+    public void AProblemIsWrittenWithAllItsFields()
     {
         byte[] reply = ProblemReplies.Write(new Problem(ProblemCode.UniqueConflict, "held")
         {
@@ -54,6 +54,6 @@ public sealed class ProblemTests
     [InlineData("aä", 3, "aä")]
     [InlineData("😀", 3, "")]
     [InlineData("", 0, "")]
-    public void TextIsCutBetweenCharacters(string text, int bytes, string cut) =>
-        Assert.Equal(cut, Encoding.UTF8.GetString(TextRules.Cut(Encoding.UTF8.GetBytes(text), bytes)));
+    public void TextIsTruncatedAtCharacterBoundaries(string text, int bytes, string cut) =>
+        Assert.Equal(cut, Encoding.UTF8.GetString(TextRules.Truncate(Encoding.UTF8.GetBytes(text), bytes)));
 }

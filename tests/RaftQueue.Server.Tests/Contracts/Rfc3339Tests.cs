@@ -18,7 +18,7 @@ public sealed class Rfc3339Tests
     [InlineData("1960-01-01T00:00:00Z", 0)]
     [InlineData("9999-12-31T23:59:59.999-23:59", 253402300799999)]
     [InlineData("2024-02-29T12:00:00Z", 1_709_208_000_000)]
-    public void TimesAreRead(string text, long unixMs)
+    public void ValidTimestampsAreParsed(string text, long unixMs)
     {
         Assert.True(Rfc3339.TryParse(Encoding.UTF8.GetBytes(text), out long read));
         Assert.Equal(unixMs, read);
@@ -40,10 +40,10 @@ public sealed class Rfc3339Tests
     [InlineData("2026-01-31T00:00:00Zx")]
     [InlineData("0000-01-01T00:00:00Z")]
     [InlineData("+026-01-31T00:00:00Z")]
-    public void OtherTextIsNoTime(string text) => Assert.False(Rfc3339.TryParse(Encoding.UTF8.GetBytes(text), out _));
+    public void InvalidTimestampsAreRejected(string text) => Assert.False(Rfc3339.TryParse(Encoding.UTF8.GetBytes(text), out _));
 
     [Fact]
-    public void WhatIsWrittenIsReadBack() => Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), number =>
+    public void FormattedTimestampsRoundTrip() => Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), number =>
     {
         long unixMs = number * 118_000L;
         byte[] text = new byte[Rfc3339.Length];

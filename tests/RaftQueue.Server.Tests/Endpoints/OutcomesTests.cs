@@ -22,7 +22,7 @@ public sealed class OutcomesTests
     [InlineData(NotAppliedReason.Stopping, "overloaded", 503)]
     [InlineData(NotAppliedReason.Removed, "removed", 503)]
     [InlineData(NotAppliedReason.TooLarge, "payload_too_large", 413)]
-    public void WhatWasNotAppliedIsDefinite(NotAppliedReason reason, string code, int status)
+    public void ACommandThatWasNotAppliedGetsADefiniteError(NotAppliedReason reason, string code, int status)
     {
         Problem problem = Outcomes.Undecided(CommandOutcome.NotApplied(First, reason))!;
         Assert.Equal((code, status), (problem.Code.Text, problem.Code.Status));
@@ -30,7 +30,7 @@ public sealed class OutcomesTests
     }
 
     [Fact]
-    public void WhatIsNotKnownIsNotClaimed()
+    public void AnUnknownOutcomeIsReportedAsUnknown()
     {
         Assert.Equal(ProblemCode.OutcomeUnknown, Outcomes.Undecided(CommandOutcome.Unknown(First))!.Code);
         Assert.Equal(ProblemCode.OutcomeUnknown, Outcomes.Refused(ResultCode.DuplicateRequest)!.Code);
@@ -38,7 +38,7 @@ public sealed class OutcomesTests
     }
 
     [Fact]
-    public void AReadThatIsNotDecidedSaysWhatElseToDo()
+    public void AnUndecidedReadSuggestsAnAlternative()
     {
         Assert.Equal(ProblemCode.NoLeader, Outcomes.Undecided(ReadOutcome.Undecided(First)).Code);
         Problem behind = Outcomes.Undecided(ReadOutcome.Behind(First));
@@ -71,7 +71,7 @@ public sealed class OutcomesTests
     }
 
     [Fact]
-    public void WhatHoldsForEveryTokenHoldsForTheWhole()
+    public void AnErrorSharedByAllTokensFailsTheRequest()
     {
         Assert.Equal("503 no_leader", Statuses(
             CommandOutcome.NotApplied(First, NotAppliedReason.NoLeader), CommandOutcome.NotApplied(Second, NotAppliedReason.NoLeader)));
@@ -81,7 +81,7 @@ public sealed class OutcomesTests
     }
 
     [Fact]
-    public void AnOperationThatSomeShardsRefusedIsOpen()
+    public void AnOperationRejectedBySomeShardsHasAnUnknownOutcome()
     {
         CommandOutcome accepted = Decided(First, ResultCode.Ok, Pack.Nil);
         CommandOutcome full = Decided(Second, ResultCode.OperationsFull, Pack.Nil);

@@ -36,16 +36,16 @@ public sealed class CertificateTests : IDisposable
     [InlineData("are AllowInvalid, KeyPath", $"{Default}:Path=node.pem", $"{Default}:KeyFile=other.key")]
     [InlineData("Kestrel:Endpoints is not a setting", "Kestrel:Endpoints:More:Url=http://127.0.0.1:0")]
     [InlineData("Kestrel:Password is not a setting", "Kestrel:Password=wr0ng")]
-    public async Task WhatIsMissingIsSaidInOneLine(string says, params string[] settings)
+    public async Task ACertificateErrorIsReportedInOneLine(string expected, params string[] settings)
     {
         var node = new TestNode(new(settings.Select(setting => setting.Split('=')).Select(parts => KeyValuePair.Create(parts[0], Value(parts[1]))))
         {
             ["RaftQueue:Http"] = "https://127.0.0.1:0",
         });
-        Exception? why = await Record.ExceptionAsync(node.InitializeAsync);
+        Exception? exception = await Record.ExceptionAsync(node.InitializeAsync);
         await node.DisposeAsync();
-        string message = Assert.IsType<SettingsException>(why).Message;
-        Assert.Contains(says, message, StringComparison.Ordinal);
+        string message = Assert.IsType<SettingsException>(exception).Message;
+        Assert.Contains(expected, message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', message);
         Assert.DoesNotContain("wr0ng", message, StringComparison.Ordinal);
     }

@@ -24,8 +24,8 @@ public sealed class FailedStartTests : IDisposable
             ["RaftQueue:DataDirectory"] = _directory,
             [setting] = $"{scheme}127.0.0.1:{port}",
         });
-        Exception? why = await Record.ExceptionAsync(refused.InitializeAsync);
-        Assert.True(why is NodeStartException or IOException, why?.ToString());
+        Exception? exception = await Record.ExceptionAsync(refused.InitializeAsync);
+        Assert.True(exception is NodeStartException or IOException, exception?.ToString());
         await refused.DisposeAsync();
 
         var node = new TestNode(new Dictionary<string, string?> { ["RaftQueue:DataDirectory"] = _directory });

@@ -6,7 +6,7 @@ namespace RaftQueue.Server.Tests.Hosting;
 
 public sealed class LoopTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
     public void NoWakeIsLost()
@@ -28,12 +28,12 @@ public sealed class LoopTests
             loop.Wake();
         }
 
-        Assert.True(done.Wait(Patience));
+        Assert.True(done.Wait(WaitTimeout));
         loop.Stop();
     }
 
     [Fact]
-    public void ALoopRunsAgainWhenItSaid()
+    public void ALoopRunsAgainAtTheRequestedTime()
     {
         var clock = new SystemClock();
         using var done = new ManualResetEventSlim();
@@ -48,7 +48,7 @@ public sealed class LoopTests
             return due = now + 2_000;
         });
         ILoopHandle loop = new ThreadLoopHost(clock, (_, _) => { }).Start("test", body);
-        Assert.True(done.Wait(Patience));
+        Assert.True(done.Wait(WaitTimeout));
         loop.Stop();
         Assert.Equal(0, early);
         int after = runs;
@@ -58,13 +58,13 @@ public sealed class LoopTests
     }
 
     [Fact]
-    public async Task WhatLeavesALoopIsHandedOnOnce()
+    public async Task AnExceptionFromALoopIsReportedOnce()
     {
         var bug = new InvalidOperationException("bug");
-        var told = new TaskCompletionSource<(string, Exception)>();
-        ILoopHandle loop = new ThreadLoopHost(new SystemClock(), (name, exception) => told.SetResult((name, exception)))
+        var reported = new TaskCompletionSource<(string, Exception)>();
+        ILoopHandle loop = new ThreadLoopHost(new SystemClock(), (name, exception) => reported.SetResult((name, exception)))
             .Start("broken", new Body(() => throw bug));
-        Assert.Equal(("broken", bug), await told.Task.WaitAsync(Patience));
+        Assert.Equal(("broken", bug), await reported.Task.WaitAsync(WaitTimeout));
         loop.Wake();
         loop.Stop();
     }
@@ -90,10 +90,10 @@ public sealed class LoopTests
             for (int i = 0; i < Items; i++)
             {
                 Interlocked.Increment(ref posted);
-                loop.RunHere();
+                loop.RunInline();
             }
         });
-        Assert.True(done.Wait(Patience));
+        Assert.True(done.Wait(WaitTimeout));
         // the loop's own thread may have run every iteration so far
         RunHereUntil(loop, () => Volatile.Read(ref byCallers) > 0);
         loop.Stop();
@@ -101,7 +101,7 @@ public sealed class LoopTests
     }
 
     [Fact]
-    public void TheTimeThatABodyTellsACallerIsKept()
+    public void AWakeTimeReturnedDuringAnInlineRunIsHonored()
     {
         var clock = new SystemClock();
         using var again = new ManualResetEventSlim();
@@ -114,36 +114,36 @@ public sealed class LoopTests
             return clock.MonotonicMicroseconds + 2_000;
         }));
         RunHereUntil(loop, () => hasAsked);
-        Assert.True(again.Wait(Patience));
+        Assert.True(again.Wait(WaitTimeout));
         loop.Stop();
     }
 
     [Fact]
-    public void WhatLeavesACallersTurnEndsTheLoopAndNotTheCaller()
+    public void AnExceptionDuringAnInlineRunStopsTheLoopButNotTheCaller()
     {
-        var told = new List<string>();
+        var reported = new List<string>();
         int turnsAfter = 0;
         ILoopHandle loop = null!;
         var host = new ThreadLoopHost(new SystemClock(), (name, _) =>
         {
-            told.Add(name);
+            reported.Add(name);
             loop.Stop();
         });
         loop = host.Start("test", new Body(() =>
         {
-            if (told.Count > 0) turnsAfter++;
+            if (reported.Count > 0) turnsAfter++;
             return Thread.CurrentThread.Name == "test" ? ILoopBody.Never : throw new InvalidOperationException("bug");
         }));
-        RunHereUntil(loop, () => told.Count > 0);
-        loop.RunHere();
+        RunHereUntil(loop, () => reported.Count > 0);
+        loop.RunInline();
         loop.Wake();
         loop.Stop();
-        Assert.Equal(["test"], told);
+        Assert.Equal(["test"], reported);
         Assert.Equal(0, turnsAfter);
     }
 
     [Fact]
-    public async Task AStopWaitsForACallersTurn()
+    public async Task StopWaitsForAnInlineRun()
     {
         using var inside = new ManualResetEventSlim();
         using var leave = new ManualResetEventSlim();
@@ -151,20 +151,20 @@ public sealed class LoopTests
         {
             if (Thread.CurrentThread.Name == "test") return ILoopBody.Never;
             inside.Set();
-            leave.Wait(Patience);
+            leave.Wait(WaitTimeout);
             return ILoopBody.Never;
         }));
         Task caller = Task.Factory.StartNew(() => RunHereUntil(loop, () => inside.IsSet), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-        Assert.True(inside.Wait(Patience));
+        Assert.True(inside.Wait(WaitTimeout));
         Task stopping = Task.Run(loop.Stop);
         await Task.Delay(100);
         Assert.False(stopping.IsCompleted);
         leave.Set();
-        await Task.WhenAll(caller, stopping).WaitAsync(Patience);
+        await Task.WhenAll(caller, stopping).WaitAsync(WaitTimeout);
     }
 
     [Fact]
-    public async Task ALoopIsWokenOnlyWhereItWouldComeTooLate()
+    public async Task WakeByWakesALoopOnlyIfItWouldRunTooLate()
     {
         var clock = new SystemClock();
         long inAMinute = clock.MonotonicMicroseconds + 60_000_000;
@@ -174,36 +174,36 @@ public sealed class LoopTests
             turns.Release();
             return inAMinute;
         }));
-        Assert.True(await turns.WaitAsync(Patience));
+        Assert.True(await turns.WaitAsync(WaitTimeout));
 
         // A call that races with the end of an iteration wakes the loop anyway, so repeat until the loop stays asleep.
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(WaitTimeout);
         do loop.WakeBy(inAMinute);
-        while (await turns.WaitAsync(100, patience.Token));
+        while (await turns.WaitAsync(100, timeout.Token));
 
         loop.WakeBy(inAMinute - 1);
-        Assert.True(await turns.WaitAsync(Patience));
+        Assert.True(await turns.WaitAsync(WaitTimeout));
         loop.Stop();
     }
 
     /// <summary>
-    /// Calls <c>RunHere</c> until the condition holds. A call made while the loop's own thread is running an iteration only wakes
+    /// Calls <c>RunInline</c> until the condition holds. A call made while the loop's own thread is running an iteration only wakes
     /// that thread.
     /// </summary>
     private static void RunHereUntil(ILoopHandle loop, Func<bool> condition) => Assert.True(SpinWait.SpinUntil(
         () =>
         {
             Thread.Sleep(10);
-            loop.RunHere();
+            loop.RunInline();
             return condition();
         },
-        Patience));
+        WaitTimeout));
 
     /// <summary>Field 19 of a thread's stat file is its nice value (proc(5)).</summary>
     [Theory]
     [InlineData(true, 5)]
     [InlineData(false, 0)]
-    public async Task ALoopThatGivesWayHasLessWeight(bool givesWay, int more)
+    public async Task ALowPriorityLoopHasAHigherNiceValue(bool lowPriority, int niceIncrement)
     {
         var seen = new TaskCompletionSource<string>();
         var body = new Body(() =>
@@ -211,10 +211,10 @@ public sealed class LoopTests
             seen.TrySetResult(File.ReadAllText("/proc/thread-self/stat"));
             return ILoopBody.Never;
         });
-        ILoopHandle loop = new ThreadLoopHost(new SystemClock(), (_, _) => { }).Start("test", body, givesWay);
-        string stat = await seen.Task.WaitAsync(Patience);
+        ILoopHandle loop = new ThreadLoopHost(new SystemClock(), (_, _) => { }).Start("test", body, lowPriority);
+        string stat = await seen.Task.WaitAsync(WaitTimeout);
         loop.Stop();
-        Assert.Equal(Math.Min(Nice(File.ReadAllText("/proc/self/stat")) + more, 19), Nice(stat));
+        Assert.Equal(Math.Min(Nice(File.ReadAllText("/proc/self/stat")) + niceIncrement, 19), Nice(stat));
 
         static int Nice(string stat) => int.Parse(stat[stat.LastIndexOf(')')..].Split(' ')[17], CultureInfo.InvariantCulture);
     }

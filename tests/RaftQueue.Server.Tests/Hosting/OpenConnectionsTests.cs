@@ -6,15 +6,15 @@ namespace RaftQueue.Server.Tests.Hosting;
 
 public sealed class OpenConnectionsTests
 {
-    private const int Most = 1_000;
+    private const int MaxConnections = 1_000;
     private readonly Clock _clock = new();
     private readonly OpenConnections _connections;
-    private readonly List<(Context Context, OpenConnection Connection)> _made = [];
+    private readonly List<(Context Context, OpenConnection Connection)> _opened = [];
 
-    public OpenConnectionsTests() => _connections = new OpenConnections(Most, _clock);
+    public OpenConnectionsTests() => _connections = new OpenConnections(MaxConnections, _clock);
 
     [Fact]
-    public async Task OneThatHasEndedIsForgotten()
+    public async Task AClosedConnectionIsRemoved()
     {
         var end = new TaskCompletionSource();
         Task served = _connections.ServeAsync(new DefaultConnectionContext(), _ => end.Task);
@@ -25,64 +25,64 @@ public sealed class OpenConnectionsTests
     }
 
     [Fact]
-    public void TheOneThatHasRestedLongestMakesWay()
+    public void TheLongestIdleConnectionIsEvicted()
     {
-        Make(Most);
-        for (int i = 0; i < Most; i++) _made[i].Connection.Begin();
+        Open(MaxConnections);
+        for (int i = 0; i < MaxConnections; i++) _opened[i].Connection.Begin();
         Wait();
-        _made[5].Connection.End(_clock.MonotonicMicroseconds);
+        _opened[5].Connection.End(_clock.MonotonicMicroseconds);
         Wait();
-        _made[3].Connection.End(_clock.MonotonicMicroseconds);
+        _opened[3].Connection.End(_clock.MonotonicMicroseconds);
         Wait();
-        Make(1);
+        Open(1);
         Assert.Equal([5], Closed());
-        Assert.False(_made[^1].Connection.IsExtra);
-        Make(1);
+        Assert.False(_opened[^1].Connection.IsExtra);
+        Open(1);
         Assert.Equal([3, 5], Closed());
-        Assert.Equal(Most, _connections.Count);
+        Assert.Equal(MaxConnections, _connections.Count);
     }
 
     [Fact]
-    public void WhereNoneRestsSomeMoreAreAcceptedWithoutWork()
+    public void IfNoneIsIdleExtraConnectionsAreAcceptedButCannotStartWork()
     {
-        Make(Most);
-        foreach ((_, OpenConnection connection) in _made) connection.Begin();
-        Make(OpenConnections.Extra);
+        Open(MaxConnections);
+        foreach ((_, OpenConnection connection) in _opened) connection.Begin();
+        Open(OpenConnections.Extra);
         Assert.False(_connections.TryAdd(new OpenConnection(new Context(), _clock.MonotonicMicroseconds)));
-        OpenConnection extra = _made[^1].Connection;
+        OpenConnection extra = _opened[^1].Connection;
         Assert.False(_connections.MayBeginWork(extra));
-        Assert.True(_connections.MayBeginWork(_made[0].Connection));
+        Assert.True(_connections.MayBeginWork(_opened[0].Connection));
         Assert.Empty(Closed());
 
         // An idle extra connection is evicted in favor of a new one.
         extra.Begin();
         Wait();
-        Make(1);
-        Assert.Equal([Most], Closed());
+        Open(1);
+        Assert.Equal([MaxConnections], Closed());
         Assert.False(_connections.MayBeginWork(extra));
 
         // An idle regular connection is evicted so that an extra one can start work.
-        _made[7].Connection.End(_clock.MonotonicMicroseconds);
+        _opened[7].Connection.End(_clock.MonotonicMicroseconds);
         Assert.False(_connections.MayBeginWork(extra));
         Wait();
         Assert.True(_connections.MayBeginWork(extra));
-        Assert.Equal([7, Most], Closed());
-        Assert.Equal(Most + OpenConnections.Extra - 1, _connections.Count);
+        Assert.Equal([7, MaxConnections], Closed());
+        Assert.Equal(MaxConnections + OpenConnections.Extra - 1, _connections.Count);
     }
 
     private void Wait() => _clock.MonotonicMicroseconds += 2_000_000;
 
-    private void Make(int count)
+    private void Open(int count)
     {
         for (int i = 0; i < count; i++)
         {
             var context = new Context();
-            _made.Add((context, new OpenConnection(context, _clock.MonotonicMicroseconds)));
-            Assert.True(_connections.TryAdd(_made[^1].Connection));
+            _opened.Add((context, new OpenConnection(context, _clock.MonotonicMicroseconds)));
+            Assert.True(_connections.TryAdd(_opened[^1].Connection));
         }
     }
 
-    private int[] Closed() => [.. Enumerable.Range(0, _made.Count).Where(i => _made[i].Context.IsAborted)];
+    private int[] Closed() => [.. Enumerable.Range(0, _opened.Count).Where(i => _opened[i].Context.IsAborted)];
 
     private sealed class Clock : IClock
     {

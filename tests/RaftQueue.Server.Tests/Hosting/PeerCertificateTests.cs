@@ -31,7 +31,7 @@ public sealed class PeerCertificateTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task ARenewedCertificateCountsAndABrokenOneDoesNot()
+    public async Task ARenewedCertificateIsLoadedAndAnInvalidOneIsIgnored()
     {
         PeerCertificate certificate = _node.Host.Server.Options.PeerTls!;
         Assert.Equal(90, await DaysLeftAsync());

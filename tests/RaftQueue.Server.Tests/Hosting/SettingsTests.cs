@@ -8,7 +8,7 @@ namespace RaftQueue.Server.Tests.Hosting;
 public sealed class SettingsTests
 {
     [Fact]
-    public void TheExampleOfTheContractIsTaken()
+    public void TheDocumentedExampleIsAccepted()
     {
         const string Json = """
             { "RaftQueue": {
@@ -35,7 +35,7 @@ public sealed class SettingsTests
     [InlineData(10_000, 8, 1_541)]
     [InlineData(10_000, 32, 462)]
     [InlineData(3, 4, 3)]
-    public void QueuesAreSharedByTheShards(long all, int shards, long ofOne) => Assert.Equal(ofOne, NodeStarting.QueuesOfAShard(all, shards));
+    public void TheQueueLimitIsDividedAmongShards(long all, int shards, long perShard) => Assert.Equal(perShard, NodeStartup.MaxQueuesPerShard(all, shards));
 
     [Theory]
     [InlineData("NodeId", "0", "integer from 1")]
@@ -82,13 +82,13 @@ public sealed class SettingsTests
     [InlineData("TrustedProxies", "10.0.0.1;10.0.0.2", "IP addresses or networks")]
     [InlineData("TrustedProxies", "10.0.0.0/33", "IP addresses or networks")]
     [InlineData("TrustedProxies:0", "10.0.0.1", "IP addresses or networks")]
-    public void AWrongSettingIsNamedInOneLine(string name, string value, string mayBe)
+    public void AnInvalidSettingIsReportedInOneLine(string name, string value, string expected)
     {
-        Dictionary<string, string?> settings = Good();
+        Dictionary<string, string?> settings = ValidSettings();
         settings[$"RaftQueue:{name}"] = value;
         string message = Assert.Throws<SettingsException>(() => Read(settings)).Message;
         Assert.Contains($"RaftQueue:{name.Split(':')[0]}", message, StringComparison.Ordinal);
-        Assert.Contains(mayBe, message, StringComparison.Ordinal);
+        Assert.Contains(expected, message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', message);
         if (value.Length > 0 && !name.EndsWith(":Value", StringComparison.Ordinal) && !name.StartsWith("PeerTls", StringComparison.Ordinal)
             && name is not ("Members:x:Id" or "TrustedProxies:0")) Assert.Contains($"\"{value}\"", message, StringComparison.Ordinal);
@@ -103,7 +103,7 @@ public sealed class SettingsTests
     [InlineData("RaftQueue:HttpLimits:AdminToken")]
     public void AnAdminTokenIsNeverShown(string name)
     {
-        Dictionary<string, string?> settings = Good();
+        Dictionary<string, string?> settings = ValidSettings();
         settings[name] = "s3cret";
         string message = Assert.Throws<SettingsException>(() => Read(settings)).ToString();
         Assert.Contains("AdminToken", message, StringComparison.OrdinalIgnoreCase);
@@ -115,9 +115,9 @@ public sealed class SettingsTests
     [InlineData("fifteen-letters")]
     [InlineData("sixteen letters!")]
     [InlineData("sechzehn-zeichen-ü")]
-    public void AnAdminTokenIsNoGuess(string token)
+    public void AWeakOrMalformedAdminTokenIsRejected(string token)
     {
-        Dictionary<string, string?> settings = Good();
+        Dictionary<string, string?> settings = ValidSettings();
         settings["RaftQueue:AdminToken"] = token;
         string message = Assert.Throws<SettingsException>(() => Read(settings)).Message;
         Assert.Contains("RaftQueue:AdminToken", message, StringComparison.Ordinal);
@@ -133,7 +133,7 @@ public sealed class SettingsTests
     [InlineData("--AdminToken", "s3cret")]
     [InlineData("--RaftQueue:AdminToken", "my", "s3cret")]
     [InlineData("--RaftQueue:AdminToken", "--s3cret")]
-    public void NorIsOneOnTheCommandLine(params string[] args)
+    public void AnAdminTokenOnTheCommandLineIsNeverShown(params string[] args)
     {
         string message = Assert.Throws<SettingsException>(() => ConfigurationSources.Build(args)).ToString();
         Assert.DoesNotContain("s3cret", message, StringComparison.Ordinal);
@@ -143,7 +143,7 @@ public sealed class SettingsTests
     [InlineData("""{"AdminToken":"s3cret"}""")]
     [InlineData("""{"RaftQueue":{"AdminToken":ns3cret}}""")]
     [InlineData("""{"RaftQueue":{"AdminToken":"a","AdminToken":"s3cret"}}""")]
-    public void NorIsOneInAWrongFile(string content)
+    public void AnAdminTokenInAnInvalidFileIsNeverShown(string content)
     {
         string file = Path.GetTempFileName();
         File.WriteAllText(file, content);
@@ -155,7 +155,7 @@ public sealed class SettingsTests
     [Fact]
     public void EachShardNeedsMemory()
     {
-        Dictionary<string, string?> settings = Good();
+        Dictionary<string, string?> settings = ValidSettings();
         (settings["RaftQueue:Shards"], settings["RaftQueue:MemoryBudgetMiB"]) = ("8", "32");
         Assert.Equal(32, Read(settings).MemoryBudgetMiB);
         settings["RaftQueue:MemoryBudgetMiB"] = "31";
@@ -170,9 +170,9 @@ public sealed class SettingsTests
     [InlineData("Http")]
     [InlineData("Peer")]
     [InlineData("Members:0:Id")]
-    public void AMissingSettingIsNamed(string name)
+    public void AMissingSettingIsReported(string name)
     {
-        Dictionary<string, string?> settings = Good();
+        Dictionary<string, string?> settings = ValidSettings();
         settings.Remove($"RaftQueue:{name}");
         string message = Assert.Throws<SettingsException>(() => Read(settings)).Message;
         Assert.Contains($"RaftQueue:{name} is missing", message, StringComparison.Ordinal);
@@ -181,7 +181,7 @@ public sealed class SettingsTests
     [Fact]
     public void MembersMustDiffer()
     {
-        Dictionary<string, string?> settings = Good();
+        Dictionary<string, string?> settings = ValidSettings();
         settings["RaftQueue:Members:1:Id"] = "1";
         settings["RaftQueue:Members:1:Peer"] = "127.0.0.1:9";
         settings["RaftQueue:Members:1:Http"] = "http://127.0.0.1:9";
@@ -198,9 +198,9 @@ public sealed class SettingsTests
     [InlineData("http://localhost:80", false)]
     [InlineData("http://[::1]:80", false)]
     [InlineData("http://127.0.0.5:80", false)]
-    public void OtherAddressesNeedATokenOrAllowAnonymous(string http, bool needed)
+    public void NonLoopbackAddressesRequireATokenOrAllowAnonymous(string http, bool needed)
     {
-        Dictionary<string, string?> settings = Good();
+        Dictionary<string, string?> settings = ValidSettings();
         settings["RaftQueue:Http"] = http;
         string? refused = Record.Exception(() => Read(settings))?.Message;
         Assert.Equal(needed, refused is not null);
@@ -215,9 +215,9 @@ public sealed class SettingsTests
     [InlineData("[::1]:9090", false)]
     [InlineData("0.0.0.0:9090", true)]
     [InlineData("node1.raft:9090", true)]
-    public void OtherNodesAreOnlyListenedForWithASecretOrCertificates(string peer, bool needed)
+    public void ANonLoopbackPeerAddressRequiresASecretOrCertificates(string peer, bool needed)
     {
-        Dictionary<string, string?> settings = new(Good()) { ["RaftQueue:Peer"] = peer };
+        Dictionary<string, string?> settings = new(ValidSettings()) { ["RaftQueue:Peer"] = peer };
         string? refused = Record.Exception(() => Read(settings))?.Message;
         Assert.Equal(needed, refused is not null);
         if (refused is not null) Assert.Matches("^RaftQueue:Peer .* RaftQueue:ClusterSecret .* RaftQueue:PeerTls ", refused);
@@ -234,7 +234,7 @@ public sealed class SettingsTests
     }
 
     [Fact]
-    public void TheCommandLineWinsOverTheFile()
+    public void TheCommandLineOverridesTheFile()
     {
         string file = Path.GetTempFileName();
         try
@@ -253,14 +253,14 @@ public sealed class SettingsTests
     [InlineData("{", "cannot be read as JSON")]
     [InlineData("{\"RaftQueue\":\n{ \"NodeId\" 1 }}", "LineNumber: 1")]
     [InlineData("""{"RaftQeue":{}}""", "RaftQeue")]
-    public void AWrongFileIsRefused(string content, string says)
+    public void AnInvalidFileIsRejected(string content, string expected)
     {
         string file = Path.GetTempFileName();
         try
         {
             File.WriteAllText(file, content);
             string message = Assert.Throws<SettingsException>(() => ConfigurationSources.Build(["--config", file])).Message;
-            Assert.Contains(says, message, StringComparison.Ordinal);
+            Assert.Contains(expected, message, StringComparison.Ordinal);
             Assert.DoesNotContain('\n', message);
         }
         finally
@@ -270,7 +270,7 @@ public sealed class SettingsTests
     }
 
     [Fact]
-    public void WrongArgumentsAreRefused()
+    public void InvalidArgumentsAreRejected()
     {
         Assert.Throws<SettingsException>(() => ConfigurationSources.Build(["--config"]));
         Assert.Throws<SettingsException>(() => ConfigurationSources.Build(["--config", "/nowhere/at/all.json"]));
@@ -282,14 +282,14 @@ public sealed class SettingsTests
     }
 
     [Fact]
-    public async Task AWrongStartIsExitCodeTwo()
+    public async Task InvalidConfigurationExitsWithCodeTwo()
     {
         Assert.Equal(2, await RaftQueueServer.RunAsync(["--config", "/nowhere/at/all.json"], CancellationToken.None));
         Assert.Equal(2, await RaftQueueServer.RunAsync(["--RaftQueue:NodeId=x"], CancellationToken.None));
     }
 
     [Fact]
-    public void EverySettingStandsInTheDocuments()
+    public void EverySettingIsDocumented()
     {
         string directory = AppContext.BaseDirectory;
         while (!File.Exists(Path.Combine(directory, "RaftQueue.sln"))) directory = Path.GetDirectoryName(directory)!;
@@ -304,7 +304,7 @@ public sealed class SettingsTests
     private static ServerOptions Read(Dictionary<string, string?> settings) =>
         SettingsReader.Read(new ConfigurationBuilder().AddInMemoryCollection(settings).Build());
 
-    private static Dictionary<string, string?> Good() => new()
+    private static Dictionary<string, string?> ValidSettings() => new()
     {
         ["RaftQueue:ClusterId"] = "demo",
         ["RaftQueue:NodeId"] = "1",

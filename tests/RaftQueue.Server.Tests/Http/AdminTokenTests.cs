@@ -25,10 +25,10 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
             string path = "/" + string.Join('/', route.RoutePattern.PathSegments.Select(segment => (segment.Parts[0] as RoutePatternLiteralPart)?.Content ?? "x"));
             foreach (string method in route.Metadata.GetRequiredMetadata<IHttpMethodMetadata>().HttpMethods)
             {
-                int without = await AskAsync(method, path, null);
+                int without = await GetStatusAsync(method, path, null);
                 if (without != 401) open.Add(pattern);
-                Assert.Equal((method, path, without), (method, path, await AskAsync(method, path, "Bearer wrong-horse.battery_staple")));
-                Assert.NotEqual((method, path, 401), (method, path, await AskAsync(method, path, $"Bearer {Token}")));
+                Assert.Equal((method, path, without), (method, path, await GetStatusAsync(method, path, "Bearer wrong-horse.battery_staple")));
+                Assert.NotEqual((method, path, 401), (method, path, await GetStatusAsync(method, path, $"Bearer {Token}")));
             }
         }
 
@@ -38,7 +38,7 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
     }
 
     [Fact]
-    public async Task TheAnswerSaysWhatToDo()
+    public async Task TheUnauthorizedResponseExplainsHowToAuthenticate()
     {
         Reply reply = await _http.GetReplyAsync("/v1/queues");
         Assert.Equal((401, "unauthorized", "Bearer"), (reply.Status, reply.Code, reply.Header("WWW-Authenticate")));
@@ -47,7 +47,7 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
     }
 
     [Fact]
-    public async Task AWrongTokenIsToldFromAMissingOne()
+    public async Task AWrongTokenIsDistinguishedFromAMissingOne()
     {
         Reply wrong = await _http.SendAsync(HttpMethod.Get, "/v1/queues", null, null, ("Authorization", "Bearer wrong-horse.battery_staple"));
         Assert.Equal((401, "unauthorized"), (wrong.Status, wrong.Code));
@@ -56,35 +56,35 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
 
     /// <summary>The dashboard exchanges the token for this cookie.</summary>
     [Fact]
-    public async Task ABrowserGetsACookieThatDoesForTheToken()
+    public async Task ABrowserGetsASessionCookieThatReplacesTheToken()
     {
         Reply begun = await _http.SendAsync(HttpMethod.Post, "/v1/session", null, null, ("Authorization", $"Bearer {Token}"));
         Assert.Equal(204, begun.Status);
         string[] cookie = begun.Header("Set-Cookie")!.Split("; ");
         Assert.DoesNotContain(Token, cookie[0], StringComparison.Ordinal);
         Assert.Equal(["httponly", "path=/", "samesite=strict"], cookie[1..].Order(StringComparer.Ordinal));
-        Assert.Equal(200, await AskWithCookieAsync(cookie[0]));
-        Assert.Equal(200, await AskWithCookieAsync($"other=1; {cookie[0]}"));
+        Assert.Equal(200, await GetStatusWithCookieAsync(cookie[0]));
+        Assert.Equal(200, await GetStatusWithCookieAsync($"other=1; {cookie[0]}"));
         // a session cannot renew itself
         Assert.Equal(401, (await _http.SendAsync(HttpMethod.Post, "/v1/session", null, null, ("Cookie", cookie[0]))).Status);
-        Assert.Equal(401, await AskWithCookieAsync(cookie[0][..^1] + (cookie[0][^1] == '0' ? '1' : '0')));
+        Assert.Equal(401, await GetStatusWithCookieAsync(cookie[0][..^1] + (cookie[0][^1] == '0' ? '1' : '0')));
         string[] parts = cookie[0].Split('=', '.');
-        Assert.Equal(401, await AskWithCookieAsync($"{parts[0]}={parts[1]}0.{parts[2]}")); // a forged later expiry
-        Assert.Equal(401, await AskWithCookieAsync($"{parts[0]}={parts[1]}"));
+        Assert.Equal(401, await GetStatusWithCookieAsync($"{parts[0]}={parts[1]}0.{parts[2]}")); // a forged later expiry
+        Assert.Equal(401, await GetStatusWithCookieAsync($"{parts[0]}={parts[1]}"));
         Reply foreign = await _http.PostAsync("/v1/queues/q/jobs", "{}", ("Cookie", cookie[0]), ("Origin", "http://127.0.0.1:3000"));
         Assert.Equal((403, "forbidden"), (foreign.Status, foreign.Code));
 
-        async Task<int> AskWithCookieAsync(string sent) => (await _http.SendAsync(HttpMethod.Get, "/v1/queues", null, null, ("Cookie", sent))).Status;
+        async Task<int> GetStatusWithCookieAsync(string sent) => (await _http.SendAsync(HttpMethod.Get, "/v1/queues", null, null, ("Cookie", sent))).Status;
     }
 
     [Theory]
     [InlineData("GET", "/v1/nothing", 404)]
     [InlineData("GET", "/healthz", 404)]
     [InlineData("PUT", "/v1/leases", 405)]
-    public async Task WhatIsNotThereIsToldToThoseWithTheToken(string method, string path, int status)
+    public async Task UnknownRoutesAreRevealedOnlyToAuthenticatedClients(string method, string path, int status)
     {
-        Assert.Equal(401, await AskAsync(method, path, null));
-        Assert.Equal(status, await AskAsync(method, path, $"Bearer {Token}"));
+        Assert.Equal(401, await GetStatusAsync(method, path, null));
+        Assert.Equal(status, await GetStatusAsync(method, path, $"Bearer {Token}"));
     }
 
     [Theory]
@@ -97,10 +97,10 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
     [InlineData(false, $"Bearer {Token}x")]
     [InlineData(false, $"Bearer {Token}, Bearer {Token}")]
     [InlineData(false, "Bearer CORRECT-HORSE.BATTERY_STAPLE~1+/=")]
-    public async Task OnlyTheWholeTokenCounts(bool isRight, string header) => Assert.Equal(isRight ? 200 : 401, await AskAsync("GET", "/v1/queues", header));
+    public async Task OnlyTheExactTokenIsAccepted(bool isValid, string header) => Assert.Equal(isValid ? 200 : 401, await GetStatusAsync("GET", "/v1/queues", header));
 
     [Fact]
-    public async Task TheBodyIsNotWaitedFor()
+    public async Task AnUnauthenticatedRequestIsRejectedBeforeItsBodyArrives()
     {
         using RawConnection connection = await RawConnection.OpenAsync(locked.Node.Host.Address);
         await connection.SendAsync("POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 5000000\r\n\r\n"u8.ToArray());
@@ -109,7 +109,7 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
 
     /// <summary>Some tools send a token with every request.</summary>
     [Fact]
-    public async Task ANodeWithoutTheSettingTakesAnyToken()
+    public async Task ANodeWithoutTheSettingAcceptsAnyToken()
     {
         var open = new TestNode();
         await open.InitializeAsync();
@@ -119,12 +119,12 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
     }
 
     /// <summary>Sends a request and returns only its status code, because the response may be an endless stream.</summary>
-    private async Task<int> AskAsync(string method, string path, string? authorization)
+    private async Task<int> GetStatusAsync(string method, string path, string? authorization)
     {
         using var request = new HttpRequestMessage(new HttpMethod(method), path);
         if (authorization is not null) Assert.True(request.Headers.TryAddWithoutValidation("Authorization", authorization));
-        using HttpResponseMessage answer = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
-        return (int)answer.StatusCode;
+        using HttpResponseMessage response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+        return (int)response.StatusCode;
     }
 
     public sealed class LockedNode : IAsyncLifetime

@@ -7,7 +7,7 @@ namespace RaftQueue.Server.Tests.Http;
 public sealed class BackupTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
-    public async Task ABackupHasWhatWasConfirmedBefore()
+    public async Task ABackupContainsEarlierAcknowledgedWrites()
     {
         await node.Http.PostAsync("/v1/queues/saved/jobs", """{"payload":"to be found in the backup"}""");
         Reply reply = await node.Http.GetReplyAsync("/v1/cluster/backup");
@@ -19,7 +19,7 @@ public sealed class BackupTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task ACheckpointIsAnsweredWhenItIsWritten()
+    public async Task ACheckpointRequestReturnsOnceTheCheckpointIsWritten()
     {
         await node.Http.PostAsync("/v1/queues/saved/jobs", """{"payload":1}""");
         Reply reply = await node.Http.SendAsync(HttpMethod.Post, "/v1/cluster/checkpoint", null, null);

@@ -13,7 +13,7 @@ public sealed class ClusterChangesTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{}""", 400, "/to")]
     [InlineData("""{"to":1,"shard":1}""", 400, "/shard")]
     [InlineData("""{"to":1,"node":1}""", 400, "/node")]
-    public async Task ALeaderIsAMemberOfAShard(string body, int status, string? pointer)
+    public async Task ALeadershipTransferRequiresAValidMemberAndShard(string body, int status, string? pointer)
     {
         Reply reply = await node.Http.PostAsync("/v1/cluster/leader", body);
         Assert.Equal(status, reply.Status);
@@ -37,11 +37,11 @@ public sealed class ClusterChangesTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("1", 409, "wrong_state", "the only voter")]
     [InlineData("7", 404, "not_found", "The members are 1")]
     [InlineData("x", 404, "not_found", "The members are 1")]
-    public async Task WhoCannotBeRemovedStays(string id, int status, string code, string says)
+    public async Task RemovingTheLastVoterOrAnUnknownMemberIsRejected(string id, int status, string code, string expected)
     {
         Reply reply = await node.Http.SendAsync(HttpMethod.Delete, $"/v1/cluster/members/{id}", null, null);
         Assert.Equal((status, code), (reply.Status, reply.Code));
-        Assert.Contains(says, reply.Json["detail"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.Contains(expected, reply.Json["detail"]!.GetValue<string>(), StringComparison.Ordinal);
     }
 
     /// <summary>The added node does not need to be running yet.</summary>

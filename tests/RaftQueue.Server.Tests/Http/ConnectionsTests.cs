@@ -6,10 +6,10 @@ namespace RaftQueue.Server.Tests.Http;
 /// <summary>Tests the behavior at the connection limit.</summary>
 public sealed class ConnectionsTests : IAsyncLifetime
 {
-    private const int Most = 4;
-    private static readonly byte[] Alive = Encoding.ASCII.GetBytes("GET /healthz/live HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+    private const int MaxConnections = 4;
+    private static readonly byte[] LivenessRequest = Encoding.ASCII.GetBytes("GET /healthz/live HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
 
-    private readonly TestNode _node = new(new Dictionary<string, string?> { ["RaftQueue:HttpLimits:MaxConnections"] = $"{Most}" });
+    private readonly TestNode _node = new(new Dictionary<string, string?> { ["RaftQueue:HttpLimits:MaxConnections"] = $"{MaxConnections}" });
     private readonly List<RawConnection> _held = [];
 
     public async Task InitializeAsync()
@@ -17,13 +17,13 @@ public sealed class ConnectionsTests : IAsyncLifetime
         await _node.InitializeAsync();
         _node.Http.DefaultRequestHeaders.ConnectionClose = true; // use a new connection for each request
         await _node.Http.GetReplyAsync("/healthz/live");
-        await AwaitAsync(() => Task.FromResult(_node.Host.Connections.Count == 0));
+        await WaitUntilAsync(() => Task.FromResult(_node.Host.Connections.Count == 0));
     }
 
     [Fact]
-    public async Task ThoseThatRestMakeWay()
+    public async Task IdleConnectionsAreEvicted()
     {
-        for (int i = 0; i < 2 * Most; i++)
+        for (int i = 0; i < 2 * MaxConnections; i++)
         {
             _held.Add(await RawConnection.OpenAsync(_node.Host.Address));
             await _held[^1].SendAsync(Encoding.ASCII.GetBytes("GET /healthz/live HTTP/1.1\r\nHost: localhost\r\n\r\n"));
@@ -32,27 +32,27 @@ public sealed class ConnectionsTests : IAsyncLifetime
 
         Assert.Equal(200, (await _node.Http.GetReplyAsync("/healthz/live")).Status);
         // succeeds once some connections have been idle long enough
-        await AwaitAsync(async () => (await EnqueueAsync("q")).Status == 201);
-        Assert.DoesNotContain("HTTP/1.1 200", await AskAsync(_held[0]), StringComparison.Ordinal);
-        Assert.Contains("HTTP/1.1 200", await AskAsync(_held[^1]), StringComparison.Ordinal);
+        await WaitUntilAsync(async () => (await EnqueueAsync("q")).Status == 201);
+        Assert.DoesNotContain("HTTP/1.1 200", await ProbeAsync(_held[0]), StringComparison.Ordinal);
+        Assert.Contains("HTTP/1.1 200", await ProbeAsync(_held[^1]), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task WhereAllWaitForJobsWorkIsFinishedAndNoneAdded()
+    public async Task IfAllConnectionsLongPollJobsCanBeFinishedButNotEnqueued()
     {
         Assert.Equal(201, (await EnqueueAsync("begun")).Status);
         Reply leased = await _node.Http.PostAsync("/v1/leases", """{"queues":["begun"]}""");
         string token = leased.Json["jobs"]![0]!["lease"]!["token"]!.GetValue<string>();
-        await AwaitAsync(() => Task.FromResult(_node.Host.Connections.Count == 0));
+        await WaitUntilAsync(() => Task.FromResult(_node.Host.Connections.Count == 0));
         const string Body = """{"queues":["awaited"],"waitMs":60000}""";
-        for (int i = 0; i < Most; i++)
+        for (int i = 0; i < MaxConnections; i++)
         {
             _held.Add(await RawConnection.OpenAsync(_node.Host.Address));
             await _held[^1].SendAsync(Encoding.ASCII.GetBytes(
                 $"POST /v1/leases HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: {Body.Length}\r\n\r\n{Body}"));
         }
 
-        await AwaitAsync(() => Task.FromResult(_node.Host.RequestsUnderWay == Most));
+        await WaitUntilAsync(() => Task.FromResult(_node.Host.RequestsInFlight == MaxConnections));
         Assert.Equal(200, (await _node.Http.GetReplyAsync("/healthz/ready")).Status);
         Reply extended = await _node.Http.PostAsync("/v1/leases/extend", $$"""{"extends":[{"token":"{{token}}","leaseMs":60000}]}""");
         Assert.Equal("ok", extended.Json["results"]![0]!["status"]!.GetValue<string>());
@@ -70,18 +70,18 @@ public sealed class ConnectionsTests : IAsyncLifetime
         Assert.Contains("\"code\":\"overloaded\"", refused, StringComparison.Ordinal);
 
         _held[0].Dispose();
-        await AwaitAsync(async () => (await EnqueueAsync("awaited")).Status == 201);
+        await WaitUntilAsync(async () => (await EnqueueAsync("awaited")).Status == 201);
     }
 
     /// <summary>An unauthenticated client can request the OpenAPI document and never read the response.</summary>
     [Fact]
-    public async Task ThoseWithoutTheTokenLockNobodyOut()
+    public async Task UnauthenticatedConnectionsCannotLockOutOtherClients()
     {
         const string Token = "0123456789abcdef";
-        var locked = new TestNode(new Dictionary<string, string?> { ["RaftQueue:HttpLimits:MaxConnections"] = $"{Most}", ["RaftQueue:AdminToken"] = Token });
+        var locked = new TestNode(new Dictionary<string, string?> { ["RaftQueue:HttpLimits:MaxConnections"] = $"{MaxConnections}", ["RaftQueue:AdminToken"] = Token });
         await locked.InitializeAsync();
         byte[] requests = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat("GET /openapi/v1.json HTTP/1.1\r\nHost: localhost\r\n\r\n", 50)));
-        for (int i = 0; i < Most + OpenConnections.Extra; i++)
+        for (int i = 0; i < MaxConnections + OpenConnections.Extra; i++)
         {
             _held.Add(await RawConnection.OpenAsync(locked.Host.Address, receiveBufferBytes: 4096));
             await _held[^1].SendAsync(requests);
@@ -90,8 +90,8 @@ public sealed class ConnectionsTests : IAsyncLifetime
         locked.Http.DefaultRequestHeaders.ConnectionClose = true;
         int alive = 0, enqueued = 0;
         // succeeds once those connections are a second old
-        await AwaitAsync(async () => (alive = await StatusAsync(HttpMethod.Get, "/healthz/live")) == 200);
-        await AwaitAsync(async () => (enqueued = await StatusAsync(HttpMethod.Post, "/v1/queues/q/jobs")) == 201);
+        await WaitUntilAsync(async () => (alive = await StatusAsync(HttpMethod.Get, "/healthz/live")) == 200);
+        await WaitUntilAsync(async () => (enqueued = await StatusAsync(HttpMethod.Post, "/v1/queues/q/jobs")) == 201);
         await locked.DisposeAsync();
         Assert.Equal((200, 201), (alive, enqueued));
 
@@ -114,15 +114,15 @@ public sealed class ConnectionsTests : IAsyncLifetime
         await _node.DisposeAsync();
     }
 
-    private static async Task<string> AskAsync(RawConnection connection)
+    private static async Task<string> ProbeAsync(RawConnection connection)
     {
-        await connection.SendAsync(Alive);
+        await connection.SendAsync(LivenessRequest);
         return await connection.ReceiveAsync();
     }
 
-    private static async Task AwaitAsync(Func<Task<bool>> isSo)
+    private static async Task WaitUntilAsync(Func<Task<bool>> condition)
     {
-        for (int i = 0; !await isSo(); i++)
+        for (int i = 0; !await condition(); i++)
         {
             Assert.True(i < 600, "Timed out waiting for the condition.");
             await Task.Delay(50);

@@ -25,12 +25,12 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("?waitMs=0&waitMs=0", "?waitMs")]
     [InlineData("?WAITMS=0", "?WAITMS")]
     [InlineData("?waitMs=0&a%20b=1", "?a b")]
-    public async Task ParametersAreKnownAndThereOnce(string query, string? wrong)
+    public async Task UnknownOrRepeatedParametersAreRejected(string query, string? errorPointer)
     {
         string id = (await node.Http.PostAsync("/v1/queues/q/jobs", "{}")).Json["id"]!.GetValue<string>();
         Reply reply = await node.Http.GetReplyAsync($"/v1/jobs/{id}{query}");
-        Assert.Equal(wrong is null ? 200 : 400, reply.Status);
-        if (wrong is not null) Assert.Equal(wrong, reply.Json["errors"]![0]!["pointer"]!.GetValue<string>());
+        Assert.Equal(errorPointer is null ? 200 : 400, reply.Status);
+        if (errorPointer is not null) Assert.Equal(errorPointer, reply.Json["errors"]![0]!["pointer"]!.GetValue<string>());
     }
 
     [Theory]
@@ -39,7 +39,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("POST", "/v1/queues/a/b/c")]
     [InlineData("GET", "/v2/queues")]
     [InlineData("GET", "/assets/nothing.js")]
-    public async Task AnUnknownAddressIsNotFound(string method, string path)
+    public async Task AnUnknownPathIsNotFound(string method, string path)
     {
         Reply reply = await node.Http.SendAsync(new HttpMethod(method), path, null, null);
         Assert.Equal((404, "not_found"), (reply.Status, reply.Code));
@@ -51,7 +51,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("POST", "/v1/queues", "GET")]
     [InlineData("GET", "/v1/queues/q/jobs", "POST")]
     [InlineData("DELETE", "/v1/cluster", "GET")]
-    public async Task AWrongMethodSaysWhichAreRight(string method, string path, string allowed)
+    public async Task AnUnsupportedMethodListsTheAllowedMethods(string method, string path, string allowed)
     {
         Reply reply = await node.Http.SendAsync(new HttpMethod(method), path, null, null);
         Assert.Equal((405, "method_not_allowed"), (reply.Status, reply.Code));
@@ -86,7 +86,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("GET", "/v1/tokens")]
     [InlineData("POST", "/v1/tokens")]
     [InlineData("DELETE", "/v1/tokens/t")]
-    public async Task WhatComesLaterSaysSo(string method, string path)
+    public async Task APlannedEndpointReturnsNotImplemented(string method, string path)
     {
         Reply reply = await node.Http.SendAsync(new HttpMethod(method), path, null, null);
         Assert.Equal((501, "not_implemented"), (reply.Status, reply.Code));
@@ -95,7 +95,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
 
     [Theory]
     [InlineData("PATCH /v1/queues/later", """{"defaults":{"onDependencyFailure":"run"}}""")]
-    public async Task AFieldThatComesLaterSaysSoAndNothingIsDone(string address, string body)
+    public async Task APlannedFieldReturnsNotImplementedAndHasNoEffect(string address, string body)
     {
         string[] parts = address.Split(' ');
         var method = new HttpMethod(parts.Length > 1 ? parts[0] : "POST");
@@ -111,7 +111,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("application/x-www-form-urlencoded")]
     [InlineData("application/problem+json")]
     [InlineData(null)]
-    public async Task AnotherTypeOfBodyIsRefused(string? type)
+    public async Task AnUnsupportedContentTypeIsRejected(string? type)
     {
         foreach (string path in new[] { "/v1/queues/q/jobs", "/v1/leases", "/v1/leases/ack" })
         {
@@ -123,7 +123,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task ACompressedBodyIsRefused()
+    public async Task ACompressedBodyIsRejected()
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, "/v1/queues/q/jobs") { Content = new StringContent("{}", Encoding.UTF8, "application/json") };
         request.Content.Headers.ContentEncoding.Add("gzip");
@@ -135,11 +135,11 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("application/json; charset=UTF-8")]
     [InlineData("application/json;charset=\"utf-8\"")]
     [InlineData("APPLICATION/JSON")]
-    public async Task JsonMayBeSaidInSeveralWays(string type) =>
+    public async Task VariantsOfTheJsonContentTypeAreAccepted(string type) =>
         Assert.Equal(201, (await node.Http.SendAsync(HttpMethod.Post, "/v1/queues/types/jobs", "{}"u8.ToArray(), type)).Status);
 
     [Fact]
-    public async Task AMissingBodyIsRefused()
+    public async Task AMissingBodyIsRejected()
     {
         foreach (string path in new[] { "/v1/queues/q/jobs", "/v1/leases", "/v1/leases/nack" })
         {
@@ -168,7 +168,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("https://localhost:8443", "localhost:8443", 200)]
     [InlineData("https://localhost", "localhost:80", 403)]
     [InlineData("https://localhost:8443", "localhost", 403)]
-    public async Task AnOriginWithoutAPortHasThatOfItsScheme(string origin, string host, int status)
+    public async Task AnOriginWithoutAPortUsesTheDefaultPortOfItsScheme(string origin, string host, int status)
     {
         Reply reply = await node.Http.SendAsync(HttpMethod.Get, "/v1/queues", null, null, ("Origin", origin), ("Host", host));
         Assert.Equal(status, reply.Status);
@@ -181,14 +181,14 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("127.0.0.1", "https://evil.example", 403)]
     [InlineData("10.0.0.1", "https://queue.example", 403)]
     [InlineData("", "https://queue.example", 403)]
-    public async Task WhatATrustedProxySaysOfTheHostCounts(string trusted, string origin, int status)
+    public async Task TheForwardedHostOfATrustedProxyIsHonored(string trusted, string origin, int status)
     {
-        var behind = new TestNode(new Dictionary<string, string?> { ["RaftQueue:TrustedProxies"] = trusted, ["RaftQueue:AllowedHosts"] = "queue.example, upstream" });
-        await behind.InitializeAsync();
-        Reply reply = await behind.Http.SendAsync(
+        var proxied = new TestNode(new Dictionary<string, string?> { ["RaftQueue:TrustedProxies"] = trusted, ["RaftQueue:AllowedHosts"] = "queue.example, upstream" });
+        await proxied.InitializeAsync();
+        Reply reply = await proxied.Http.SendAsync(
             HttpMethod.Get, "/v1/queues", null, null,
             ("Origin", origin), ("Host", "upstream:8080"), ("X-Forwarded-Host", "queue.example"), ("X-Forwarded-Proto", "https"));
-        await behind.DisposeAsync();
+        await proxied.DisposeAsync();
         Assert.Equal(status, reply.Status);
     }
 
@@ -208,7 +208,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("evil.example", 403)]
     [InlineData("internal.example", 403)]
     [InlineData("127.0.0.1.evil.example", 403)]
-    public async Task WithoutATokenANodeIsOnlyAskedByItsOwnNames(string host, int status)
+    public async Task WithoutATokenOnlyKnownHostNamesAreAccepted(string host, int status)
     {
         var named = new TestNode(new Dictionary<string, string?> { ["RaftQueue:Members:0:Http"] = "http://node1.example:80", ["RaftQueue:AllowedHosts"] = "*.internal.example" });
         await named.InitializeAsync();
@@ -221,24 +221,24 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task APageCannotSayThatAProxyWasAskedByAnotherName()
+    public async Task AForwardedHostCannotMaskAnUnknownHost()
     {
-        var behind = new TestNode(new Dictionary<string, string?> { ["RaftQueue:TrustedProxies"] = "127.0.0.1" });
-        await behind.InitializeAsync();
-        Reply reply = await behind.Http.SendAsync(HttpMethod.Get, "/v1/queues", null, null, ("Host", "evil.example"), ("X-Forwarded-Host", "localhost"));
-        await behind.DisposeAsync();
+        var proxied = new TestNode(new Dictionary<string, string?> { ["RaftQueue:TrustedProxies"] = "127.0.0.1" });
+        await proxied.InitializeAsync();
+        Reply reply = await proxied.Http.SendAsync(HttpMethod.Get, "/v1/queues", null, null, ("Host", "evil.example"), ("X-Forwarded-Host", "localhost"));
+        await proxied.DisposeAsync();
         Assert.Equal(403, reply.Status);
     }
 
     [Fact]
-    public async Task TheOwnOriginIsServed()
+    public async Task ASameOriginRequestIsServed()
     {
         string origin = node.Host.Address.GetLeftPart(UriPartial.Authority);
         Assert.Equal(201, (await node.Http.PostAsync("/v1/queues/origin/jobs", "{}", ("Origin", origin))).Status);
     }
 
     [Fact]
-    public async Task AnIdempotencyKeyGivesTheFirstOutcome()
+    public async Task AnIdempotencyKeyReplaysTheFirstOutcome()
     {
         Reply first = await node.Http.PostAsync("/v1/queues/idem/jobs", """{"payload":1}""", ("Idempotency-Key", "k 1"));
         Reply again = await node.Http.PostAsync("/v1/queues/idem/jobs", """{"payload":1}""", ("Idempotency-Key", "k 1"));
@@ -255,7 +255,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task AKeyedLeaseGivesTheSameLeases()
+    public async Task AKeyedLeaseRequestReplaysTheSameLeases()
     {
         await node.Http.PostAsync("/v1/queues/idlease/jobs", """{"jobs":[{},{}]}""");
         Reply first = await node.Http.PostAsync("/v1/leases", """{"queues":["idlease"]}""", ("Idempotency-Key", "l"));
@@ -267,7 +267,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
 
     /// <summary>A stopping worker repeats its last request without waiting.</summary>
     [Fact]
-    public async Task HowLongAKeyedLeaseWaitsIsNoPartOfItsBody()
+    public async Task AKeyedLeaseRequestMayBeRepeatedWithADifferentWait()
     {
         await node.Http.PostAsync("/v1/queues/idwait/jobs", """{"jobs":[{},{}]}""");
         Reply first = await node.Http.PostAsync("/v1/leases", """{"queues":["idwait"],"waitMs":20000,"worker":"w"}""", ("Idempotency-Key", "w"));
@@ -282,19 +282,19 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData("")]
     [InlineData("a\tb")]
-    public async Task ABadIdempotencyKeyIsRefused(string key)
+    public async Task AnInvalidIdempotencyKeyIsRejected(string key)
     {
         Assert.Equal(400, (await node.Http.PostAsync("/v1/queues/q/jobs", "{}", ("Idempotency-Key", key))).Status);
         Assert.Equal(400, (await node.Http.PostAsync("/v1/queues/q/jobs", "{}", ("Idempotency-Key", new string('k', 129)))).Status);
     }
 
     [Fact]
-    public async Task ABodyTooLargeIsRefusedByItsLengthAndWhileItComes()
+    public async Task AnOversizedBodyIsRejectedByContentLengthOrWhileStreaming()
     {
         byte[] large = new byte[(8 << 20) + 1];
         Array.Fill(large, (byte)' ');
-        Reply told = await node.Http.SendAsync(HttpMethod.Post, "/v1/queues/q/jobs", large, "application/json");
-        Assert.Equal((413, "payload_too_large"), (told.Status, told.Code));
+        Reply declared = await node.Http.SendAsync(HttpMethod.Post, "/v1/queues/q/jobs", large, "application/json");
+        Assert.Equal((413, "payload_too_large"), (declared.Status, declared.Code));
         string head = "POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n";
         byte[] chunk = [.. "100000\r\n"u8, .. new byte[1 << 20], .. "\r\n"u8];
         using RawConnection connection = await RawConnection.OpenAsync(node.Host.Address);
@@ -306,7 +306,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task AClientThatSendsABodyTooLargeBeforeItListensHearsTheAnswer(bool chunked)
+    public async Task AClientThatSendsAnOversizedBodyBeforeReadingGetsTheResponse(bool chunked)
     {
         byte[] large = new byte[20 << 20];
         string length = chunked ? "Transfer-Encoding: chunked" : $"Content-Length: {large.Length}";
@@ -323,7 +323,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task AClientThatListensHearsAtOnceThatItsBodyIsTooLarge()
+    public async Task AnOversizedContentLengthIsRejectedImmediately()
     {
         using RawConnection connection = await RawConnection.OpenAsync(node.Host.Address);
         await connection.SendAsync("POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 20000000\r\n\r\n{"u8.ToArray());
@@ -345,7 +345,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task RepliesNameNoServer()
+    public async Task RepliesHaveNoServerHeader()
     {
         Reply reply = await node.Http.GetReplyAsync("/healthz/ready");
         Assert.Equal(200, reply.Status);
@@ -353,7 +353,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task TheInterfaceIsDescribedWhole()
+    public async Task TheOpenApiDocumentCoversEveryRoute()
     {
         Reply reply = await node.Http.GetReplyAsync("/openapi/v1.json");
         Assert.Equal((200, "application/json"), (reply.Status, reply.Message.Content.Headers.ContentType!.MediaType));
@@ -366,9 +366,9 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
             {
                 if ((method, route.RoutePattern.RawText) == ("POST", "/")) continue; // the SQS endpoint
                 string address = route.RoutePattern.RawText!.Replace("{", "", StringComparison.Ordinal).Replace("}", "", StringComparison.Ordinal);
-                using HttpResponseMessage answer = await node.Http.SendAsync(
+                using HttpResponseMessage response = await node.Http.SendAsync(
                     new HttpRequestMessage(new HttpMethod(method), address), HttpCompletionOption.ResponseHeadersRead);
-                if ((int)answer.StatusCode != 501) served.Add($"{method} {route.RoutePattern.RawText}");
+                if ((int)response.StatusCode != 501) served.Add($"{method} {route.RoutePattern.RawText}");
             }
         }
 

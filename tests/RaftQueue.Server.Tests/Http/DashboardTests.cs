@@ -14,7 +14,7 @@ public sealed partial class DashboardTests(TestNode node) : IClassFixture<TestNo
     [InlineData("/assets/views/overview.js", "text/javascript")]
     [InlineData("/assets/style.css", "text/css")]
     [InlineData("/assets/icon.svg", "image/svg+xml")]
-    public async Task AFileComesWithItsTypeAndMayDoNothingButTalkToThisNode(string path, string type)
+    public async Task AFileIsServedWithItsContentTypeAndSecurityHeaders(string path, string type)
     {
         Reply reply = await node.Http.GetReplyAsync(path);
         Assert.Equal((200, type), (reply.Status, reply.Message.Content.Headers.ContentType!.MediaType));
@@ -25,7 +25,7 @@ public sealed partial class DashboardTests(TestNode node) : IClassFixture<TestNo
     }
 
     [Fact]
-    public async Task WhatTheBrowserHasIsNotSentAgain()
+    public async Task ACachedFileIsNotSentAgain()
     {
         Reply first = await node.Http.GetReplyAsync("/assets/app.js");
         Reply again = await node.Http.SendAsync(HttpMethod.Get, "/assets/app.js", null, null, ("If-None-Match", first.Header("ETag")!));
@@ -38,7 +38,7 @@ public sealed partial class DashboardTests(TestNode node) : IClassFixture<TestNo
 
     /// <summary>A file that was renamed or omitted from the assembly would cause a blank page.</summary>
     [Fact]
-    public async Task AllThatTheFilesNameIsThere()
+    public async Task EveryReferencedFileExists()
     {
         var seen = new HashSet<string>();
         var open = new Queue<string>(["/"]);
@@ -47,9 +47,9 @@ public sealed partial class DashboardTests(TestNode node) : IClassFixture<TestNo
             if (!seen.Add(path)) continue;
             Reply reply = await node.Http.GetReplyAsync(path);
             Assert.True(reply.Status == 200, $"{path}: {reply.Status}");
-            foreach (Match named in Named().Matches(reply.Text))
+            foreach (Match reference in FileReference().Matches(reply.Text))
             {
-                string file = named.Groups["file"].Value;
+                string file = reference.Groups["file"].Value;
                 // imports are relative to the importing file, URLs in markup to the root
                 string from = file.StartsWith('.') ? path : "/";
                 open.Enqueue(new Uri(new Uri(node.Host.Address, from), file).AbsolutePath);
@@ -61,5 +61,5 @@ public sealed partial class DashboardTests(TestNode node) : IClassFixture<TestNo
     }
 
     [GeneratedRegex("""(?:^import .* from '|(?:src|href)=")(?<file>(?:\.|assets)[^'"]+)['"]""", RegexOptions.Multiline | RegexOptions.ExplicitCapture, 1000)]
-    private static partial Regex Named();
+    private static partial Regex FileReference();
 }

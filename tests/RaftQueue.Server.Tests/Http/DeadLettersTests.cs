@@ -10,7 +10,7 @@ namespace RaftQueue.Server.Tests.Http;
 public sealed class DeadLettersTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
-    public async Task WhoHasTheAnswerToTheNackFindsTheJobInTheDeadLetterQueue()
+    public async Task TheJobIsInTheDeadLetterQueueWhenTheNackReturns()
     {
         Assert.Contains("\"deadLetterQueue\":\"mail-dead\"", (await PatchAsync("mail", """{"deadLetterQueue":"mail-dead"}""")).Text, StringComparison.Ordinal);
         string id = (await node.Http.PostAsync("/v1/queues/mail/jobs", """{"payload":{"to":"bob"},"tags":["red"]}""")).Json["id"]!.GetValue<string>();

@@ -8,27 +8,27 @@ namespace RaftQueue.Server.Tests.Http;
 public sealed class DeadReasonsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
-    public async Task TheDeadAreCountedByWhatTheyDiedOf()
+    public async Task DeadJobsAreGroupedByError()
     {
-        await DieAsync("pay", "mail", "Timeout after 31.5 s\n  at Pay()", "Timeout after 4 s\n  at Refund()");
-        await DieAsync("pay", "sms", "Timeout after 30 s", "Order 3f2b8c1e-9b1d-4c5e-8f2a-0123456789ab of cus_9s6XKzkNRiz8i3 is gone", "");
-        await DieAsync("pay", "sms", "Traceback (most recent call last):\n  File \"pay.py\", line 7\nKeyError: 'iban'");
-        await DieAsync("pay-too", "mail", "Timeout after 1 s");
+        await CreateDeadJobsAsync("pay", "mail", "Timeout after 31.5 s\n  at Pay()", "Timeout after 4 s\n  at Refund()");
+        await CreateDeadJobsAsync("pay", "sms", "Timeout after 30 s", "Order 3f2b8c1e-9b1d-4c5e-8f2a-0123456789ab of cus_9s6XKzkNRiz8i3 is gone", "");
+        await CreateDeadJobsAsync("pay", "sms", "Traceback (most recent call last):\n  File \"pay.py\", line 7\nKeyError: 'iban'");
+        await CreateDeadJobsAsync("pay-too", "mail", "Timeout after 1 s");
         await node.Http.PostAsync("/v1/queues/pay/jobs", """{"payload":"alive"}""");
 
         string[] all = ["3 Timeout after # s", "1 KeyError: 'iban'", "1 Order # of # is gone", "1 nacked"];
-        Assert.Equal(all, await CountedAsync("queues/pay/dead/reasons"));
-        Assert.Equal(["2 Timeout after # s"], await CountedAsync("queues/pay/dead/reasons?type=mail"));
-        Assert.Equal(["1 Order # of # is gone"], await CountedAsync("queues/pay/dead/reasons?error=IS%20gone"));
-        Assert.Equal(["3 Timeout after # s"], await CountedAsync("queues/pay/dead/reasons?error=after%20%23%20s"));
-        Assert.Equal("4 Timeout after # s", (await CountedAsync("dead/reasons"))[0]);
-        Assert.Empty(await CountedAsync("queues/never-heard-of/dead/reasons"));
+        Assert.Equal(all, await GetReasonCountsAsync("queues/pay/dead/reasons"));
+        Assert.Equal(["2 Timeout after # s"], await GetReasonCountsAsync("queues/pay/dead/reasons?type=mail"));
+        Assert.Equal(["1 Order # of # is gone"], await GetReasonCountsAsync("queues/pay/dead/reasons?error=IS%20gone"));
+        Assert.Equal(["3 Timeout after # s"], await GetReasonCountsAsync("queues/pay/dead/reasons?error=after%20%23%20s"));
+        Assert.Equal("4 Timeout after # s", (await GetReasonCountsAsync("dead/reasons"))[0]);
+        Assert.Empty(await GetReasonCountsAsync("queues/never-heard-of/dead/reasons"));
     }
 
     [Fact]
-    public async Task EachReasonNamesTheJobThatDiedOfItLast()
+    public async Task EachReasonReportsItsMostRecentJob()
     {
-        await DieAsync("last", "mail", "Gone 1", "Gone 2");
+        await CreateDeadJobsAsync("last", "mail", "Gone 1", "Gone 2");
         JsonNode reason = Assert.Single((await node.Http.GetReplyAsync("/v1/queues/last/dead/reasons")).Json["reasons"]!.AsArray())!;
         JsonNode job = (await node.Http.GetReplyAsync($"/v1/jobs/{reason["lastJob"]}")).Json;
         Assert.Equal(("Gone 2", reason["lastAt"]!.GetValue<string>()), (job["error"]!.GetValue<string>(), job["finishedAt"]!.GetValue<string>()));
@@ -38,7 +38,7 @@ public sealed class DeadReasonsTests(TestNode node) : IClassFixture<TestNode>
     public async Task JobsOfRareReasonsAreCountedTogether()
     {
         string[] words = [.. Enumerable.Range(0, 120).Select(i => $"{(char)('a' + (i / 26))}{(char)('a' + (i % 26))}")];
-        await DieAsync("many", "mail", [.. words, "aa"]);
+        await CreateDeadJobsAsync("many", "mail", [.. words, "aa"]);
         JsonNode reply = (await node.Http.GetReplyAsync("/v1/queues/many/dead/reasons")).Json;
         JsonArray reasons = reply["reasons"]!.AsArray();
         Assert.Equal((100, "aa", 2), (reasons.Count, reasons[0]!["error"]!.GetValue<string>(), reasons[0]!["count"]!.GetValue<int>()));
@@ -48,13 +48,13 @@ public sealed class DeadReasonsTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData("?state=dead", 400, "invalid_request")]
     [InlineData("/%20/dead/reasons", 404, "queue_not_found")]
-    public async Task WhatMakesNoSenseIsRefused(string end, int status, string code)
+    public async Task InvalidRequestsAreRejected(string end, int status, string code)
     {
         Reply reply = await node.Http.GetReplyAsync(end[0] == '?' ? "/v1/dead/reasons" + end : "/v1/queues" + end);
         Assert.Equal((status, code), (reply.Status, reply.Code));
     }
 
-    private async Task<string[]> CountedAsync(string path)
+    private async Task<string[]> GetReasonCountsAsync(string path)
     {
         Reply reply = await node.Http.GetReplyAsync("/v1/" + path);
         Assert.Equal(200, reply.Status);
@@ -63,7 +63,7 @@ public sealed class DeadReasonsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     /// <summary>Creates one dead job per error. An empty string creates a dead job without an error.</summary>
-    private async Task DieAsync(string queue, string type, params string[] errors)
+    private async Task CreateDeadJobsAsync(string queue, string type, params string[] errors)
     {
         foreach (string error in errors)
         {

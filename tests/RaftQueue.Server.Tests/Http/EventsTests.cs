@@ -7,7 +7,7 @@ namespace RaftQueue.Server.Tests.Http;
 public sealed class EventsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
-    public async Task AnEventComesForEachChangeOfAState()
+    public async Task EveryStateChangeProducesAnEvent()
     {
         using Stream events = await OpenAsync("?queue=watched", null);
         using var reader = new StreamReader(events);
@@ -19,15 +19,15 @@ public sealed class EventsTests(TestNode node) : IClassFixture<TestNode>
         string token = lease.Json["jobs"]![0]!["lease"]!["token"]!.GetValue<string>();
         await node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{token}}"}]}""");
 
-        (string Id, string? Type, JsonNode Data)[] told = [await NextAsync(reader), await NextAsync(reader), await NextAsync(reader)];
-        Assert.All(told, one => Assert.Equal((null, id, "watched"), (one.Type, one.Data["job"]!.GetValue<string>(), one.Data["queue"]!.GetValue<string>())));
-        Assert.Equal([null, "ready", "leased"], told.Select(one => one.Data["from"]?.GetValue<string>()));
-        Assert.Equal(["ready", "leased", "succeeded"], told.Select(one => one.Data["to"]?.GetValue<string>()));
-        Assert.Matches("^[0-9-]{10}T[0-9:]{8}\\.[0-9]{3}Z$", told[0].Data["at"]!.GetValue<string>());
+        (string Id, string? Type, JsonNode Data)[] received = [await NextAsync(reader), await NextAsync(reader), await NextAsync(reader)];
+        Assert.All(received, one => Assert.Equal((null, id, "watched"), (one.Type, one.Data["job"]!.GetValue<string>(), one.Data["queue"]!.GetValue<string>())));
+        Assert.Equal([null, "ready", "leased"], received.Select(one => one.Data["from"]?.GetValue<string>()));
+        Assert.Equal(["ready", "leased", "succeeded"], received.Select(one => one.Data["to"]?.GetValue<string>()));
+        Assert.Matches("^[0-9-]{10}T[0-9:]{8}\\.[0-9]{3}Z$", received[0].Data["at"]!.GetValue<string>());
 
-        using Stream again = await OpenAsync("?queue=watched", told[0].Id);
+        using Stream again = await OpenAsync("?queue=watched", received[0].Id);
         using var rest = new StreamReader(again);
-        foreach ((string eventId, _, JsonNode data) in told[1..])
+        foreach ((string eventId, _, JsonNode data) in received[1..])
         {
             (string Id, string? Type, JsonNode Data) repeated = await NextAsync(rest);
             Assert.Equal((eventId, data.ToJsonString()), (repeated.Id, repeated.Data.ToJsonString()));
@@ -36,7 +36,7 @@ public sealed class EventsTests(TestNode node) : IClassFixture<TestNode>
 
     /// <summary>A client that disconnects before the first event must be able to resume without missing events.</summary>
     [Fact]
-    public async Task TheStreamBeginsWithWhereItIs()
+    public async Task TheStreamStartsWithItsCurrentPosition()
     {
         string? id = null;
         using (Stream events = await OpenAsync("?queue=quiet", null))
@@ -60,15 +60,15 @@ public sealed class EventsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task AnIdLeadsToWhatCameAfterIt()
+    public async Task TheStreamResumesAfterTheGivenId()
     {
         using Stream events = await OpenAsync("", "0");
         using var reader = new StreamReader(events);
         await node.Http.PostAsync("/v1/queues/any/jobs", "{}");
         Assert.NotNull((await NextAsync(reader)).Data["job"]); // this node retains all events since its first log entry
 
-        Reply wrong = await node.Http.SendAsync(HttpMethod.Get, "/v1/events", null, null, ("Last-Event-ID", "yesterday"));
-        Assert.Equal((400, "invalid_request"), (wrong.Status, wrong.Code));
+        Reply invalid = await node.Http.SendAsync(HttpMethod.Get, "/v1/events", null, null, ("Last-Event-ID", "yesterday"));
+        Assert.Equal((400, "invalid_request"), (invalid.Status, invalid.Code));
         Assert.Equal(400, (await node.Http.GetReplyAsync("/v1/events?queue=a%20b")).Status);
     }
 

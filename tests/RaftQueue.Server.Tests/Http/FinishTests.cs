@@ -30,12 +30,12 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
     public async Task JobsAreFinishedWhileTheRequestStillWaits()
     {
         string[] tokens = await TokensAsync("waits", 1);
-        using var leave = new CancellationTokenSource();
+        using var disconnect = new CancellationTokenSource();
         using var body = new StringContent($$"""{"queues":["waits"],"waitMs":60000,"finish":{"acks":[{"token":"{{tokens[0]}}"}]} }""", Encoding.UTF8, "application/json");
-        Task<HttpResponseMessage> waiting = node.Http.PostAsync(new Uri("/v1/leases", UriKind.Relative), body, leave.Token);
+        Task<HttpResponseMessage> waiting = node.Http.PostAsync(new Uri("/v1/leases", UriKind.Relative), body, disconnect.Token);
         while ((await node.Http.GetReplyAsync("/v1/queues/waits")).Json["succeededTotal"]!.GetValue<int>() == 0) await Task.Delay(10);
         Assert.False(waiting.IsCompleted);
-        await leave.CancelAsync();
+        await disconnect.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
         Assert.Equal(["lease_lost"], Statuses(await node.Http.PostAsync("/v1/leases/nack", $$"""{"nacks":[{"token":"{{tokens[0]}}"}]}""")));
     }
@@ -43,7 +43,7 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData("""{"token":"garbage"}""", "lease_lost")]
     [InlineData("""{"token":"TOKEN","delayMs":-1}""", "invalid")]
-    public async Task AResultThatIsNotOkWaitsForNoJob(string nack, string status)
+    public async Task AFailedFinishReturnsWithoutWaitingForJobs(string nack, string status)
     {
         string[] tokens = await TokensAsync($"told-{status}", 2);
         Reply reply = await LeaseAsync(
@@ -54,7 +54,7 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task WhatAFinishedJobFreesCanBeLeasedAtOnce()
+    public async Task CapacityFreedByAFinishedJobIsAvailableImmediately()
     {
         await node.Http.SendAsync(HttpMethod.Put, "/v1/queues/slot", """{"concurrency":1}"""u8.ToArray(), "application/json");
         string[] tokens = await TokensAsync("slot", 1, "{}");
@@ -66,7 +66,7 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
     /// The job has been leased again by the time of the repeat, so without the idempotency key the old token would be invalid.
     /// </summary>
     [Fact]
-    public async Task ARepeatIsToldTheFirstOutcome()
+    public async Task ARepeatedRequestReplaysTheFirstOutcome()
     {
         string[] tokens = await TokensAsync("repeat", 1);
         string body = $$"""{"queues":["repeat"],"waitMs":0,"finish":{"nacks":[{"token":"{{tokens[0]}}","delayMs":0}]} }""";
@@ -99,7 +99,7 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task MessagePackIsSpokenHereToo()
+    public async Task MessagePackIsSupported()
     {
         string[] tokens = await TokensAsync("packed", 1, "{}");
         byte[] body = Pack.Map(
@@ -114,7 +114,7 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task NothingToFinishIsNoError()
+    public async Task AnEmptyFinishIsAccepted()
     {
         Reply reply = await LeaseAsync("""{"queues":["idle"],"finish":{"acks":[],"nacks":null}}""");
         Assert.Equal("""{"jobs":[],"results":[]}""", reply.Text);
@@ -122,7 +122,7 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task WhereLeasingIsRefusedTheJobsAreFinishedAllTheSame()
+    public async Task JobsAreFinishedEvenIfLeasingIsRejected()
     {
         var full = new TestNode(new Dictionary<string, string?> { ["RaftQueue:MaxPendingRequests"] = "16" });
         await full.InitializeAsync();

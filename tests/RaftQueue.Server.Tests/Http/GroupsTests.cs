@@ -7,7 +7,7 @@ namespace RaftQueue.Server.Tests.Http;
 public sealed class GroupsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
-    public async Task AFinishedJobLetsTheNextOfItsGroupInWhoeverWaits()
+    public async Task FinishingAJobGrantsTheNextOfItsGroupToAWaitingWorker()
     {
         await node.Http.PostAsync("/v1/queues/turns/jobs", """{"jobs":[{"group":"a"},{"group":"a"},{}]}""");
         JsonArray first = Jobs(await node.Http.PostAsync("/v1/leases", """{"queues":["turns"],"maxJobs":10}"""));
@@ -22,7 +22,7 @@ public sealed class GroupsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task AQueueSaysHowManyOfAGroupRunAtOnceAndOfWhichGroupItsJobsAre()
+    public async Task AQueueSetsTheGroupConcurrencyAndTheDefaultGroup()
     {
         Reply put = await node.Http.SendAsync(HttpMethod.Put, "/v1/queues/pairs", """{"groupConcurrency":2,"defaults":{"group":"all"}}"""u8.ToArray(), "application/json");
         Assert.Equal(201, put.Status);

@@ -8,7 +8,7 @@ namespace RaftQueue.Server.Tests.Http;
 public sealed class JobChangesTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
-    public async Task WhatIsNotGivenStays()
+    public async Task OmittedFieldsAreUnchanged()
     {
         string id = await EnqueueAsync("stays", """{"payload":{"a": 1.0},"priority":3,"tags":["x","y"],"delayMs":3600000,"type":"mail"}""");
         JsonObject before = await JobAsync(id);
@@ -36,7 +36,7 @@ public sealed class JobChangesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task NullTakesAFieldBackToItsDefault()
+    public async Task NullResetsAFieldToItsDefault()
     {
         await node.Http.SendAsync(HttpMethod.Put, "/v1/queues/nulls", """{"defaults":{"priority":4,"tags":["d"]}}"""u8.ToArray(), "application/json");
         string id = await EnqueueAsync("nulls", """{"payload":1,"priority":7,"tags":["x"],"delayMs":3600000}""");
@@ -46,7 +46,7 @@ public sealed class JobChangesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task ItKeepsToTheVersion()
+    public async Task APatchHonorsIfMatch()
     {
         string id = await EnqueueAsync("version", "{}");
         long version = Number(await JobAsync(id), "version");
@@ -57,7 +57,7 @@ public sealed class JobChangesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task ALeasedJobIsNotChangedAndTheReplySaysWhatToDo()
+    public async Task ChangingALeasedJobIsRejectedWithAHint()
     {
         string id = await EnqueueAsync("leased", "{}");
         await node.Http.PostAsync("/v1/leases", """{"queues":["leased"]}""");
@@ -80,7 +80,7 @@ public sealed class JobChangesTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{"contentType":"image/png"}""", "/contentType")]
     [InlineData("{}", "")]
     [InlineData("[]", "")]
-    public async Task WhatCannotBeChangedIsAnErrorThatNamesIt(string body, params string[] pointers)
+    public async Task AnInvalidChangeIsRejectedWithAPointerToTheField(string body, params string[] pointers)
     {
         string id = await EnqueueAsync("wrong", "{}");
         Reply refused = await PatchAsync(id, body);
@@ -90,7 +90,7 @@ public sealed class JobChangesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task ADeadJobIsMendedAndRetried()
+    public async Task ADeadJobIsCorrectedAndRetried()
     {
         string id = await EnqueueAsync("mended", """{"payload":"bad"}""");
         Reply leased = await node.Http.PostAsync("/v1/leases", """{"queues":["mended"]}""");
@@ -99,15 +99,15 @@ public sealed class JobChangesTests(TestNode node) : IClassFixture<TestNode>
         Reply timed = await PatchAsync(id, """{"payload":"good","delayMs":0}""");
         Assert.Equal((409, "wrong_state"), (timed.Status, timed.Code));
         Assert.Contains("/retry", Text(timed.Json, "detail"), StringComparison.Ordinal);
-        Reply mended = await PatchAsync(id, """{"payload":"good","priority":2,"tags":["mended"]}""");
-        Assert.Equal((200, "dead", "good"), (mended.Status, Text(mended.Json, "state"), Text(mended.Json, "payload")));
+        Reply corrected = await PatchAsync(id, """{"payload":"good","priority":2,"tags":["mended"]}""");
+        Assert.Equal((200, "dead", "good"), (corrected.Status, Text(corrected.Json, "state"), Text(corrected.Json, "payload")));
         await node.Http.PostAsync($"/v1/jobs/{id}/retry", "{}");
         leased = await node.Http.PostAsync("/v1/leases", """{"queues":["mended"]}""");
         Assert.Equal((id, "good"), (Text(leased.Json["jobs"]![0]!, "id"), Text(leased.Json["jobs"]![0]!, "payload")));
     }
 
     [Fact]
-    public async Task ARepeatUnderAKeyChangesNothingTwice()
+    public async Task ARepeatedKeyedPatchIsAppliedOnce()
     {
         string id = await EnqueueAsync("keyed", "{}");
         Reply first = await PatchAsync(id, """{"delayMs":60000}""", key: "once");

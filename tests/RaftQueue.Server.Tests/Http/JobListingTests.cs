@@ -7,7 +7,7 @@ namespace RaftQueue.Server.Tests.Http;
 public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
-    public async Task JobsOfAQueueComeOldestFirstWithPayload()
+    public async Task JobsAreListedOldestFirstWithPayload()
     {
         for (int i = 0; i < 5; i++) await node.Http.PostAsync("/v1/queues/ordered/jobs", $$"""{"payload":{{i}},"priority":{{i}}}""");
         Reply reply = await node.Http.GetReplyAsync("/v1/jobs?queue=ordered");
@@ -18,7 +18,7 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task EveryCriterionCounts()
+    public async Task EveryFilterIsApplied()
     {
         await node.Http.PostAsync("/v1/queues/what/jobs", """
             {"jobs":[
@@ -29,38 +29,38 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
         await node.Http.PostAsync("/v1/queues/what-runs/jobs", """{"payload":4}""");
         await node.Http.PostAsync("/v1/leases", """{"queues":["what-runs"],"worker":"host-7"}""");
 
-        Assert.Equal("1, 2", await FoundAsync("queue=what&type=mail"));
-        Assert.Equal("1", await FoundAsync("queue=what&tag=vip&tag=eu"));
-        Assert.Equal("2", await FoundAsync("queue=what&state=scheduled"));
-        Assert.Equal("1, 2, 3", await FoundAsync("queue=what&state=scheduled&state=ready"));
-        Assert.Equal("1", await FoundAsync("queue=what&uniqueKey=k1"));
-        Assert.Equal("4", await FoundAsync("worker=host-7"));
-        Assert.Equal("1, 2, 3", await FoundAsync("queue=what&createdAfter=2020-01-01T00:00:00Z"));
-        Assert.Equal("", await FoundAsync("queue=what&createdBefore=2020-01-01T00:00:00Z"));
-        Assert.Equal("", await FoundAsync("queue=never-heard-of"));
+        Assert.Equal("1, 2", await ListPayloadsAsync("queue=what&type=mail"));
+        Assert.Equal("1", await ListPayloadsAsync("queue=what&tag=vip&tag=eu"));
+        Assert.Equal("2", await ListPayloadsAsync("queue=what&state=scheduled"));
+        Assert.Equal("1, 2, 3", await ListPayloadsAsync("queue=what&state=scheduled&state=ready"));
+        Assert.Equal("1", await ListPayloadsAsync("queue=what&uniqueKey=k1"));
+        Assert.Equal("4", await ListPayloadsAsync("worker=host-7"));
+        Assert.Equal("1, 2, 3", await ListPayloadsAsync("queue=what&createdAfter=2020-01-01T00:00:00Z"));
+        Assert.Equal("", await ListPayloadsAsync("queue=what&createdBefore=2020-01-01T00:00:00Z"));
+        Assert.Equal("", await ListPayloadsAsync("queue=never-heard-of"));
     }
 
     [Fact]
-    public async Task JobsBetweenTwoAttemptsAreToldFromOthersThatAreScheduled()
+    public async Task RetryingJobsAreDistinguishedFromOtherScheduledJobs()
     {
         await node.Http.PostAsync("/v1/queues/retrying/jobs", """{"jobs":[{"payload":1},{"payload":2},{"payload":3,"delayMs":600000}]}""");
         Reply leased = await node.Http.PostAsync("/v1/leases", """{"queues":["retrying"]}""");
         JsonNode token = leased.Json["jobs"]![0]!["lease"]!["token"]!;
         await node.Http.PostAsync("/v1/leases/nack", $$"""{"nacks":[{"token":"{{token}}","delayMs":600000}]}""");
-        Assert.Equal("1", await FoundAsync("queue=retrying&retrying=true"));
-        Assert.Equal("3", await FoundAsync("queue=retrying&state=scheduled&retrying=false"));
-        Assert.Equal("1, 3", await FoundAsync("queue=retrying&state=scheduled"));
+        Assert.Equal("1", await ListPayloadsAsync("queue=retrying&retrying=true"));
+        Assert.Equal("3", await ListPayloadsAsync("queue=retrying&state=scheduled&retrying=false"));
+        Assert.Equal("1, 3", await ListPayloadsAsync("queue=retrying&state=scheduled"));
         JsonNode queue = (await node.Http.GetReplyAsync("/v1/queues/retrying")).Json;
         Assert.Equal((2, 1), (queue["counts"]!["scheduled"]!.GetValue<int>(), queue["retrying"]!.GetValue<int>()));
         await node.Http.GetContainingAsync("/metrics", "raftqueue_queue_retrying_jobs{queue=\"retrying\"} 1\n");
 
         await node.Http.PostAsync("/v1/jobs/bulk", """{"filter":{"queue":"retrying","retrying":true},"action":"cancel"}""");
-        while (await FoundAsync("queue=retrying&retrying=true") != "") await Task.Delay(10);
-        Assert.Equal("2, 3", await FoundAsync("queue=retrying&state=scheduled&state=ready"));
+        while (await ListPayloadsAsync("queue=retrying&retrying=true") != "") await Task.Delay(10);
+        Assert.Equal("2, 3", await ListPayloadsAsync("queue=retrying&state=scheduled&state=ready"));
     }
 
     [Fact]
-    public async Task JobsHaveTheFieldsThatAreNamed()
+    public async Task JobsContainOnlyTheRequestedFields()
     {
         await node.Http.PostAsync("/v1/queues/fields/jobs", """
             {"jobs":[{"payload":{"a":1.0},"type":"mail","headers":{"h":"1"},"tags":["t"]},{"payloadBase64":"AQI=","contentType":"image/png"}]}
@@ -86,7 +86,7 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
     /// A page ends once it reaches a megabyte, so a listing that omits large fields fits more jobs on each page.
     /// </summary>
     [Fact]
-    public async Task WhatIsNotNamedCostsNoRoomInAPage()
+    public async Task OmittedFieldsDoNotCountTowardThePageSize()
     {
         string text = string.Concat(Enumerable.Repeat("é", 200_000));
         for (int i = 0; i < 5; i++) await node.Http.PostAsync("/v1/queues/large/jobs", $$"""{"payload":"{{text}}"}""");
@@ -107,7 +107,7 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("limit=1001", "?limit", "1000")]
     [InlineData("fields=id,paylaod", "?fields", "payload")]
     [InlineData("colour=red", "?colour", "createdAfter")]
-    public async Task WrongCriteriaAreNamed(string query, string pointer, string rule)
+    public async Task AnErrorPointsToTheInvalidFilter(string query, string pointer, string rule)
     {
         Reply reply = await node.Http.GetReplyAsync("/v1/jobs?" + query);
         Assert.Equal((400, "invalid_request"), (reply.Status, reply.Json["code"]!.GetValue<string>()));
@@ -118,7 +118,7 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
 
     /// <summary>Job records are reused, so a newer job may be stored before an older one.</summary>
     [Fact]
-    public async Task PagesGiveEachJobOnceAndInOrderWhileOthersComeAndGo()
+    public async Task PagingReturnsEachJobOnceInOrderDespiteConcurrentChanges()
     {
         List<int> kept = [];
         for (int i = 0; i < 60; i++)
@@ -146,21 +146,21 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task TheNewestMayComeFirst()
+    public async Task JobsCanBeListedNewestFirst()
     {
         for (int i = 0; i < 7; i++) await node.Http.PostAsync("/v1/queues/newest/jobs", $$"""{"payload":{{i}}}""");
-        Assert.Equal("6, 5, 4, 3, 2, 1, 0", await FoundAsync("queue=newest&order=newest"));
+        Assert.Equal("6, 5, 4, 3, 2, 1, 0", await ListPayloadsAsync("queue=newest&order=newest"));
         Reply first = await node.Http.GetReplyAsync("/v1/jobs?queue=newest&order=newest&limit=3");
         await node.Http.PostAsync("/v1/queues/newest/jobs", """{"payload":7}""");
-        Assert.Equal("3, 2, 1, 0", await FoundAsync($"queue=newest&order=newest&cursor={first.Json["next"]}"));
-        Assert.Equal("0, 1, 2, 3, 4, 5, 6, 7", await FoundAsync("queue=newest&order=oldest"));
+        Assert.Equal("3, 2, 1, 0", await ListPayloadsAsync($"queue=newest&order=newest&cursor={first.Json["next"]}"));
+        Assert.Equal("0, 1, 2, 3, 4, 5, 6, 7", await ListPayloadsAsync("queue=newest&order=oldest"));
     }
 
     /// <summary>There are more jobs than a single search returns, so the listing must continue with another search.</summary>
     [Theory]
     [InlineData("oldest")]
     [InlineData("newest")]
-    public async Task AListGoesOnToItsEndHoweverLongItIs(string order)
+    public async Task AListingOfAnyLengthCanBePagedToItsEnd(string order)
     {
         const int Jobs = 66_000;
         string batch = $$"""{"jobs":[{{string.Join(',', Enumerable.Repeat("""{"payload":1}""", 1000))}}]}""";
@@ -177,7 +177,7 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(Jobs, listed);
     }
 
-    private async Task<string> FoundAsync(string query)
+    private async Task<string> ListPayloadsAsync(string query)
     {
         Reply reply = await node.Http.GetReplyAsync("/v1/jobs?" + query);
         Assert.Equal(200, reply.Status);

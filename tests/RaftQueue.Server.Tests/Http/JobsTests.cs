@@ -10,7 +10,7 @@ public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
     private const string NoSuchId = "00000000000000000000000000";
 
     [Fact]
-    public async Task OneJobIsAnsweredWithoutPayloadTagsAndHeaders()
+    public async Task TheEnqueueResponseOmitsPayloadTagsAndHeaders()
     {
         Reply reply = await node.Http.PostAsync(
             "/v1/queues/one/jobs", """{"payload":{"a":1},"type":"mail","source":"billing 3.2","priority":3,"tags":["x"],"headers":{"h":"v"}}""");
@@ -70,7 +70,7 @@ public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task ABatchIsAnsweredInItsOrder()
+    public async Task ABatchResponsePreservesTheRequestOrder()
     {
         Reply reply = await node.Http.PostAsync(
             "/v1/queues/batch/jobs", """{"jobs":[{"payload":1},{"delayMs":60000},{"unique":{"key":"k"}},{"unique":{"key":"k"}}]}""");
@@ -84,7 +84,7 @@ public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task WhatRefusesOneJobRefusesTheBatch()
+    public async Task OneRejectedJobRejectsTheWholeBatch()
     {
         await node.Http.PostAsync("/v1/queues/refuse/jobs", """{"unique":{"key":"k"}}""");
         Reply reply = await node.Http.PostAsync(
@@ -119,7 +119,7 @@ public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("a%2Fb")]
     [InlineData("%C3%A4")]
     [InlineData("x*")]
-    public async Task ABadQueueNameIsRefused(string name)
+    public async Task AnInvalidQueueNameIsRejected(string name)
     {
         Reply reply = await node.Http.PostAsync($"/v1/queues/{name}/jobs", "{}");
         Assert.Equal((400, "invalid_request"), (reply.Status, reply.Code));
@@ -154,7 +154,7 @@ public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task NeverIsATimeAsWell()
+    public async Task AFarFutureRunAtIsSupported()
     {
         const string Never = "9999-12-31T23:59:59.000Z";
         Reply put = await node.Http.PostAsync(
@@ -180,7 +180,7 @@ public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task CancelKeepsToTheVersion()
+    public async Task CancelHonorsIfMatch()
     {
         Reply put = await node.Http.PostAsync("/v1/queues/version/jobs", "{}");
         string path = $"/v1/jobs/{Text(put.Json, "id")}";
@@ -193,7 +193,7 @@ public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task ALeasedJobIsAskedToStop()
+    public async Task CancellingALeasedJobRequestsCancellation()
     {
         await node.Http.PostAsync("/v1/queues/ask/jobs", "{}");
         Reply leased = await node.Http.PostAsync("/v1/leases", """{"queues":["ask"],"worker":"w"}""");

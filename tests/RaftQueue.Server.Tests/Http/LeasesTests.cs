@@ -9,7 +9,7 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task AGrantHasTokenFenceAndTime()
     {
-        await PutAsync("grant", """{"jobs":[{"payload":1},{"payload":2,"priority":5},{"payload":3}]}""");
+        await EnqueueAsync("grant", """{"jobs":[{"payload":1},{"payload":2,"priority":5},{"payload":3}]}""");
         Reply reply = await LeaseAsync("""{"queues":["grant"],"maxJobs":10,"leaseMs":60000,"worker":"host-1"}""");
         Assert.Equal(200, reply.Status);
         Assert.Matches("^0:[0-9]+$", reply.Header("RaftQueue-Index")!);
@@ -21,13 +21,13 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
         Assert.InRange(lease["remainingMs"]!.GetValue<long>(), 59_000, 60_000);
         Assert.True(jobs[1]!["lease"]!["fence"]!.GetValue<ulong>() > lease["fence"]!.GetValue<ulong>());
         Assert.Equal(("leased", 1), (jobs[0]!["state"]!.GetValue<string>(), jobs[0]!["attempt"]!.GetValue<int>()));
-        Reply look = await node.Http.GetReplyAsync($"/v1/jobs/{jobs[0]!["id"]!.GetValue<string>()}");
-        Assert.Equal("host-1", look.Json["lease"]!["worker"]!.GetValue<string>());
-        Assert.Equal("host-1", look.Json["attempts"]![0]!["worker"]!.GetValue<string>());
+        Reply fetched = await node.Http.GetReplyAsync($"/v1/jobs/{jobs[0]!["id"]!.GetValue<string>()}");
+        Assert.Equal("host-1", fetched.Json["lease"]!["worker"]!.GetValue<string>());
+        Assert.Equal("host-1", fetched.Json["attempts"]![0]!["worker"]!.GetValue<string>());
     }
 
     [Fact]
-    public async Task NothingIsAnEmptyListAndCreatesNothing()
+    public async Task LeasingFromAnUnknownQueueReturnsNoJobsAndCreatesNoQueue()
     {
         Reply reply = await LeaseAsync("""{"queues":["nowhere"],"waitMs":20}""");
         Assert.Equal((200, "{\"jobs\":[]}"), (reply.Status, reply.Text));
@@ -35,10 +35,10 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task AWaitingRequestGetsTheJobThatComes()
+    public async Task AWaitingRequestGetsANewlyEnqueuedJob()
     {
         Task<Reply> waiting = LeaseAsync("""{"queues":["come"],"waitMs":30000}""");
-        await PutAsync("come", """{"payload":"here"}""");
+        await EnqueueAsync("come", """{"payload":"here"}""");
         Assert.Equal("here", (await waiting).Json["jobs"]![0]!["payload"]!.GetValue<string>());
     }
 
@@ -56,9 +56,9 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
         do listed = await IdleAsync();
         while (listed.Sum(worker => worker.Split("idle-").Length) < expected.Sum(worker => worker.Split("idle-").Length));
         Assert.Equal(expected, listed);
-        await PutAsync("idle-d", "{}");
-        await PutAsync("idle-a", "{}");
-        await PutAsync("idle-c", "{}");
+        await EnqueueAsync("idle-d", "{}");
+        await EnqueueAsync("idle-a", "{}");
+        await EnqueueAsync("idle-c", "{}");
         await Task.WhenAll(waiting);
         Assert.Empty(await IdleAsync());
     }
@@ -69,28 +69,28 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData(null)]
     [InlineData("k")]
-    public async Task AClientThatLeavesDoesNotTakeTheJobAlong(string? key)
+    public async Task ADisconnectedClientIsNotGrantedTheJob(string? key)
     {
-        using (var leave = new CancellationTokenSource())
+        using (var disconnect = new CancellationTokenSource())
         {
             using var request = new HttpRequestMessage(HttpMethod.Post, new Uri("/v1/leases", UriKind.Relative));
             request.Content = new StringContent($$"""{"queues":["leave{{key}}"],"waitMs":60000,"leaseMs":3600000}""", Encoding.UTF8, "application/json");
             if (key is not null) request.Headers.Add("Idempotency-Key", key);
-            Task<HttpResponseMessage> waiting = node.Http.SendAsync(request, leave.Token);
-            while (node.Host.RequestsUnderWay < 1) await Task.Delay(10);
-            await leave.CancelAsync();
+            Task<HttpResponseMessage> waiting = node.Http.SendAsync(request, disconnect.Token);
+            while (node.Host.RequestsInFlight < 1) await Task.Delay(10);
+            await disconnect.CancelAsync();
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
         }
 
         // Wait until the server has dropped the request. A job granted to a keyed request could not be released again.
-        await Eventually.TrueAsync(() => node.Host.RequestsUnderWay <= 0);
-        await PutAsync($"leave{key}", """{"payload":1}""");
+        await Eventually.TrueAsync(() => node.Host.RequestsInFlight <= 0);
+        await EnqueueAsync($"leave{key}", """{"payload":1}""");
         Reply reply = await LeaseAsync($$"""{"queues":["leave{{key}}"],"waitMs":10000}""");
         Assert.Single(reply.Json["jobs"]!.AsArray());
     }
 
     [Fact]
-    public async Task ARepeatOnAnotherConnectionWaitsOnWhenTheFirstLeaves()
+    public async Task ARepeatOnAnotherConnectionKeepsWaitingWhenTheFirstDisconnects()
     {
         const string body = """{"queues":["stays"],"waitMs":60000}""";
         Task<Reply> repeat = node.Http.PostAsync("/v1/leases", body, ("Idempotency-Key", "stays"));
@@ -98,20 +98,20 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
         {
             await first.SendAsync(Encoding.ASCII.GetBytes(
                 $"POST /v1/leases HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: stays\r\nContent-Type: application/json\r\nContent-Length: {body.Length}\r\n\r\n{body}"));
-            while (node.Host.RequestsUnderWay < 2) await Task.Delay(10);
+            while (node.Host.RequestsInFlight < 2) await Task.Delay(10);
         }
 
-        await Eventually.TrueAsync(() => node.Host.RequestsUnderWay <= 1);
-        Assert.Equal((1, false), (node.Host.RequestsUnderWay, repeat.IsCompleted));
-        await PutAsync("stays", """{"payload":1}""");
+        await Eventually.TrueAsync(() => node.Host.RequestsInFlight <= 1);
+        Assert.Equal((1, false), (node.Host.RequestsInFlight, repeat.IsCompleted));
+        await EnqueueAsync("stays", """{"payload":1}""");
         Assert.Single((await repeat).Json["jobs"]!.AsArray());
     }
 
     [Fact]
-    public async Task QueuesAreAskedInOrder()
+    public async Task QueuesAreServedInTheRequestedOrder()
     {
-        await PutAsync("order-b", """{"payload":"b"}""");
-        await PutAsync("order-a", """{"payload":"a"}""");
+        await EnqueueAsync("order-b", """{"payload":"b"}""");
+        await EnqueueAsync("order-a", """{"payload":"a"}""");
         Reply reply = await LeaseAsync("""{"queues":["order-a","order-b"],"maxJobs":5}""");
         Assert.Equal(["a", "b"], reply.Json["jobs"]!.AsArray().Select(job => job!["payload"]!.GetValue<string>()));
     }
@@ -119,7 +119,7 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task QueuesWithWeightsShareTheRequests()
     {
-        foreach (string queue in new[] { "share-a", "share-b" }) await PutAsync(queue, $"{{\"jobs\":[{string.Join(',', Enumerable.Repeat("{}", 40))}]}}");
+        foreach (string queue in new[] { "share-a", "share-b" }) await EnqueueAsync(queue, $"{{\"jobs\":[{string.Join(',', Enumerable.Repeat("{}", 40))}]}}");
         var leased = new List<string>();
         do
         {
@@ -132,9 +132,9 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task WeightsBelongToWhatAKeyStandsFor()
+    public async Task ChangingWeightsUnderTheSameKeyIsAConflict()
     {
-        await PutAsync("weighed", """{"jobs":[{},{}]}""");
+        await EnqueueAsync("weighed", """{"jobs":[{},{}]}""");
         const string Body = """{"queues":[{"name":"weighed","weight":3},{"name":"other","weight":1}]}""";
         string?[] tokens = new string?[5];
         for (int i = 0; i < tokens.Length; i++)
@@ -149,17 +149,17 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task PullAheadTakesWhatIsScheduled()
+    public async Task PullAheadLeasesScheduledJobs()
     {
-        await PutAsync("ahead", """{"delayMs":60000}""");
+        await EnqueueAsync("ahead", """{"delayMs":60000}""");
         Assert.Empty((await LeaseAsync("""{"queues":["ahead"]}""")).Json["jobs"]!.AsArray());
         Assert.Single((await LeaseAsync("""{"queues":["ahead"],"pullAheadMs":120000}""")).Json["jobs"]!.AsArray());
     }
 
     [Fact]
-    public async Task EveryVerbAnswersInOrder()
+    public async Task EveryVerbReturnsResultsInRequestOrder()
     {
-        await PutAsync("verbs", $"{{\"jobs\":[{string.Join(',', Enumerable.Repeat("{\"payload\":0}", 6))}]}}");
+        await EnqueueAsync("verbs", $"{{\"jobs\":[{string.Join(',', Enumerable.Repeat("{\"payload\":0}", 6))}]}}");
         Reply leased = await LeaseAsync("""{"queues":["verbs"],"maxJobs":6}""");
         List<string> tokens = [.. leased.Json["jobs"]!.AsArray().Select(job => job!["lease"]!["token"]!.GetValue<string>())];
         List<string> ids = [.. leased.Json["jobs"]!.AsArray().Select(job => job!["id"]!.GetValue<string>())];
@@ -207,9 +207,9 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task AValueOutOfBoundsIsItsOwnTokensTrouble()
+    public async Task AnOutOfRangeValueAffectsOnlyItsOwnToken()
     {
-        await PutAsync("bounds", """{"jobs":[{},{}]}""");
+        await EnqueueAsync("bounds", """{"jobs":[{},{}]}""");
         Reply leased = await LeaseAsync("""{"queues":["bounds"],"maxJobs":2}""");
         List<string> tokens = [.. leased.Json["jobs"]!.AsArray().Select(job => job!["lease"]!["token"]!.GetValue<string>())];
         Reply reply = await VerbAsync("extend", $$"""{"extends":[{"token":"{{tokens[0]}}","leaseMs":1},{"token":"{{tokens[1]}}","leaseMs":1000}]}""");
@@ -219,7 +219,7 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task MessagePackIsSpokenBothWays()
+    public async Task MessagePackIsSupportedInRequestsAndResponses()
     {
         byte[] put = Pack.Map(("jobs", Pack.Array(Pack.Map(("payload", Pack.Text("{ \"a\":1.0}"))), Pack.Map(("payloadBytes", Pack.Binary([0, 255]))))));
         Reply reply = await node.Http.SendAsync(HttpMethod.Post, "/v1/queues/pack/jobs", put, "application/msgpack");
@@ -241,7 +241,7 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
         Assert.Contains("\"result\":[ 1]", got.Text, StringComparison.Ordinal);
     }
 
-    private Task<Reply> PutAsync(string queue, string json) => node.Http.PostAsync($"/v1/queues/{queue}/jobs", json);
+    private Task<Reply> EnqueueAsync(string queue, string json) => node.Http.PostAsync($"/v1/queues/{queue}/jobs", json);
 
     private Task<Reply> LeaseAsync(string json) => node.Http.PostAsync("/v1/leases", json);
 

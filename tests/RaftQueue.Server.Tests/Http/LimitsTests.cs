@@ -7,7 +7,7 @@ namespace RaftQueue.Server.Tests.Http;
 public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
-    public async Task APausedQueueGivesNothingAndAResumeWakesWhoWaits()
+    public async Task APausedQueueGrantsNothingAndResumeWakesWaiters()
     {
         Reply paused = await node.Http.PostAsync("/v1/queues/held/pause", "{}");
         Assert.True(paused.Status == 200 && paused.Json["paused"]!.GetValue<bool>(), paused.Text);
@@ -28,7 +28,7 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task AFreedSlotIsThereWithTheAnswerAndWakesWhoWaits()
+    public async Task AFreedSlotIsAvailableWhenTheAckReturnsAndWakesWaiters()
     {
         await PutAsync("slots", """{"concurrency":1}""");
         await node.Http.PostAsync("/v1/queues/slots/jobs", """{"jobs":[{},{},{}]}""");
@@ -41,7 +41,7 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task WhoWaitsForAPermitGetsItWhenItComes()
+    public async Task AWaiterGetsAJobWhenARatePermitBecomesAvailable()
     {
         await PutAsync("slow", """{"rate":{"permits":10,"perMs":1000,"burst":1}}""");
         await node.Http.PostAsync("/v1/queues/slow/jobs", """{"jobs":[{},{},{}]}""");
@@ -56,7 +56,7 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{"rate":{"permits":0,"perMs":1}}""", "/rate/permits")]
     [InlineData("""{"rate":{"permits":1}}""", "/rate")]
     [InlineData("""{"rate":{"permits":1,"perMs":1,"burst":"a"}}""", "/rate/burst")]
-    public async Task AWrongLimitIsNamed(string settings, string pointer)
+    public async Task AnErrorPointsToTheInvalidLimit(string settings, string pointer)
     {
         Reply reply = await node.Http.SendAsync(HttpMethod.Put, "/v1/queues/wrong", Encoding.UTF8.GetBytes(settings), "application/json");
         Assert.Equal((400, "invalid_request"), (reply.Status, reply.Code));
@@ -64,7 +64,7 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task HalfARateIsRefusedWhereTheQueueHasNoOtherHalf()
+    public async Task APartialRateIsRejectedUnlessTheQueueAlreadyHasARate()
     {
         byte[] half = Encoding.UTF8.GetBytes("""{"rate":{"permits":5}}""");
         Reply refused = await node.Http.SendAsync(HttpMethod.Patch, "/v1/queues/half", half, "application/json");
@@ -75,7 +75,7 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task AFullQueueSaysWhenToComeAgain()
+    public async Task AFullQueueReturnsRetryAfter()
     {
         await PutAsync("full", """{"maxJobs":2,"onFull":"reject"}""");
         Assert.Equal(201, (await node.Http.PostAsync("/v1/queues/full/jobs", """{"jobs":[{},{}]}""")).Status);
@@ -88,7 +88,7 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task WhereAFullQueueLetsWaitRoomIsWaitedFor()
+    public async Task WithOnFullWaitAnEnqueueWaitsForCapacity()
     {
         await PutAsync("patient", """{"maxJobs":2,"onFull":"wait"}""");
         Assert.Equal(201, (await node.Http.PostAsync("/v1/queues/patient/jobs?waitMs=0", """{"jobs":[{},{"unique":{"key":"k"}}]}""")).Status);
@@ -116,20 +116,20 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task AClientThatLeavesWhileItWaitsForRoomEnqueuesNothing()
+    public async Task AClientThatDisconnectsWhileWaitingForCapacityEnqueuesNothing()
     {
         await PutAsync("left", """{"maxJobs":1,"onFull":"wait"}""");
         await node.Http.PostAsync("/v1/queues/left/jobs", "{}");
-        using (var leave = new CancellationTokenSource())
+        using (var disconnect = new CancellationTokenSource())
         {
             using var body = new StringContent("{}", Encoding.UTF8, "application/json");
-            Task<HttpResponseMessage> waiting = node.Http.PostAsync(new Uri("/v1/queues/left/jobs?waitMs=60000", UriKind.Relative), body, leave.Token);
-            while (node.Host.RequestsUnderWay < 1) await Task.Delay(10);
-            await leave.CancelAsync();
+            Task<HttpResponseMessage> waiting = node.Http.PostAsync(new Uri("/v1/queues/left/jobs?waitMs=60000", UriKind.Relative), body, disconnect.Token);
+            while (node.Host.RequestsInFlight < 1) await Task.Delay(10);
+            await disconnect.CancelAsync();
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
         }
 
-        await Eventually.TrueAsync(() => node.Host.RequestsUnderWay <= 0);
+        await Eventually.TrueAsync(() => node.Host.RequestsInFlight <= 0);
         await AckAsync(Assert.Single(Jobs(await node.Http.PostAsync("/v1/leases", """{"queues":["left"]}""")))!);
         Assert.Equal(201, (await node.Http.PostAsync("/v1/queues/left/jobs?waitMs=0", "{}")).Status);
         Assert.Equal(2, (await node.Http.GetReplyAsync("/v1/queues/left")).Json["enqueuedTotal"]!.GetValue<int>());
@@ -140,7 +140,7 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
     /// rejected immediately, and other queues are still served.
     /// </summary>
     [Fact]
-    public async Task LargeBodiesThatWaitLeaveRoomToOthers()
+    public async Task WaitingLargeBodiesLeaveCapacityForOtherRequests()
     {
         await PutAsync("large", """{"maxJobs":1,"onFull":"wait"}""");
         await node.Http.PostAsync("/v1/queues/large/jobs", "{}");
@@ -155,12 +155,12 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task AnAttemptThatTakesTooLongHasFailed()
+    public async Task AnAttemptThatExceedsItsTimeoutFails()
     {
-        Reply made = await node.Http.PostAsync("/v1/queues/hung/jobs", """{"timeoutMs":100,"maxAttempts":1}""");
+        Reply created = await node.Http.PostAsync("/v1/queues/hung/jobs", """{"timeoutMs":100,"maxAttempts":1}""");
         JsonNode job = Assert.Single(Jobs(await node.Http.PostAsync("/v1/leases", """{"queues":["hung"],"leaseMs":60000}""")))!;
         Assert.InRange(job["lease"]!["remainingMs"]!.GetValue<long>(), 0, 100);
-        Reply ended = await node.Http.GetReplyAsync($"/v1/jobs/{made.Json["id"]}?waitMs=60000");
+        Reply ended = await node.Http.GetReplyAsync($"/v1/jobs/{created.Json["id"]}?waitMs=60000");
         Assert.Equal(("dead", "timeout"), (ended.Json["state"]!.GetValue<string>(), ended.Json["error"]!.GetValue<string>()));
         Reply late = await node.Http.PostAsync("/v1/leases/ack", $$$"""{"acks":[{"token":"{{{job["lease"]!["token"]}}}"}]}""");
         Assert.Equal("lease_lost", late.Json["results"]![0]!["status"]!.GetValue<string>());

@@ -13,7 +13,7 @@ public sealed class LongRepliesTests : IAsyncLifetime
     public Task DisposeAsync() => _node.DisposeAsync();
 
     [Fact]
-    public async Task LeasesThatAreMuchLongerInJsonAreShownWhole()
+    public async Task LeasesThatExpandGreatlyInJsonAreReturnedInFull()
     {
         const int jobs = 60;
         string tag = new('\u0001', 60);

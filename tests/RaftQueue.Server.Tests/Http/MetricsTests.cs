@@ -12,7 +12,7 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
     /// Text format 0.0.4 requires each family to appear once, its type to precede its values, and the output to end with LF.
     /// </summary>
     [Fact]
-    public async Task APageOfMetricsIsWhatPrometheusReads()
+    public async Task MetricsUseThePrometheusTextFormat()
     {
         await node.Http.PostAsync("/v1/queues/measured/jobs", """{"jobs":[{},{},{"delayMs":600000}]}""");
         await node.Http.GetContainingAsync("/metrics", "/v1/queues/{queue}/jobs"); // a request is counted after its response
@@ -50,7 +50,7 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task HowLongJobsWaitedAndRanIsMeasured()
+    public async Task JobWaitAndRunDurationsAreMeasured()
     {
         await node.Http.PostAsync("/v1/queues/timed/jobs", """{"jobs":[{},{},{}]}""");
         await Task.Delay(50);
@@ -74,7 +74,7 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
     /// OpenTelemetry keeps a time series for every queue name forever, so old queues could exhaust its cardinality limit.
     /// </summary>
     [Fact]
-    public async Task QueuesAreToldOfHoweverManyWereThereBefore()
+    public async Task NewQueuesAreReportedRegardlessOfHowManyExistedBefore()
     {
         var other = new TestNode();
         try
@@ -85,10 +85,10 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
             {
                 // busier than the queues of earlier rounds
                 string jobs = $$"""{"jobs":[{{string.Join(',', Enumerable.Repeat("{}", round))}}]}""";
-                await Parallel.ForAsync(0, QueueMetrics.MostQueues, together, async (i, _) => await other.Http.PostAsync($"/v1/queues/{round}-{i}/jobs", jobs));
+                await Parallel.ForAsync(0, QueueMetrics.MaxQueues, together, async (i, _) => await other.Http.PostAsync($"/v1/queues/{round}-{i}/jobs", jobs));
                 string page = (await other.Http.GetContainingAsync("/metrics", $"raftqueue_queue_jobs{{queue=\"{round}-")).Text;
-                int told = page.Split('\n').Count(line => line.StartsWith($"raftqueue_queue_jobs{{queue=\"{round}-", StringComparison.Ordinal));
-                Assert.Equal(QueueMetrics.MostQueues * JobStates.Count, told);
+                int reported = page.Split('\n').Count(line => line.StartsWith($"raftqueue_queue_jobs{{queue=\"{round}-", StringComparison.Ordinal));
+                Assert.Equal(QueueMetrics.MaxQueues * JobStates.Count, reported);
                 Assert.DoesNotContain("otel_metric_overflow", page, StringComparison.Ordinal);
             }
         }

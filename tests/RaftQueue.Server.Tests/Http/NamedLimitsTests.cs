@@ -7,7 +7,7 @@ namespace RaftQueue.Server.Tests.Http;
 public sealed class NamedLimitsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
-    public async Task ALimitHoldsOverAllQueuesAndOthersGoByIt()
+    public async Task ALimitAppliesAcrossQueuesAndDoesNotBlockOtherJobs()
     {
         Assert.Equal(201, (await PutAsync("/v1/limits/stripe", """{"concurrency":1}""")).Status);
         foreach (string queue in new[] { "invoices", "refunds" }) await node.Http.PostAsync($"/v1/queues/{queue}/jobs", """{"limits":["stripe"]}""");
@@ -25,7 +25,7 @@ public sealed class NamedLimitsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task LimitsAreSetListedAndTakenBack()
+    public async Task LimitsAreSetListedAndDeleted()
     {
         Reply created = await PutAsync("/v1/limits/customer:*", """{"concurrency":2,"rate":{"permits":100,"perMs":1000}}""");
         Assert.Equal("""{"name":"customer:*","concurrency":2,"rate":{"permits":100,"perMs":1000,"burst":10},"scope":"shard"}""", created.Text);
@@ -45,13 +45,13 @@ public sealed class NamedLimitsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{"concurrency":-1}""")]
     [InlineData("""{"rate":{"permits":5}}""")]
     [InlineData("""{"concurrency":1,"scope":"queue"}""")]
-    public async Task WhatIsNoLimitIsRefused(string body) => Assert.Equal(400, (await PutAsync("/v1/limits/wrong", body)).Status);
+    public async Task AnInvalidLimitIsRejected(string body) => Assert.Equal(400, (await PutAsync("/v1/limits/wrong", body)).Status);
 
     [Theory]
     [InlineData("""["a","a"]""", "/limits/1")]
     [InlineData("""["customer:*"]""", "/limits/0")]
     [InlineData("""["1","2","3","4","5","6","7","8","9"]""", "/limits")]
-    public async Task AJobNamesAFewLimitsOnceEach(string limits, string pointer)
+    public async Task AnInvalidLimitListOnAJobIsRejected(string limits, string pointer)
     {
         Reply reply = await node.Http.PostAsync("/v1/queues/named/jobs", $$"""{"limits":{{limits}}}""");
         Assert.Equal(400, reply.Status);
@@ -60,7 +60,7 @@ public sealed class NamedLimitsTests(TestNode node) : IClassFixture<TestNode>
 
     /// <summary>If all jobs of a queue call the same provider, the limit can be set once in the queue's defaults.</summary>
     [Fact]
-    public async Task AQueueNamesThemForItsJobs()
+    public async Task AQueueSetsDefaultLimitsForItsJobs()
     {
         await PutAsync("/v1/limits/provider", """{"concurrency":0}""");
         await PutAsync("/v1/queues/calls", """{"defaults":{"limits":["provider"]}}""");

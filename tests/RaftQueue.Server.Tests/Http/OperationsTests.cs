@@ -7,7 +7,7 @@ namespace RaftQueue.Server.Tests.Http;
 public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
-    public async Task APurgeDeletesWhatIsNotLeased()
+    public async Task APurgeDeletesAllJobsThatAreNotLeased()
     {
         string[] ids = await EnqueueAsync("purged", """{"jobs":[{"priority":1},{},{"delayMs":60000},{"unique":{"key":"k"}}]}""");
         Reply leased = await node.Http.PostAsync("/v1/leases", """{"queues":["purged"]}""");
@@ -15,7 +15,7 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(202, accepted.Status);
         Assert.Equal(["operation"], accepted.Json.AsObject().Select(member => member.Key));
         Assert.Matches("^0:[0-9]+$", accepted.Header("RaftQueue-Index")!);
-        Reply done = await DoneAsync(accepted);
+        Reply done = await WaitUntilDoneAsync(accepted);
         Assert.Equal("""{"state":"done","matched":3,"changed":3,"skipped":0}""", done.Text);
         Assert.Matches("^0:[0-9]+$", done.Header("RaftQueue-Index")!);
 
@@ -28,11 +28,11 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task WhoWaitsForAPurgedJobIsToldThatItIsGone()
+    public async Task AReadWaitingForAPurgedJobReturnsNotFound()
     {
         string id = (await EnqueueAsync("waited", """{"jobs":[{}]}""")).Single();
         Task<Reply> waiting = node.Http.GetReplyAsync($"/v1/jobs/{id}?waitMs=60000");
-        await DoneAsync(await SendAsync("/v1/queues/waited/purge"));
+        await WaitUntilDoneAsync(await SendAsync("/v1/queues/waited/purge"));
         Assert.Equal("job_not_found", (await waiting).Code);
     }
 
@@ -42,7 +42,7 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
         string[] ids = await EnqueueAsync("redriven", """{"jobs":[{"unique":{"key":"k"}},{}]}""");
         await KillAsync("redriven");
         await EnqueueAsync("redriven", """{"jobs":[{"unique":{"key":"k"}}]}""");
-        Reply done = await DoneAsync(await SendAsync("/v1/queues/redriven/redrive"));
+        Reply done = await WaitUntilDoneAsync(await SendAsync("/v1/queues/redriven/redrive"));
         Assert.Equal("""{"state":"done","matched":2,"changed":1,"skipped":1}""", done.Text);
         Assert.Equal("dead", (await node.Http.GetReplyAsync($"/v1/jobs/{ids[0]}")).Json["state"]!.GetValue<string>());
         JsonObject job = (await node.Http.GetReplyAsync($"/v1/jobs/{ids[1]}")).Json.AsObject();
@@ -66,10 +66,10 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task MovedJobsGoOnInAnotherQueue()
+    public async Task MovedJobsContinueInTheTargetQueue()
     {
         string[] ids = await EnqueueAsync("moved-from", """{"jobs":[{"payload":1,"tags":["a"]},{"delayMs":60000}]}""");
-        Assert.Equal("""{"state":"done","matched":2,"changed":2,"skipped":0}""", (await DoneAsync(await BulkAsync("""{"filter":{"queue":"moved-from"},"action":"move","to":"moved-to"}"""))).Text);
+        Assert.Equal("""{"state":"done","matched":2,"changed":2,"skipped":0}""", (await WaitUntilDoneAsync(await BulkAsync("""{"filter":{"queue":"moved-from"},"action":"move","to":"moved-to"}"""))).Text);
         Assert.Equal(["cancelled", "cancelled"], await StatesAsync(ids));
         JsonNode there = (await node.Http.PostAsync("/v1/leases", """{"queues":["moved-to"]}""")).Json["jobs"]![0]!;
         Assert.Equal(("1", "[\"a\"]", ids[0]), (there["payload"]!.ToJsonString(), there["tags"]!.ToJsonString(), there["origin"]!["id"]!.GetValue<string>()));
@@ -79,19 +79,19 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task ABulkChangeIsForTheJobsThatItsFilterNames()
+    public async Task ABulkChangeAffectsOnlyMatchingJobs()
     {
         string[] ids = await EnqueueAsync("bulk", """{"jobs":[{"priority":1},{"tags":["a","b"]},{"tags":["a"]},{"type":"t","tags":["b","a"]}]}""");
         await node.Http.PostAsync("/v1/leases", """{"queues":["bulk"]}""");
         Reply accepted = await BulkAsync("""{"filter":{"queue":"bulk","tag":["a","b"],"state":["ready","leased"]},"action":"cancel"}""");
         Assert.Equal(202, accepted.Status);
         Assert.Matches("^0:[0-9]+$", accepted.Header("RaftQueue-Index")!);
-        Assert.Equal("""{"state":"done","matched":2,"changed":2,"skipped":0}""", (await DoneAsync(accepted)).Text);
+        Assert.Equal("""{"state":"done","matched":2,"changed":2,"skipped":0}""", (await WaitUntilDoneAsync(accepted)).Text);
         Assert.Equal(["leased", "cancelled", "ready", "cancelled"], await StatesAsync(ids));
-        await DoneAsync(await BulkAsync("""{"filter":{"queue":"bulk","type":"t"},"action":"retry"}"""));
-        await DoneAsync(await BulkAsync("""{"filter":{"queue":"bulk"},"action":"delete"}"""));
+        await WaitUntilDoneAsync(await BulkAsync("""{"filter":{"queue":"bulk","type":"t"},"action":"retry"}"""));
+        await WaitUntilDoneAsync(await BulkAsync("""{"filter":{"queue":"bulk"},"action":"delete"}"""));
         Assert.Equal(["leased", "gone", "ready", "ready"], await StatesAsync(ids));
-        await DoneAsync(await BulkAsync("""{"filter":{"queue":"bulk"},"action":"cancel"}"""));
+        await WaitUntilDoneAsync(await BulkAsync("""{"filter":{"queue":"bulk"},"action":"cancel"}"""));
         Assert.Equal(["leased", "gone", "cancelled", "cancelled"], await StatesAsync(ids));
         Assert.True((await node.Http.GetReplyAsync($"/v1/jobs/{ids[0]}")).Json["cancelRequested"]!.GetValue<bool>());
     }
@@ -110,7 +110,7 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task ABulkChangeThatIsNotPossibleSaysWhy()
+    public async Task AnInvalidBulkChangeIsRejectedWithItsReason()
     {
         Assert.Equal((404, "queue_not_found"), StatusOf(await BulkAsync("""{"filter":{"queue":"nobody"},"action":"cancel"}""")));
         Assert.Equal((400, "invalid_request"), StatusOf(await BulkAsync("""{"filter":{},"action":"cancel"}""")));
@@ -120,7 +120,7 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData("purge")]
     [InlineData("redrive")]
-    public async Task AnIdempotencyKeyGivesTheFirstOperation(string verb)
+    public async Task AnIdempotencyKeyReplaysTheFirstOperation(string verb)
     {
         await EnqueueAsync($"keyed-{verb}", """{"jobs":[{}]}""");
         Reply first = await SendAsync($"/v1/queues/keyed-{verb}/{verb}", key: "k");
@@ -132,7 +132,7 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task WhatIsNotThereIsNotFoundAndFieldsAreRefused()
+    public async Task UnknownTargetsAreNotFoundAndUnknownFieldsAreRejected()
     {
         Reply unknown = await SendAsync("/v1/queues/nobody/purge");
         Assert.Equal((404, "queue_not_found"), StatusOf(unknown));
@@ -183,7 +183,7 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(200, (await node.Http.PostAsync("/v1/leases/nack", $"{{\"nacks\":[{string.Join(',', nacks)}]}}")).Status);
     }
 
-    private async Task<Reply> DoneAsync(Reply accepted)
+    private async Task<Reply> WaitUntilDoneAsync(Reply accepted)
     {
         while (true)
         {

@@ -69,7 +69,7 @@ public sealed class QueuesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task ListsGoOnByCursor()
+    public async Task ListsArePagedByCursor()
     {
         foreach (string name in new[] { "page-c", "page-a", "page-b" }) await PutAsync(name, "{}");
         var names = new List<string>();
@@ -93,7 +93,7 @@ public sealed class QueuesTests(TestNode node) : IClassFixture<TestNode>
     /// requested.
     /// </summary>
     [Fact]
-    public async Task APageOfQueuesWithLongSettingsIsShorterAndGoesOn()
+    public async Task QueuesWithLargeSettingsAreSplitAcrossPages()
     {
         string settings = $$$"""{"defaults":{"tags":[{{{string.Join(',', Enumerable.Range(0, 100).Select(i => $"\"{i:000}{new string('t', 60)}\""))}}}]}}""";
         for (int i = 0; i < 100; i++) await PutAsync($"wide-{i:000}", settings);
@@ -122,7 +122,7 @@ public sealed class QueuesTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("cursor=!")]
     [InlineData("cursor=%C3%A9%C3%A9")]
     [InlineData("order=up")]
-    public async Task AWrongParameterIsNamed(string query)
+    public async Task AnErrorPointsToTheInvalidParameter(string query)
     {
         Reply reply = await node.Http.GetReplyAsync($"/v1/queues?{query}");
         Assert.Equal((400, "invalid_request"), (reply.Status, reply.Code));
@@ -130,7 +130,7 @@ public sealed class QueuesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task TheClusterTellsOfItself()
+    public async Task TheClusterEndpointReportsTheNodeStatus()
     {
         await node.Http.PostAsync("/v1/queues/c/jobs", "{}");
         Reply reply = await node.Http.GetReplyAsync("/v1/cluster");
@@ -143,7 +143,7 @@ public sealed class QueuesTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(("leader", 1), (shard["role"]!.GetValue<string>(), shard["leader"]!.GetValue<int>()));
         Assert.Equal(["id", "http", "role", "matchIndex", "lagMs", "reachable"], shard["members"]![0]!.AsObject().Select(member => member.Key));
         Assert.Equal(
-            ["allocated", "resident", "changed", "coldReads", "evictions", "evictionWrites", "evictionWaits", "longestEvictionUs", "longestPauseUs", "fetchedBytes", "mendedPages"],
+            ["allocated", "resident", "changed", "coldReads", "evictions", "evictionWrites", "evictionWaits", "longestEvictionUs", "longestPauseUs", "fetchedBytes", "repairedPages"],
             shard["pages"]!.AsObject().Select(member => member.Key));
         Assert.InRange(shard["pages"]!["resident"]!.GetValue<long>(), 2, shard["pages"]!["allocated"]!.GetValue<long>());
         Assert.Equal(
@@ -160,7 +160,7 @@ public sealed class QueuesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task HealthIsAnswered()
+    public async Task HealthChecksSucceed()
     {
         Assert.Equal(200, (await node.Http.GetReplyAsync("/healthz/live")).Status);
         Assert.Equal(200, (await node.Http.GetReplyAsync("/healthz/ready")).Status);

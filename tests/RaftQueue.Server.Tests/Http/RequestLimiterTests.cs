@@ -8,12 +8,12 @@ public sealed class RequestLimiterTests : IDisposable
 {
     private const int MiB = 1 << 20;
 
-    private readonly RequestLimiter _limiter = new(maxBytes: 8 * MiB, longestBody: 2 * MiB, waitMs: 50);
+    private readonly RequestLimiter _limiter = new(maxBytes: 8 * MiB, maxBodyBytes: 2 * MiB, waitMs: 50);
 
     public void Dispose() => _limiter.Dispose();
 
     [Fact]
-    public async Task NewWorkThatFindsNoRoomIsRefusedAndFinishingWorkIsServed()
+    public async Task AtCapacityNewWorkIsRejectedAndFinishingWorkIsServed()
     {
         IDisposable?[] held = [await AcquireAsync(WorkLane.NewWork, 2 * MiB), await AcquireAsync(WorkLane.NewWork, 2 * MiB), await AcquireAsync(WorkLane.NewWork, 2 * MiB)];
         Assert.All(held, Assert.NotNull);
@@ -27,7 +27,7 @@ public sealed class RequestLimiterTests : IDisposable
     }
 
     [Fact]
-    public async Task ABodyLongerThanAnyMayBeCountsAsTheLongest()
+    public async Task AnOversizedBodyCountsAsTheMaximumSize()
     {
         Assert.NotNull(await AcquireAsync(WorkLane.NewWork, long.MaxValue));
     }

@@ -28,7 +28,7 @@ public sealed class SchedulesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task ItFiresAndTheJobsSayForWhen()
+    public async Task AScheduleFiresAndItsJobsCarryTheScheduledTime()
     {
         DateTimeOffset before = DateTimeOffset.UtcNow;
         await PutAsync("ticks", """{"everyMs":1000,"queue":"ticks","job":{"payload":7}}""");
@@ -47,7 +47,7 @@ public sealed class SchedulesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task ARunByHandIsDoneOnceUnderAKeyAndShowsTheJob()
+    public async Task AKeyedManualRunExecutesOnceAndReturnsTheJob()
     {
         await PutAsync("hand", """{"cron":"@yearly","queue":"hand","job":{"payload":1},"overlap":"skip"}""");
         Reply paused = await node.Http.SendAsync(HttpMethod.Post, "/v1/schedules/hand/pause", null, null);
@@ -64,7 +64,7 @@ public sealed class SchedulesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public async Task AFireThatTheQueueRefusesStandsAsTheLastError()
+    public async Task AnOccurrenceRejectedByTheQueueIsRecordedAsTheLastError()
     {
         const string Job = """{"unique":{"key":"k","onConflict":"reject"}}""";
         await node.Http.PostAsync("/v1/queues/held/jobs", Job);
@@ -95,7 +95,7 @@ public sealed class SchedulesTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{"cron":"@daily","queue":"q","job":{"priority":10}}""", "/job/priority", null)]
     [InlineData("""{"cron":"@daily","queue":"q","job":{"delayMs":1,"contentType":"a/b"}}""", "/job/contentType", null)]
     [InlineData("""{"cron":"@daily","queue":"q","when":1}""", "/when", null)]
-    public async Task WhatIsWrongIsNamed(string body, string pointer, string? detail)
+    public async Task AnErrorPointsToTheInvalidField(string body, string pointer, string? detail)
     {
         Reply refused = await PutAsync("wrong", body);
         Assert.True(refused.Status == 400, refused.Text);

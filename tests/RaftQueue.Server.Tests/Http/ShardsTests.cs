@@ -16,7 +16,7 @@ public sealed class ShardsTests : IAsyncLifetime
     public Task DisposeAsync() => _node.DisposeAsync();
 
     [Fact]
-    public async Task TokensOfSeveralShardsAreAnsweredInTheirOrder()
+    public async Task ResultsForTokensOfSeveralShardsAreInRequestOrder()
     {
         List<string> tokens = [];
         foreach (int shard in new[] { 2, 0, 3, 0 }) tokens.Add(await TokenAsync(QueueOf(shard)));
@@ -46,7 +46,7 @@ public sealed class ShardsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task TheNextJobOfAnotherShardArrivesThere()
+    public async Task AFollowUpJobIsDeliveredToAnotherShard()
     {
         string far = QueueOf(3, "far");
         Reply reply = await _node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{await TokenAsync(QueueOf(0))}}","then":[{"queue":"{{far}}","payload":7}]}]}""");
@@ -56,7 +56,7 @@ public sealed class ShardsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task AJobWaitsForThoseOfOtherShards()
+    public async Task AJobWaitsForDependenciesInOtherShards()
     {
         string[] parts = [QueueOf(0, "part"), QueueOf(2, "part"), QueueOf(3, "part")];
         var ids = new List<string>();
@@ -75,7 +75,7 @@ public sealed class ShardsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task ALimitOfTheClusterHoldsOverAllShards()
+    public async Task AClusterScopedLimitAppliesAcrossShards()
     {
         Reply set = await _node.Http.SendAsync(HttpMethod.Put, "/v1/limits/one", """{"concurrency":1,"scope":"cluster"}"""u8.ToArray(), "application/json");
         Assert.Equal(201, set.Status);
@@ -94,7 +94,7 @@ public sealed class ShardsTests : IAsyncLifetime
 
     /// <summary>Like an expired job in the same shard, it rejects the request only if a new job would depend on it.</summary>
     [Fact]
-    public async Task AForgottenJobOfAnotherShardRefusesTheRequest()
+    public async Task AnExpiredDependencyInAnotherShardRejectsTheRequest()
     {
         string near = (await _node.Http.PostAsync($"/v1/queues/{QueueOf(1)}/jobs", "{}")).Json["id"]!.GetValue<string>();
         string gone = QueueOf(0, "gone");
@@ -137,7 +137,7 @@ public sealed class ShardsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task ALeaseHoldsJobsOfOneShardAndAKeyedOneNamesOnlyOne()
+    public async Task ALeaseReturnsJobsOfOneShardAndAKeyedRequestMayTargetOnlyOne()
     {
         string first = QueueOf(1);
         string second = QueueOf(2);
@@ -154,7 +154,7 @@ public sealed class ShardsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task AListGoesOverAllShards()
+    public async Task AListingCoversAllShards()
     {
         List<string> queues = [.. Enumerable.Range(0, Shards).Select(shard => QueueOf(shard, "list"))];
         foreach (string queue in queues) await _node.Http.PostAsync($"/v1/queues/{queue}/jobs", "{}");
@@ -172,7 +172,7 @@ public sealed class ShardsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task ABulkChangeWithoutAQueueGoesOnInAllShards()
+    public async Task ABulkChangeWithoutAQueueRunsInAllShards()
     {
         foreach (int shard in new[] { 0, 1, 3 })
             await _node.Http.PostAsync($"/v1/queues/{QueueOf(shard, "bulk")}/jobs", """{"jobs":[{"type":"bulk"},{"type":"bulk"},{}]}""");
@@ -191,13 +191,13 @@ public sealed class ShardsTests : IAsyncLifetime
         string[] parts = id.Split('~');
         Assert.Equal(Shards, parts.Length);
         Assert.Equal(200, (await _node.Http.GetReplyAsync($"/v1/operations/{parts[3]}")).Status);
-        foreach (string wrong in new[] { $"{parts[1]}~{parts[0]}", $"{parts[1]}~{parts[1]}", $"{id}~{parts[0]}", $"{id}~", $"~{id}" })
-            Assert.Equal("operation_not_found", (await _node.Http.GetReplyAsync($"/v1/operations/{wrong}")).Code);
+        foreach (string invalidId in new[] { $"{parts[1]}~{parts[0]}", $"{parts[1]}~{parts[1]}", $"{id}~{parts[0]}", $"{id}~", $"~{id}" })
+            Assert.Equal("operation_not_found", (await _node.Http.GetReplyAsync($"/v1/operations/{invalidId}")).Code);
     }
 
     /// <summary>Users cannot choose the shard of a queue, so its dead letter queue may be in any shard.</summary>
     [Fact]
-    public async Task ADeadJobGoesOnInAnotherShard()
+    public async Task ADeadJobMovesToADeadLetterQueueInAnotherShard()
     {
         (string queue, string letters) = (QueueOf(1), QueueOf(2, "dead"));
         byte[] settings = Encoding.UTF8.GetBytes($$"""{"deadLetterQueue":"{{letters}}"}""");
@@ -214,7 +214,7 @@ public sealed class ShardsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task AScheduleMovesWithItsQueueAndIsThereOnce()
+    public async Task AScheduleMovesWithItsQueueWithoutBeingDuplicated()
     {
         foreach (int shard in new[] { 3, 1, 1, 0 })
         {

@@ -7,7 +7,7 @@ namespace RaftQueue.Server.Tests.Http;
 public sealed class StallsAndStopsTests
 {
     [Fact]
-    public async Task HalfABodyThatStallsIsGivenUp()
+    public async Task AStalledBodyTimesOut()
     {
         var node = new TestNode(new Dictionary<string, string?> { ["RaftQueue:HttpLimits:BodyGraceMs"] = "1100" });
         await node.InitializeAsync();
@@ -22,7 +22,7 @@ public sealed class StallsAndStopsTests
     }
 
     [Fact]
-    public async Task AHeadThatStallsIsGivenUp()
+    public async Task StalledHeadersTimeOut()
     {
         var node = new TestNode(new Dictionary<string, string?> { ["RaftQueue:HttpLimits:HeadersTimeoutMs"] = "1100" });
         await node.InitializeAsync();
@@ -33,7 +33,7 @@ public sealed class StallsAndStopsTests
     }
 
     [Fact]
-    public async Task AStopAnswersWhatWaits()
+    public async Task ShutdownCompletesWaitingRequests()
     {
         // The drain timeout is shorter than the requests' waits, so any request that the shutdown fails to complete is aborted.
         var node = new TestNode(new Dictionary<string, string?> { ["RaftQueue:DrainMs"] = "45000" });
@@ -45,10 +45,10 @@ public sealed class StallsAndStopsTests
         Task<Reply> keyed = node.Http.PostAsync("/v1/leases", """{"queues":["empty"],"waitMs":60000}""", ("Idempotency-Key", "k"));
         await node.Http.SendAsync(HttpMethod.Put, "/v1/queues/other", "{\"maxJobs\":1,\"onFull\":\"wait\"}"u8.ToArray(), "application/json");
         Task<Reply> enqueue = node.Http.PostAsync("/v1/queues/other/jobs?waitMs=60000", "{}");
-        while (node.Host.RequestsUnderWay < 4) await Task.Delay(10);
+        while (node.Host.RequestsInFlight < 4) await Task.Delay(10);
         Task stopped = node.Host.StopAsync("test");
-        Reply answered = await lease;
-        Assert.Equal((200, "{\"jobs\":[]}"), (answered.Status, answered.Text));
+        Reply response = await lease;
+        Assert.Equal((200, "{\"jobs\":[]}"), (response.Status, response.Text));
         Assert.True((await keyed).Status is 200 or 503, (await keyed).Text);
         Assert.True((await enqueue).Status is 429 or 503, (await enqueue).Text);
         Reply held = await job;
@@ -60,7 +60,7 @@ public sealed class StallsAndStopsTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task AStoppingNodeTakesBackOnlyWhatNobodyElseCanBeTold(bool keyed)
+    public async Task AStoppingNodeReplaysKeyedLeasesButKeepsNoNewOnes(bool keyed)
     {
         const string body = """{"queues":["work"],"leaseMs":60000}""";
         (string, string)[] key = keyed ? [("Idempotency-Key", "k")] : [];
@@ -101,7 +101,7 @@ public sealed class StallsAndStopsTests
     }
 
     [Fact]
-    public async Task WhatWasAcknowledgedIsThereAfterARestart()
+    public async Task AcknowledgedJobsSurviveARestart()
     {
         string directory = Path.Combine(Path.GetTempPath(), $"raftqueue-{Guid.NewGuid():N}");
         var settings = new Dictionary<string, string?> { ["RaftQueue:DataDirectory"] = directory };

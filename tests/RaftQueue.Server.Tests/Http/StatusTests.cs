@@ -13,16 +13,16 @@ namespace RaftQueue.Server.Tests.Http;
 public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
-    public void TheClusterReplyShowsMendingAndDoubt()
+    public void TheClusterReplyShowsRepairAndInDoubtState()
     {
-        var mending = new RepairStatus("fetching", new NodeId(3), 7, 9, 28_672);
-        JsonNode shard = Cluster(Status(mending, inDoubt: true))["shards"]![0]!;
+        var repair = new RepairStatus("fetching", new NodeId(3), 7, 9, 28_672);
+        JsonNode shard = Cluster(Status(repair, inDoubt: true))["shards"]![0]!;
         Assert.True(shard["inDoubt"]!.GetValue<bool>());
         Assert.True(shard["lacksLog"]!.GetValue<bool>());
         Assert.Equal("""{"phase":"fetching","from":3,"pagesDone":7,"pagesNeeded":9,"bytes":28672}""", shard["repair"]!.ToJsonString());
-        Assert.Equal(40, shard["pages"]!["mendedPages"]!.GetValue<long>());
+        Assert.Equal(40, shard["pages"]!["repairedPages"]!.GetValue<long>());
 
-        JsonNode waiting = Cluster(Status(mending with { Phase = "waiting", From = NodeId.None }, inDoubt: false))["shards"]![0]!;
+        JsonNode waiting = Cluster(Status(repair with { Phase = "waiting", From = NodeId.None }, inDoubt: false))["shards"]![0]!;
         Assert.Equal("""{"phase":"waiting","pagesDone":7,"pagesNeeded":9,"bytes":28672}""", waiting["repair"]!.ToJsonString());
         Assert.Null(waiting["inDoubt"]);
         Assert.Null(waiting["lacksLog"]);
@@ -30,21 +30,21 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public void TheMetricsShowThemToo()
+    public void TheMetricsShowRepairAndInDoubtState()
     {
         Dictionary<string, double> measured = Measure(Status(new RepairStatus("fetching", new NodeId(3), 7, 9, 28_672), inDoubt: true));
         Assert.Equal(1, measured["raftqueue.shard.in_doubt shard=2"]);
-        Assert.Equal(2, measured["raftqueue.damaged_pages shard=2"]);
+        Assert.Equal(2, measured["raftqueue.corrupt_pages shard=2"]);
         Assert.Equal(40, measured["raftqueue.repaired_pages shard=2"]);
         Assert.Equal(12, measured["raftqueue.shard.applied_index shard=2"]);
         Assert.Equal(0, measured["raftqueue.transfer.pages_needed shard=2"]);
-        Dictionary<string, double> calm = Measure(Status(null, inDoubt: false));
-        Assert.Equal(0, calm["raftqueue.shard.in_doubt shard=2"]);
-        Assert.Equal(0, calm["raftqueue.damaged_pages shard=2"]);
+        Dictionary<string, double> healthy = Measure(Status(null, inDoubt: false));
+        Assert.Equal(0, healthy["raftqueue.shard.in_doubt shard=2"]);
+        Assert.Equal(0, healthy["raftqueue.corrupt_pages shard=2"]);
     }
 
     [Fact]
-    public async Task ThroughputCountsTheJobsOfQueuesThatAreGone()
+    public async Task ThroughputIncludesTheJobsOfDeletedQueues()
     {
         await node.Http.PostAsync("/v1/queues/gone/jobs", """{"jobs":[{},{},{},{},{},{},{}]}""");
         Assert.Equal(204, (await node.Http.SendAsync(HttpMethod.Delete, "/v1/queues/gone?force=true", null, null)).Status);
@@ -65,7 +65,7 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public void TheLongestTurnOfALoopIsToldInBoth()
+    public void TheLongestLoopTurnIsReportedInTheClusterReplyAndTheMetrics()
     {
         NodeStatus status = Status(null, inDoubt: false);
         Assert.Equal("""[{"name":"apply","longestTurnUs":312009}]""", Cluster(status)["loops"]!.ToJsonString());
@@ -91,11 +91,11 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
     private static JsonNode Cluster(NodeStatus status) => JsonNode.Parse(JsonReply.Write(
         ClusterEndpoints.Describe(status, status.Shards.ToDictionary(shard => shard.Id.Value, _ => ((LogIndex, ulong)?)null), "quorum-fsync")))!;
 
-    private static NodeStatus Status(RepairStatus? mending, bool inDoubt) => new("test", new NodeId(1), default,
+    private static NodeStatus Status(RepairStatus? repair, bool inDoubt) => new("test", new NodeId(1), default,
     [
         new ShardStatus(
             new ShardId(2), "follower", new Term(3), new NodeId(2), new LogIndex(14), new LogIndex(12), new LogIndex(15), new LogIndex(12), 7, default,
-            new CheckpointStatus(new LogIndex(10), 0, 0, 0, 0, 0, 40), [], null, mending, inDoubt, LacksLog: inDoubt),
+            new CheckpointStatus(new LogIndex(10), 0, 0, 0, 0, 0, 40), [], null, repair, inDoubt, LacksLog: inDoubt),
     ],
     [new LoopStatus("apply", 312_009)]);
 }

@@ -12,11 +12,11 @@ public sealed class ThenTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("ack", "")]
     [InlineData("nack", "")]
     [InlineData("reschedule", ""","delayMs":60000,"payloadBase64":"/w==" """)]
-    public async Task TheNextJobsHaveIdsInTheAnswer(string verb, string fields)
+    public async Task TheResponseContainsTheIdsOfFollowUpJobs(string verb, string fields)
     {
         string token = await TokenAsync("one");
         string next = $"next-{verb}";
-        Reply reply = await EndAsync(verb, $$"""{"token":"{{token}}"{{fields}},"then":[{"queue":"{{next}}","payload":{"a" : 1.0},"priority":3},{"queue":"{{next}}","payloadBase64":"AP8="}]}""");
+        Reply reply = await FinishAsync(verb, $$"""{"token":"{{token}}"{{fields}},"then":[{"queue":"{{next}}","payload":{"a" : 1.0},"priority":3},{"queue":"{{next}}","payloadBase64":"AP8="}]}""");
         JsonNode result = reply.Json["results"]![0]!;
         Assert.Equal("ok", result["status"]!.GetValue<string>());
         string[] ids = [.. result["then"]!.AsArray().Select(id => id!.GetValue<string>())];
@@ -43,16 +43,16 @@ public sealed class ThenTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{"payload":1}""", "invalid_request", "/then/1/queue")]
     [InlineData("""{"queue":"a b"}""", "invalid_request", "/then/1/queue")]
     [InlineData("""{"queue":"taken","unique":{"key":"k","onConflict":"reject"}}""", "unique_conflict", "/then/1")]
-    public async Task WhatRefusesOneMakesTheItemInvalidAndTheLeaseStays(string job, string code, string pointer)
+    public async Task ARejectedFollowUpInvalidatesTheItemAndKeepsTheLease(string job, string code, string pointer)
     {
         await node.Http.PostAsync("/v1/queues/taken/jobs", """{"unique":{"key":"k"}}""");
         string token = await TokenAsync("refused");
-        Reply reply = await EndAsync("ack", $$"""{"token":"{{token}}","then":[{"queue":"never"},{{job}}]}""");
+        Reply reply = await FinishAsync("ack", $$"""{"token":"{{token}}","then":[{"queue":"never"},{{job}}]}""");
         JsonNode result = reply.Json["results"]![0]!;
         Assert.Equal(("invalid", code), (result["status"]!.GetValue<string>(), result["code"]!.GetValue<string>()));
         Assert.StartsWith(pointer + ":", result["detail"]!.GetValue<string>(), StringComparison.Ordinal);
         Assert.Equal(404, (await node.Http.GetReplyAsync("/v1/queues/never")).Status);
-        Assert.Equal("ok", (await EndAsync("ack", $$"""{"token":"{{token}}"}""")).Json["results"]![0]!["status"]!.GetValue<string>());
+        Assert.Equal("ok", (await FinishAsync("ack", $$"""{"token":"{{token}}"}""")).Json["results"]![0]!["status"]!.GetValue<string>());
     }
 
     private async Task<string> TokenAsync(string queue)
@@ -61,7 +61,7 @@ public sealed class ThenTests(TestNode node) : IClassFixture<TestNode>
         return (await node.Http.PostAsync("/v1/leases", $$"""{"queues":["{{queue}}"]}""")).Json["jobs"]![0]!["lease"]!["token"]!.GetValue<string>();
     }
 
-    private Task<Reply> EndAsync(string verb, string item) => node.Http.PostAsync($"/v1/leases/{verb}", $$"""{"{{verb}}s":[{{item}}]}""");
+    private Task<Reply> FinishAsync(string verb, string item) => node.Http.PostAsync($"/v1/leases/{verb}", $$"""{"{{verb}}s":[{{item}}]}""");
 
     private static string Keys(Reply reply) => new JsonArray([.. reply.Json["results"]![0]!.AsObject().Select(member => JsonValue.Create(member.Key))]).ToJsonString();
 }

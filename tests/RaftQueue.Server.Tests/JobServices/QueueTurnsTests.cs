@@ -12,9 +12,9 @@ public sealed class QueueTurnsTests
     [InlineData(6, 3, 1)]
     [InlineData(1, 1_000_000, 1)]
     [InlineData(1_000_000, 1_000_000, 1_000_000)]
-    public void AnyRunOfRequestsIsNearTheShares(params int[] weights)
+    public void EveryWindowOfRequestsApproximatesTheWeights(params int[] weights)
     {
-        var turns = new QueueTurns();
+        var turns = new WeightedQueueSelector();
         string first = string.Concat(Enumerable.Range(0, 2000).Select(_ => Encoding.UTF8.GetString(turns.Next(Queues, weights)[0])));
         for (int from = 0; from < first.Length; from += 100)
         {
@@ -28,9 +28,9 @@ public sealed class QueueTurnsTests
 
     /// <summary>Models the case in which the first queue is empty.</summary>
     [Fact]
-    public void TheOthersShareWhatOneLeaves()
+    public void TheShareOfAnEmptyQueueIsDividedByWeight()
     {
-        var turns = new QueueTurns();
+        var turns = new WeightedQueueSelector();
         IReadOnlyList<byte[]>[] orders = [.. Enumerable.Range(0, 4000).Select(_ => turns.Next(Queues, [10, 3, 1]))];
         Assert.All(orders, order => Assert.Equal(3, order.Distinct().Count()));
         int second = orders.Count(order => order.First(queue => queue != Queues[0]) == Queues[1]);

@@ -13,15 +13,15 @@ internal static class CallRate
 
     /// <summary>Returns the jobs per second achieved by concurrent callers that each make calls sequentially.</summary>
     /// <param name="callers">The number of concurrent calls.</param>
-    /// <param name="length">The time after which no new call starts.</param>
+    /// <param name="duration">The time after which no new call starts.</param>
     /// <param name="call">Makes one call and returns the number of jobs that it processed.</param>
-    public static async Task<double> MeasureAsync(int callers, TimeSpan length, Func<Task<int>> call)
+    public static async Task<double> MeasureAsync(int callers, TimeSpan duration, Func<Task<int>> call)
     {
         long done = 0;
         long start = Stopwatch.GetTimestamp();
         await Task.WhenAll(Enumerable.Range(0, callers).Select(_ => Task.Run(async () =>
         {
-            while (Stopwatch.GetElapsedTime(start) < length) Interlocked.Add(ref done, await call().ConfigureAwait(false));
+            while (Stopwatch.GetElapsedTime(start) < duration) Interlocked.Add(ref done, await call().ConfigureAwait(false));
         }))).ConfigureAwait(false);
         return done / Stopwatch.GetElapsedTime(start).TotalSeconds;
     }

@@ -8,11 +8,11 @@ namespace RaftQueue.Benchmarks;
 internal static class ClientBenchmark
 {
     private const int Rounds = 3;
-    private static readonly TimeSpan Length = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(3);
     private static readonly NewJob Job = new() { Payload = JsonText.FromString(new string('x', 100)), Keep = TimeSpan.FromSeconds(1) };
 
     /// <summary>Compares automatic batching with one request per job.</summary>
-    public static async Task ShareAsync(IReadOnlyList<Uri> servers)
+    public static async Task CompareBatchingAsync(IReadOnlyList<Uri> servers)
     {
         using var client = new RaftQueueClient(servers);
         foreach (int callers in new[] { 1, 64, 512 })
@@ -26,7 +26,7 @@ internal static class ClientBenchmark
         }
     }
 
-    private static Task<double> MeasureAsync(int callers, Func<Task> enqueue) => CallRate.MeasureAsync(callers, Length, async () =>
+    private static Task<double> MeasureAsync(int callers, Func<Task> enqueue) => CallRate.MeasureAsync(callers, Duration, async () =>
     {
         await enqueue().ConfigureAwait(false);
         return 1;

@@ -36,13 +36,13 @@ internal static class FreezeBenchmark
             begin = Stopwatch.GetTimestamp();
             bool open = store.IsFrozen;
             double settleMs = Stopwatch.GetElapsedTime(begin).TotalMilliseconds;
-            Meter.Tell(
+            Meter.Report(
                 $"{changed} of {pages} pages changed: freeze {freezeMs:F3} ms, written in {writeMs:F0} ms (CPU {meter.CpuMs:F0} ms,"
                 + $" {writer.BlocksWritten} blocks), settled in {settleMs:F3} ms, {(open ? "still frozen" : "complete")},"
                 + $" file {file.FileBytes >> 20} MiB, resident {Meter.ResidentMiB} MiB");
         }
 
-        Meter.Tell($"peak {Meter.PeakMiB} MiB; {store.Counters}");
+        Meter.Report($"peak {Meter.PeakMiB} MiB; {store.Counters}");
     }
 
     private static void Touch(PageStore store, uint page)

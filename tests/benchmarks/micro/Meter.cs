@@ -23,7 +23,7 @@ internal sealed class Meter
     /// <summary>Gets the peak resident memory in MiB.</summary>
     public static long PeakMiB => Status("/proc/self/status", "VmHWM:") / 1024;
 
-    public static void Tell(string line) => Console.WriteLine(line);
+    public static void Report(string line) => Console.WriteLine(line);
 
     private static long Status(string path, string name)
     {

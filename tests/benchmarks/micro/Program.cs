@@ -8,7 +8,7 @@ using RaftQueue.Benchmarks;
 //   dotnet run -c Release --project tests/benchmarks/micro -- freeze DIR PAGES BUDGET_MIB
 if (args is ["client", var servers])
 {
-    await ClientBenchmark.ShareAsync([.. servers.Split(',').Select(server => new Uri(server))]).ConfigureAwait(false);
+    await ClientBenchmark.CompareBatchingAsync([.. servers.Split(',').Select(server => new Uri(server))]).ConfigureAwait(false);
     return 0;
 }
 

@@ -20,7 +20,7 @@ internal sealed class StateBenchmark : IDisposable
     private const int Batch = 1000;
     private const long MonthMs = 30L * 86_400_000;
     private const long CheckpointBytes = 64L << 20;
-    private const long BeganMs = 1_800_000_000_000;
+    private const long StartMs = 1_800_000_000_000;
 
     private readonly IDisk _disk = SystemDisk.Create();
     private readonly string _path;
@@ -31,14 +31,14 @@ internal sealed class StateBenchmark : IDisposable
     private CheckpointFile _file;
     private PageStore _pages;
     private JobStore _jobs;
-    private readonly BlockingCollection<PageStore> _leaving = []; // one item per batch of pages to evict
+    private readonly BlockingCollection<PageStore> _evictionRequests = []; // one item per batch of pages to evict
     private readonly Thread _evicting;
     private Thread? _writing;
     private long _index;
     private (double WallMs, double CpuMs) _longestFreeze;
     private (double WallMs, double CpuMs) _longestEntry;
     private (double WallMs, double CpuMs) _longestSettle;
-    private Task _tending = Task.CompletedTask;
+    private Task _maintenance = Task.CompletedTask;
     private int _checkpoints;
     private bool _isWarmUp; // the first iterations include JIT compilation
 
@@ -55,7 +55,7 @@ internal sealed class StateBenchmark : IDisposable
         _pages = PageStore.Create(_options, _file);
         _evicting = new Thread(Evict);
         _evicting.Start();
-        _pages.AttachWriter(() => _leaving.Add(_pages));
+        _pages.AttachWriter(() => _evictionRequests.Add(_pages));
         _jobs = JobStore.Create(_pages, new ShardId(0));
     }
 
@@ -66,16 +66,16 @@ internal sealed class StateBenchmark : IDisposable
         benchmark.Reopen();
         benchmark.ReadAtRandom(jobs, 20_000);
         benchmark.Churn(2_000);
-        Meter.Tell($"peak memory {Meter.PeakMiB} MiB");
+        Meter.Report($"peak memory {Meter.PeakMiB} MiB");
     }
 
     public void Dispose()
     {
         _writing?.Join();
-        _tending.Wait();
-        _leaving.CompleteAdding();
+        _maintenance.Wait();
+        _evictionRequests.CompleteAdding();
         _evicting.Join();
-        _leaving.Dispose();
+        _evictionRequests.Dispose();
         _jobs.Dispose();
         _pages.Dispose();
         _file.Dispose();
@@ -85,7 +85,7 @@ internal sealed class StateBenchmark : IDisposable
 
     private void Evict()
     {
-        foreach (PageStore pages in _leaving.GetConsumingEnumerable()) pages.WriteNextAhead();
+        foreach (PageStore pages in _evictionRequests.GetConsumingEnumerable()) pages.WriteNextBatch();
     }
 
     private void Fill(long jobs)
@@ -104,12 +104,12 @@ internal sealed class StateBenchmark : IDisposable
         _writing?.Join();
         Checkpoint();
         _writing!.Join();
-        _tending.Wait();
+        _maintenance.Wait();
         PageCounters pages = _pages.Counters;
-        Meter.Tell(
+        Meter.Report(
             $"{jobs} jobs in {meter.WallMs / 1000:F1} s (CPU {meter.CpuMs / 1000:F1} s), {_checkpoints} checkpoints,"
             + $" longest freeze {Text(_longestFreeze)}, longest step afterwards {Text(_longestSettle)}, longest entry {Text(_longestEntry)}");
-        Meter.Tell(
+        Meter.Report(
             $"{(double)pages.AllocatedPages * PageStore.PageSize / jobs:F1} bytes per job, {pages.AllocatedPages} pages;"
             + $" file {_file.FileBytes >> 20} MiB ({_file.FileBytes / (double)(pages.AllocatedPages * PageStore.PageSize):F2} of the state);"
             + $" resident {Meter.ResidentMiB} MiB; {pages}");
@@ -123,9 +123,9 @@ internal sealed class StateBenchmark : IDisposable
         var meter = new Meter();
         _file = CheckpointFile.OpenOrCreate(_disk, _path, new CheckpointOptions());
         _pages = _file.Load(_options);
-        _pages.AttachWriter(() => _leaving.Add(_pages));
+        _pages.AttachWriter(() => _evictionRequests.Add(_pages));
         _jobs = JobStore.Open(_pages);
-        Meter.Tell(
+        Meter.Report(
             $"opened in {meter.WallMs:F0} ms (CPU {meter.CpuMs:F0} ms), {meter.ReadBytes >> 10} KiB read,"
             + $" {_pages.Counters.ResidentPages} pages of {_pages.AllocatedPages} in memory, {_jobs.JobCount} jobs");
     }
@@ -145,7 +145,7 @@ internal sealed class StateBenchmark : IDisposable
         }
 
         long cold = _pages.Counters.ColdReads - before;
-        Meter.Tell(
+        Meter.Report(
             $"{reads} random reads ({found} found): {cold} cold pages, {meter.CpuMs * 1000 / cold:F1} us CPU"
             + $" and {meter.WallMs * 1000 / cold:F1} us wall time per cold page, including all overhead");
     }
@@ -174,7 +174,7 @@ internal sealed class StateBenchmark : IDisposable
 
             double thousands = rounds * Jobs / 1000.0;
             cold = _pages.Counters.ColdReads - cold;
-            Meter.Tell(
+            Meter.Report(
                 $"{rounds * Jobs} jobs leased ahead and rescheduled: {(ThreadTime.Ms - begin) / thousands:F2} ms thread CPU per thousand,"
                 + $" {leasing / thousands:F2} for leasing, {meter.CpuMs / thousands:F2} process CPU; {cold / thousands:F0} cold pages per thousand");
         }
@@ -222,12 +222,12 @@ internal sealed class StateBenchmark : IDisposable
         var frame = new CommandFrame((ushort)type, _output.Local, (ulong)++_index, _body.WrittenSpan);
         int length = frame.Write(entry.AsSpan(EntryHeader.Size));
         var header = new EntryHeader(
-            EntryHeader.CurrentFormat, EntryHeader.CurrentApplyLevel, new ShardId(0), 1, new Term(1), new LogIndex(_index), BeganMs, length);
+            EntryHeader.CurrentFormat, EntryHeader.CurrentApplyLevel, new ShardId(0), 1, new Term(1), new LogIndex(_index), StartMs, length);
         header.Seal(entry);
         _output.Clear();
         Longest(ref _longestEntry, () => _jobs.Apply(header, entry, _output));
-        Longest(ref _longestSettle, () => _pages.Settle());
-        if (_pages.WantsTending && _tending.IsCompleted) _tending = Task.Run(() => _pages.TendFile());
+        Longest(ref _longestSettle, () => _pages.CleanUpStep());
+        if (_pages.NeedsMaintenance && _maintenance.IsCompleted) _maintenance = Task.Run(() => _pages.MaintainFile());
         return entry.Length;
     }
 

@@ -5,12 +5,12 @@ namespace RaftQueue.Scale;
 /// <summary>Records the checkpoints that the nodes write, on a background thread, and prints their cost on disposal.</summary>
 internal sealed class CheckpointWatch : IDisposable
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly ClusterNode[] _nodes;
     private readonly Dictionary<(int Node, long Index), ShardNumbers> _seen = [];
     private readonly HashSet<(int Node, long Index)> _before = [];
-    private readonly ManualResetEventSlim _over = new();
+    private readonly ManualResetEventSlim _stop = new();
     private readonly Thread _thread;
 
     public CheckpointWatch(Cluster cluster)
@@ -23,15 +23,15 @@ internal sealed class CheckpointWatch : IDisposable
 
     public void Dispose()
     {
-        _over.Set();
+        _stop.Set();
         _thread.Join();
-        _over.Dispose();
-        foreach (ClusterNode node in _nodes) Tell(node);
+        _stop.Dispose();
+        foreach (ClusterNode node in _nodes) Report(node);
     }
 
     private void Run()
     {
-        while (!_over.Wait(Pause))
+        while (!_stop.Wait(PollInterval))
         {
             foreach (ClusterNode node in _nodes)
             {
@@ -41,7 +41,7 @@ internal sealed class CheckpointWatch : IDisposable
         }
     }
 
-    private void Tell(ClusterNode node)
+    private void Report(ClusterNode node)
     {
         List<ShardNumbers> written = [.. _seen.Where(pair => pair.Key.Node == node.Id).Select(pair => pair.Value)];
         string checkpoints = written.Count == 0

@@ -8,11 +8,11 @@ namespace RaftQueue.Scale;
 /// </summary>
 internal sealed class ClusterSamples : IDisposable
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     private readonly Cluster _cluster;
     private readonly string _directory;
-    private readonly ManualResetEventSlim _over = new();
+    private readonly ManualResetEventSlim _stop = new();
     private readonly Thread _thread;
 
     /// <summary>Starts sampling.</summary>
@@ -28,15 +28,15 @@ internal sealed class ClusterSamples : IDisposable
 
     public void Dispose()
     {
-        _over.Set();
+        _stop.Set();
         _thread.Join();
-        _over.Dispose();
+        _stop.Dispose();
     }
 
     private void Run()
     {
         StreamWriter[] files = [.. _cluster.All.Select(node => new StreamWriter(Path.Combine(_directory, $"cluster{node.Id}.jsonl")))];
-        while (!_over.Wait(Pause))
+        while (!_stop.Wait(PollInterval))
         {
             for (int i = 0; i < files.Length; i++)
             {

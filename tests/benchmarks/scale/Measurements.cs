@@ -10,23 +10,23 @@ internal sealed class Measurements(Cluster cluster, Verdict verdict, ScaleOption
     private const long OverheadMiB = 300;
 
     /// <summary>Prints each node's resident memory and checks that its peak never exceeded the budget plus 300 MiB.</summary>
-    public void Resident(string meaning)
+    public void Resident(string label)
     {
         foreach (ClusterNode node in cluster.Running)
         {
             double mib = Process.GetProcessById(node.ProcessId).WorkingSet64 / 1048576.0;
             double highest = Field($"/proc/{node.ProcessId}/status", "VmHWM:") / 1024.0;
             Console.WriteLine(
-                $"  {meaning}: node {node.Id} resident {mib:0} MiB (highest {highest:0}), data {DirectoryMiB(Path.Combine(node.DataDirectory, "shard-0")):0} MiB, "
+                $"  {label}: node {node.Id} resident {mib:0} MiB (highest {highest:0}), data {DirectoryMiB(Path.Combine(node.DataDirectory, "shard-0")):0} MiB, "
                 + $"log {DirectoryMiB(Path.Combine(node.DataDirectory, "wal")):0} MiB, read from disk {ReadMiB(node, "read_bytes:"):0} MiB of {ReadMiB(node, "rchar:"):0} MiB requested (the rest came from the page cache)");
-            verdict.Check($"{meaning}: node {node.Id} stays within budget + {OverheadMiB} MiB (peak {highest:0} MiB)", highest <= options.BudgetMiB + OverheadMiB);
+            verdict.Check($"{label}: node {node.Id} stays within budget + {OverheadMiB} MiB (peak {highest:0} MiB)", highest <= options.BudgetMiB + OverheadMiB);
         }
     }
 
     /// <summary>
     /// Prints the storage per job on each node, the additional space in the checkpoint file, and the size of the log.
     /// </summary>
-    public void Weight(long jobs)
+    public void PrintStorage(long jobs)
     {
         foreach (ClusterNode node in cluster.Running)
         {

@@ -9,13 +9,13 @@ namespace RaftQueue.Scale;
 internal sealed class ScaleRun
 {
     private const string Queue = "scheduled";
-    private const int MostRateSeconds = 20;
-    private const int MostOtherSeconds = 120;
-    private const int MostKills = 5;
+    private const int MaxRateSeconds = 20;
+    private const int MaxOtherSeconds = 120;
+    private const int MaxKills = 5;
     private const int SecondsBetweenKills = 15;
     private const int SecondsForStart = 10;
     private const int SecondsOfLargeRequests = 10;
-    private static readonly TimeSpan RepairPatience = TimeSpan.FromMinutes(20);
+    private static readonly TimeSpan RepairTimeout = TimeSpan.FromMinutes(20);
 
     private readonly ScaleOptions _options;
     private readonly Verdict _verdict;
@@ -63,7 +63,7 @@ internal sealed class ScaleRun
         run.Restart();
         run.RestartUnderLoad();
         run.Replace();
-        run.Checked();
+        run.CheckDataDirectory();
         run.Purge();
     }
 
@@ -72,7 +72,7 @@ internal sealed class ScaleRun
         var cluster = new Cluster(
             options.Program, Path.Combine(options.Directory, name), options.Port, $"\"MemoryBudgetMiB\": {options.BudgetMiB}, ");
         Console.WriteLine($"three processes, budget {options.BudgetMiB} MiB, ready after {cluster.Start().TotalMilliseconds:0} ms");
-        cluster.WaitUntilEven();
+        cluster.WaitUntilCaughtUp();
         return cluster;
     }
 
@@ -81,9 +81,9 @@ internal sealed class ScaleRun
         JsonElement load;
         using (new CheckpointWatch(_cluster)) load = _bench.Load(Queue, jobs);
         Console.WriteLine($"{jobs:N0} jobs of 100 bytes over 30 days: {load.GetProperty("seconds").GetDouble():0.0} s, {load.GetProperty("jobsPerSecond").GetDouble():N0}/s, {Bench.Latencies(load, "enqueue")}");
-        Counted("all jobs exist after the load", jobs);
+        CheckJobCount("all jobs exist after the load", jobs);
         _measurements.Resident("loaded");
-        _measurements.Weight(jobs);
+        _measurements.PrintStorage(jobs);
     }
 
     private void Churn(long jobs, long seconds)
@@ -94,13 +94,13 @@ internal sealed class ScaleRun
         Console.WriteLine(
             $"{jobs:N0} jobs, {_options.Rate:N0}/s leased and rescheduled for {seconds} s: {steady.GetProperty("jobsPerSecond").GetDouble():N0}/s, "
             + $"{Bench.Latencies(steady, "lease")}, {Bench.Latencies(steady, "reschedule")}");
-        JsonElement most = _bench.Reschedule(Queue, Math.Min(_options.Seconds, MostRateSeconds), null);
+        JsonElement unthrottled = _bench.Reschedule(Queue, Math.Min(_options.Seconds, MaxRateSeconds), null);
         Console.WriteLine(
-            $"{jobs:N0} jobs, at the maximum rate: {most.GetProperty("jobsPerSecond").GetDouble():N0}/s, {Bench.Latencies(most, "lease")}, {Bench.Latencies(most, "reschedule")}");
+            $"{jobs:N0} jobs, at the maximum rate: {unthrottled.GetProperty("jobsPerSecond").GetDouble():N0}/s, {Bench.Latencies(unthrottled, "lease")}, {Bench.Latencies(unthrottled, "reschedule")}");
         Console.WriteLine($"  elections meanwhile: {_measurements.Term() - term}");
-        Counted("all jobs exist after the churn", jobs);
+        CheckJobCount("all jobs exist after the churn", jobs);
         _measurements.Resident("after the churn");
-        _measurements.Weight(jobs);
+        _measurements.PrintStorage(jobs);
     }
 
     /// <summary>
@@ -128,7 +128,7 @@ internal sealed class ScaleRun
         long begin = Stopwatch.GetTimestamp();
         while (_measurements.Count("together", "ready") < _options.SameSecond)
         {
-            if (Stopwatch.GetElapsedTime(begin) > RepairPatience) throw new IOException("The jobs with the same due time did not become ready.");
+            if (Stopwatch.GetElapsedTime(begin) > RepairTimeout) throw new IOException("The jobs with the same due time did not become ready.");
             Thread.Sleep(50);
         }
 
@@ -146,7 +146,7 @@ internal sealed class ScaleRun
     private void RestartUnderLoad()
     {
         ClusterNode follower = Follower();
-        int kills = (int)Math.Clamp(_options.Seconds / SecondsBetweenKills, 1, MostKills);
+        int kills = (int)Math.Clamp(_options.Seconds / SecondsBetweenKills, 1, MaxKills);
         int between = (int)Math.Min(SecondsBetweenKills, _options.Seconds);
         using Process load = _bench.StartRescheduling(Queue, kills * (between + SecondsForStart), _options.Rate);
         var starts = new List<string>();
@@ -154,7 +154,7 @@ internal sealed class ScaleRun
         {
             Thread.Sleep(TimeSpan.FromSeconds(between));
             follower.Send(Signals.Kill);
-            follower.WaitForEnd();
+            follower.WaitForExit();
             starts.Add($"{Cluster.Start(follower).TotalSeconds:0.0}");
         }
 
@@ -170,12 +170,12 @@ internal sealed class ScaleRun
         foreach ((string how, int signal) in new[] { ("SIGTERM", Signals.Terminate), ("kill -9", Signals.Kill) })
         {
             follower.Send(signal);
-            follower.WaitForEnd();
+            follower.WaitForExit();
             Console.WriteLine($"one node after {how}: start to ready {Cluster.Start(follower).TotalSeconds:0.00} s");
-            _cluster.WaitUntilEven();
+            _cluster.WaitUntilCaughtUp();
         }
 
-        Counted("all jobs exist after the restarts", _options.Jobs);
+        CheckJobCount("all jobs exist after the restarts", _options.Jobs);
         _measurements.Resident("after the restarts");
     }
 
@@ -183,15 +183,15 @@ internal sealed class ScaleRun
     private void Replace()
     {
         ClusterNode lost = Follower();
-        ClusterNode leader = _cluster.WaitUntilEven(RepairPatience); // killing a follower does not change the leader
+        ClusterNode leader = _cluster.WaitUntilCaughtUp(RepairTimeout); // killing a follower does not change the leader
         lost.Send(Signals.Kill);
-        lost.WaitForEnd();
+        lost.WaitForExit();
         Directory.Delete(lost.DataDirectory, recursive: true);
         // Send the load to the leader, which must remain fully available.
-        using Process other = _bench.StartOtherWork(Math.Min(MostOtherSeconds, 2 * _options.Seconds), leader);
+        using Process other = _bench.StartOtherWork(Math.Min(MaxOtherSeconds, 2 * _options.Seconds), leader);
         long begin = Stopwatch.GetTimestamp();
-        Cluster.Start(lost, RepairPatience);
-        _cluster.WaitUntilEven(RepairPatience);
+        Cluster.Start(lost, RepairTimeout);
+        _cluster.WaitUntilCaughtUp(RepairTimeout);
         double seconds = Stopwatch.GetElapsedTime(begin).TotalSeconds;
         JsonElement work = _bench.Result(other);
         double fetched = (ShardNumbers.Of(lost)?.FetchedBytes ?? 0) / 1048576.0;
@@ -201,12 +201,12 @@ internal sealed class ScaleRun
         _measurements.Resident("after the replacement");
     }
 
-    private void Checked()
+    private void CheckDataDirectory()
     {
         ClusterNode follower = Follower();
-        Counted("all jobs exist at the end", _options.Jobs);
+        CheckJobCount("all jobs exist at the end", _options.Jobs);
         foreach (ClusterNode node in _cluster.All) node.Send(Signals.Terminate);
-        foreach (ClusterNode node in _cluster.All) _verdict.Check($"node {node.Id} exits with code 0", node.WaitForEnd() == 0);
+        foreach (ClusterNode node in _cluster.All) _verdict.Check($"node {node.Id} exits with code 0", node.WaitForExit() == 0);
         _verdict.Check($"the data directory of node {follower.Id} is intact", _measurements.Check(follower, _options.Jobs + _options.SameSecond));
     }
 
@@ -216,9 +216,9 @@ internal sealed class ScaleRun
     private void Purge()
     {
         Console.WriteLine($"all nodes restarted: the last one ready after {_cluster.Start().TotalSeconds:0.0} s");
-        ClusterNode leader = _cluster.WaitUntilEven(RepairPatience);
+        ClusterNode leader = _cluster.WaitUntilCaughtUp(RepairTimeout);
         long before = ShardNumbers.Of(leader)?.Allocated ?? 0;
-        using Process other = _bench.StartOtherWork(Math.Min(MostOtherSeconds, 2 * _options.Seconds));
+        using Process other = _bench.StartOtherWork(Math.Min(MaxOtherSeconds, 2 * _options.Seconds));
         long begin = Stopwatch.GetTimestamp();
         _verdict.Check("a purge exits with code 0", _bench.Purge(Queue) == 0);
         double seconds = Stopwatch.GetElapsedTime(begin).TotalSeconds;
@@ -235,14 +235,14 @@ internal sealed class ScaleRun
 
     private ClusterNode Follower()
     {
-        ClusterNode leader = _cluster.WaitUntilEven(RepairPatience);
+        ClusterNode leader = _cluster.WaitUntilCaughtUp(RepairTimeout);
         return _cluster.All.First(node => node != leader);
     }
 
-    private void Counted(string meaning, long jobs)
+    private void CheckJobCount(string description, long jobs)
     {
         // Some of the random delays have elapsed by now, so count ready jobs too.
         long found = _measurements.Count(Queue, "scheduled", "ready");
-        _verdict.Check($"{meaning}: expected {jobs:N0}, found {found:N0}", found == jobs);
+        _verdict.Check($"{description}: expected {jobs:N0}, found {found:N0}", found == jobs);
     }
 }

@@ -37,23 +37,23 @@ public sealed class Chromium : IAsyncLifetime
     {
         await using IBrowserContext context = await _browser!.NewContextAsync(new() { TimezoneId = "Europe/Berlin", Locale = "en-GB" });
         IPage page = await context.NewPageAsync();
-        var complaints = new ConcurrentQueue<string>();
-        page.PageError += (_, error) => complaints.Enqueue(error);
+        var errors = new ConcurrentQueue<string>();
+        page.PageError += (_, error) => errors.Enqueue(error);
         page.Console += (_, message) =>
         {
             // The browser logs this message for every unsuccessful response, including those that the dashboard expects.
-            if (message.Type == "error" && !message.Text.StartsWith("Failed to load resource", StringComparison.Ordinal)) complaints.Enqueue(message.Text);
+            if (message.Type == "error" && !message.Text.StartsWith("Failed to load resource", StringComparison.Ordinal)) errors.Enqueue(message.Text);
         };
         await page.GotoAsync(new Uri(node, $"#/{view}").AbsoluteUri);
         await visit(page);
-        Assert.Empty(complaints);
+        Assert.Empty(errors);
     }
 
     private static string Find()
     {
         if (Environment.GetEnvironmentVariable("CHROMIUM") is { Length: > 0 } named) return named;
-        IEnumerable<string> places = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Select(directory => Path.Combine(directory, "chromium"));
-        return places.FirstOrDefault(File.Exists)
+        IEnumerable<string> candidates = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Select(directory => Path.Combine(directory, "chromium"));
+        return candidates.FirstOrDefault(File.Exists)
             ?? throw new InvalidOperationException("chromium was not found on the PATH. Install it, or set the CHROMIUM environment variable to its path.");
     }
 }

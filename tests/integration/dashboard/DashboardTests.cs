@@ -13,7 +13,7 @@ namespace RaftQueue.Dashboard.Tests;
 public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IClassFixture<LocalCluster>
 {
     [Fact]
-    public async Task WhatRunsTonightStandsInOrderOfTime()
+    public async Task UpcomingRunsAreListedInTimeOrder()
     {
         await cluster.PutAsync("v1/schedules/early", """{"cron":"0 5 * * *","timeZone":"Europe/Berlin","queue":"reports"}""");
         await cluster.PutAsync("v1/schedules/night", """{"cron":"0 3 * * *","timeZone":"Europe/Berlin","queue":"reports"}""");
@@ -33,7 +33,7 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
     }
 
     [Fact]
-    public async Task AScheduleIsMadeAndWhatIsWrongStandsAtItsField() => await chromium.VisitAsync(cluster.Http(2), "schedules", async page =>
+    public async Task AScheduleIsCreatedAndErrorsAppearAtTheirField() => await chromium.VisitAsync(cluster.Http(2), "schedules", async page =>
     {
         await page.GetByRole(AriaRole.Button, new() { Name = "New schedule" }).ClickAsync();
         ILocator form = page.GetByRole(AriaRole.Dialog);
@@ -55,7 +55,7 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
     });
 
     [Fact]
-    public async Task AWorkerStandsWithItsJobs()
+    public async Task AWorkerIsListedWithItsJobs()
     {
         (await cluster.CommandAsync("enqueue", "slow", "1", "--type", "Convert")).Ok();
         await cluster.PostAsync("v1/leases", """{"queues":["slow"],"leaseMs":600000,"worker":"host-7"}""");
@@ -68,7 +68,7 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
     }
 
     [Fact]
-    public async Task AWorkerThatWaitsIsThereAndIsOneLineWithItsJobs()
+    public async Task AWaitingWorkerIsListedOnceTogetherWithItsJobs()
     {
         Task waiting = cluster.PostAsync("v1/leases", """{"queues":["later"],"waitMs":60000,"worker":"host-8"}""");
         await chromium.VisitAsync(cluster.Http(2), "workers", async page =>
@@ -87,7 +87,7 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
     }
 
     [Fact]
-    public async Task TheChartBeginsWithWhatWasBeforeThePageWasOpened()
+    public async Task TheChartIncludesHistoryFromBeforeThePageWasOpened()
     {
         (await cluster.CommandAsync("enqueue", "drawn", "1")).Ok();
         using var http = new HttpClient();
@@ -109,7 +109,7 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
     [InlineData("schedules")]
     [InlineData("workers")]
     [InlineData("cluster")]
-    public async Task EveryoneCanUseIt(string view)
+    public async Task EveryViewIsAccessibleAndFitsAPhone(string view)
     {
         (await cluster.CommandAsync("enqueue", "mail", "1")).Ok();
         await cluster.PutAsync("v1/schedules/weekly", """{"cron":"0 0 * * 1","queue":"mail"}""");
@@ -122,7 +122,7 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
                 // With reduced motion, the new colors apply immediately.
                 await page.EmulateMediaAsync(new() { ColorScheme = colours, ReducedMotion = ReducedMotion.Reduce });
                 AxeResult result = await page.RunAxe();
-                Assert.True(result.Violations.Length == 0, string.Join('\n', result.Violations.Select(wrong => $"{colours}: {wrong.Help}: {wrong.Nodes[0].Html}")));
+                Assert.True(result.Violations.Length == 0, string.Join('\n', result.Violations.Select(violation => $"{colours}: {violation.Help}: {violation.Nodes[0].Html}")));
             }
 
             // Repeat the check, because elements that redraw on resize may lag behind.

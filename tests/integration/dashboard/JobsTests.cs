@@ -11,9 +11,9 @@ namespace RaftQueue.Dashboard.Tests;
 public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassFixture<LocalCluster>
 {
     [Fact]
-    public async Task DeadJobsSayWhyTheyDiedAndAreRetried()
+    public async Task DeadJobsShowTheirErrorAndCanBeRetried()
     {
-        for (int job = 0; job < 3; job++) await DieAsync("CardDeclined: the bank said no");
+        for (int job = 0; job < 3; job++) await CreateDeadJobAsync("CardDeclined: the bank said no");
         await chromium.VisitAsync(cluster.Http(1), "overview", async page =>
         {
             await page.GetByRole(AriaRole.Link, new() { Name = "Dead" }).ClickAsync();
@@ -36,9 +36,9 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
     }
 
     [Fact]
-    public async Task TheJobsThatDiedOfOneReasonAreRetriedTogether()
+    public async Task DeadJobsWithTheSameReasonAreRetriedTogether()
     {
-        foreach (string error in new[] { "GatewayTimeout after 30 s", "CardExpired", "GatewayTimeout after 31 s" }) await DieAsync(error, "cards");
+        foreach (string error in new[] { "GatewayTimeout after 30 s", "CardExpired", "GatewayTimeout after 31 s" }) await CreateDeadJobAsync(error, "cards");
         await chromium.VisitAsync(cluster.Http(1), "jobs?state=dead&queue=cards", async page =>
         {
             ILocator reason = page.GetByRole(AriaRole.Listitem).Filter(new() { HasText = "GatewayTimeout" });
@@ -56,7 +56,7 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
     [Fact]
     public async Task ADeadJobIsGivenAnotherPayloadAndRetried()
     {
-        await DieAsync("NoSuchCurrency", "invoices");
+        await CreateDeadJobAsync("NoSuchCurrency", "invoices");
         string id = (await cluster.JsonAsync("jobs", "invoices")).GetProperty("id").GetString()!;
         await chromium.VisitAsync(cluster.Http(1), $"jobs/{id}", async page =>
         {
@@ -81,7 +81,7 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
     }
 
     [Fact]
-    public async Task WhatFailsAtTheMomentIsSeenAtOnceAndCancelledAlone()
+    public async Task RetryingJobsAreListedAndCancelledSeparately()
     {
         await cluster.PostAsync("v1/queues/flaky/jobs", """{"jobs":[{"type":"Sync"},{"type":"Later","delayMs":600000}]}""");
         string token = (await LeaseAsync("flaky"))[0].GetProperty("lease").GetProperty("token").GetString()!;
@@ -103,7 +103,7 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
     [Fact]
     public async Task ASecondClickDoesNotRetryTheNextJob()
     {
-        for (int job = 0; job < 3; job++) await DieAsync("RefundRefused", "refunds");
+        for (int job = 0; job < 3; job++) await CreateDeadJobAsync("RefundRefused", "refunds");
         await chromium.VisitAsync(cluster.Http(1), "jobs?state=dead&queue=refunds", async page =>
         {
             ILocator rows = page.GetByRole(AriaRole.Row).Filter(new() { HasText = "RefundRefused" });
@@ -119,7 +119,7 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
     }
 
     [Fact]
-    public async Task AReadyJobSaysWhyItWaits()
+    public async Task AReadyJobShowsWhyItIsWaiting()
     {
         await cluster.PostAsync("v1/queues/letters/jobs", "{}");
         await cluster.PostAsync("v1/queues/letters/pause", "{}");
@@ -127,7 +127,7 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
     }
 
     [Fact]
-    public async Task AReadyJobSaysWhichLimitHoldsItBack()
+    public async Task AReadyJobShowsWhichLimitBlocksIt()
     {
         (await cluster.CommandAsync("limits", "set", "bank", "--concurrency", "0")).Ok();
         string id = (await cluster.CommandAsync("enqueue", "transfers", "1", "--limit", "bank")).Ok();
@@ -135,7 +135,7 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
     }
 
     [Fact]
-    public async Task AQueueGetsADeadLetterQueueAndLetsEnqueuesWait()
+    public async Task TheDeadLetterQueueAndTheOnFullPolicyCanBeSet()
     {
         await cluster.PostAsync("v1/queues/parcels/jobs", "{}");
         await chromium.VisitAsync(cluster.Http(1), "queues/parcels", async page =>
@@ -151,7 +151,7 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
     }
 
     [Fact]
-    public async Task APausedQueueGivesOutNothingUntilItIsResumed()
+    public async Task APausedQueueGrantsNoJobsUntilItIsResumed()
     {
         (await cluster.CommandAsync("enqueue", "mail", "1")).Ok();
         await chromium.VisitAsync(cluster.Http(2), "queues", async page =>
@@ -166,7 +166,7 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
     }
 
     /// <summary>Creates a dead job by failing its only attempt.</summary>
-    private async Task DieAsync(string error, string queue = "billing")
+    private async Task CreateDeadJobAsync(string error, string queue = "billing")
     {
         await cluster.PostAsync($"v1/queues/{queue}/jobs", """{"type":"ChargeCard","payload":{"customerId":17},"maxAttempts":1}""");
         string token = (await LeaseAsync(queue))[0].GetProperty("lease").GetProperty("token").GetString()!;

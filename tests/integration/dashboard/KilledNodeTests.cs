@@ -19,7 +19,7 @@ public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
     public Task DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
-    public async Task TheLeaderIsShownAndANodeThatDiedAndALostMajority()
+    public async Task TheLeaderAFailedNodeAndALostMajorityAreShown()
     {
         int leader = await _cluster.LeaderAsync();
         int[] others = [.. new[] { 1, 2, 3 }.Where(node => node != leader)];
@@ -48,7 +48,7 @@ public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
     /// scripts can read.
     /// </summary>
     [Fact]
-    public async Task ThePageGoesOnAtAnotherNodeAndKeepsNoToken()
+    public async Task TheDashboardFailsOverToAnotherNodeAndStoresNoToken()
     {
         int leader = await _cluster.LeaderAsync();
         await chromium.VisitAsync(_cluster.Http(leader), "schedules", async page =>

@@ -16,8 +16,8 @@ internal static class Requests
         using var http = new HttpClient { BaseAddress = cluster.Http(1) };
         using var request = new HttpRequestMessage(method, path) { Content = new StringContent(json, new MediaTypeHeaderValue("application/json")) };
         using HttpResponseMessage reply = await http.SendAsync(request);
-        string answer = await reply.Content.ReadAsStringAsync();
-        Assert.True(reply.IsSuccessStatusCode, answer);
-        return JsonDocument.Parse(answer).RootElement;
+        string body = await reply.Content.ReadAsStringAsync();
+        Assert.True(reply.IsSuccessStatusCode, body);
+        return JsonDocument.Parse(body).RootElement;
     }
 }

@@ -25,7 +25,7 @@ switch (args[0])
         await builder.Build().RunAsync();
         return 0;
     case "judge":
-        return await new Judge(database, client).RunAsync() ? 0 : 1;
+        return await new OutboxChecker(database, client).RunAsync() ? 0 : 1;
     case "measure":
         await new Measurement(database, client).RunAsync(int.Parse(args[3]));
         return 0;

@@ -14,23 +14,23 @@ namespace RaftQueue.Orders;
 internal sealed class Writer(DbDataSource database, string? entityFramework, RaftQueueClient client)
 {
     /// <summary>The queue whose orders are written sequentially, so that its jobs must arrive in the same order.</summary>
-    public const string OneByOne = "one-by-one";
+    public const string SequentialQueue = "one-by-one";
 
     /// <summary>The queue whose jobs are invalid and rejected by the cluster.</summary>
-    public const string Wrong = "wrong";
+    public const string InvalidQueue = "wrong";
 
     private readonly JobOutbox _outbox = new(client);
     private int _committed;
     private int _rolledBack;
-    private int _broken;
+    private int _interrupted;
 
     public async Task RunAsync(TimeSpan time)
     {
         await using (DbCommand create = database.CreateCommand("create table orders (number bigint primary key, queue varchar(100) not null)")) await create.ExecuteNonQueryAsync();
         long end = Environment.TickCount64 + (long)time.TotalMilliseconds;
-        string[] queues = [OneByOne, "orders", "orders", "gifts", Wrong];
+        string[] queues = [SequentialQueue, "orders", "orders", "gifts", InvalidQueue];
         await Task.WhenAll(queues.Select((queue, writer) => Task.Run(() => WriteAsync(queue, writer * 1_000_000_000L, end))));
-        Console.WriteLine($"{_committed} orders committed, {_rolledBack} rolled back, {_broken} interrupted");
+        Console.WriteLine($"{_committed} orders committed, {_rolledBack} rolled back, {_interrupted} interrupted");
     }
 
     private async Task WriteAsync(string queue, long number, long end)
@@ -44,12 +44,12 @@ internal sealed class Writer(DbDataSource database, string? entityFramework, Raf
                 if (entityFramework is not null && number % 3 == 0) await SaveAsync(number, queue, commits);
                 else await WriteAsync(number, queue, commits);
                 Interlocked.Increment(ref commits ? ref _committed : ref _rolledBack);
-                if (queue == Wrong) await Task.Delay(100);
+                if (queue == InvalidQueue) await Task.Delay(100);
             }
             catch (Exception exception) when (exception is DbException or DbUpdateException or InvalidOperationException or IOException or SocketException)
             {
                 // The database is down. The order and its job were either both committed or both lost.
-                Interlocked.Increment(ref _broken);
+                Interlocked.Increment(ref _interrupted);
                 await Task.Delay(50);
             }
         }
@@ -63,9 +63,9 @@ internal sealed class Writer(DbDataSource database, string? entityFramework, Raf
         command.Transaction = transaction;
         command.CommandText = $"insert into orders (number, queue) values ({number}, '{queue}')";
         await command.ExecuteNonQueryAsync();
-        if (queue == Wrong || number % 3 == 1)
+        if (queue == InvalidQueue || number % 3 == 1)
         {
-            string job = queue == Wrong ? """{"priority":99}""" : $$$"""{"payload":{"number":{{{number}}}}}""";
+            string job = queue == InvalidQueue ? """{"priority":99}""" : $$$"""{"payload":{"number":{{{number}}}}}""";
             command.CommandText = $"insert into raftqueue_outbox (queue, job) values ('{queue}', '{job}')";
             await command.ExecuteNonQueryAsync();
         }
@@ -83,7 +83,7 @@ internal sealed class Writer(DbDataSource database, string? entityFramework, Raf
         await using var db = new ShopContext(entityFramework!);
         await using var transaction = commits ? null : await db.Database.BeginTransactionAsync();
         db.Add(new StoredOrder { Number = number, Queue = queue });
-        await _outbox.EnqueueAsync(db, queue, new Order(number), new NewJob { Priority = queue == Wrong ? 99 : null });
+        await _outbox.EnqueueAsync(db, queue, new Order(number), new NewJob { Priority = queue == InvalidQueue ? 99 : null });
         await db.SaveChangesAsync();
         if (transaction is not null) await transaction.RollbackAsync();
     }

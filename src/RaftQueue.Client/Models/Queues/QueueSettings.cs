@@ -16,7 +16,7 @@ public sealed record QueueSettings
     public long? MaxJobs { get; init; }
 
     /// <summary>What happens to an enqueue that would exceed <see cref="MaxJobs"/>.</summary>
-    public FullQueue? OnFull { get; init; }
+    public QueueFullBehavior? OnFull { get; init; }
 
     /// <summary>The queue that dead jobs are moved to.</summary>
     public string? DeadLetterQueue { get; init; }

@@ -15,7 +15,7 @@ public ref struct AwaitCommand
     public CommandEnvelope Envelope;
 
     private MessagePackReader _rest;
-    private int _left;
+    private int _remaining;
 
     /// <summary>The subscribing shard.</summary>
     public ShardId Shard { get; private set; }
@@ -25,7 +25,7 @@ public ref struct AwaitCommand
     {
         writer.WriteArrayHeader(dependencies.Length + 1);
         writer.WriteInt64(shard.Value);
-        foreach (Dependency one in dependencies) one.Write(writer);
+        foreach (Dependency dependency in dependencies) dependency.Write(writer);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out AwaitCommand command)
@@ -36,20 +36,20 @@ public ref struct AwaitCommand
         if (!reader.TryReadInt32(out int shard) || shard is < 0 or > ushort.MaxValue) return false;
         command.Shard = new ShardId((ushort)shard);
         command._rest = reader;
-        command._left = count - 1;
+        command._remaining = count - 1;
         for (int i = 1; i < count; i++)
         {
-            if (!DependencyList.TryReadOne(ref reader, out Dependency one) || one.Number is 0 or > MaxNumber) return false;
+            if (!DependencyList.TryReadOne(ref reader, out Dependency dependency) || dependency.Number is 0 or > MaxNumber) return false;
         }
 
         return true;
     }
 
-    public bool TryNext(out Dependency one)
+    public bool TryNext(out Dependency dependency)
     {
-        one = default;
-        if (_left-- <= 0) return false;
-        Invariant.That(DependencyList.TryReadOne(ref _rest, out one), "the command was already validated");
+        dependency = default;
+        if (_remaining-- <= 0) return false;
+        Invariant.That(DependencyList.TryReadOne(ref _rest, out dependency), "the command was already validated");
         return true;
     }
 }

@@ -85,14 +85,14 @@ public ref struct DeadLetterCommand
 
     private bool TryReadAttempts(scoped ref MessagePackReader reader)
     {
-        if (!reader.TryReadArrayHeader(out AttemptCount) || AttemptCount > JobLimits.RememberedAttempts) return false;
+        if (!reader.TryReadArrayHeader(out AttemptCount) || AttemptCount > JobLimits.RetainedAttempts) return false;
         Attempts = reader;
         long before = 0;
         for (int i = 0; i < AttemptCount; i++)
         {
             if (!AttemptView.TryRead(ref reader, out AttemptView attempt)) return false;
-            bool isOver = attempt.Outcome != AttemptOutcome.Running && attempt.StartedAtMs >= before && attempt.EndedAtMs >= attempt.StartedAtMs;
-            if (!isOver || attempt.Attempt is < 0 or > uint.MaxValue) return false;
+            bool isFinished = attempt.Outcome != AttemptOutcome.Running && attempt.StartedAtMs >= before && attempt.EndedAtMs >= attempt.StartedAtMs;
+            if (!isFinished || attempt.Attempt is < 0 or > uint.MaxValue) return false;
             if (attempt.Worker.Length > JobLimits.MaxWorkerBytes || attempt.Error.Length > JobLimits.MaxErrorBytes) return false;
             before = attempt.StartedAtMs;
         }

@@ -27,10 +27,10 @@ internal sealed class DependencyChanges(
         JobRecord job = _jobs.Load(slot);
         QueueState queue = _queues.At(job.Queue);
         if (!current.TrySettleClaims(queue, slot, ref job)) return;
-        if (job.AwaitsOthers)
+        if (job.AwaitsDependencies)
         {
             if (end is { } state) lifecycle.Finish(queue, slot, ref job, state, JobReason.Dependency, runLoaded: false);
-            else if (_state.Dependencies.Unmet.Worst(job.Sequence, out _) == UnmetDependency.None) states.GoOn(queue, slot, ref job);
+            else if (_state.Dependencies.Unmet.Worst(job.Sequence, out _) == UnmetDependency.None) states.Unblock(queue, slot, ref job);
             return;
         }
 

@@ -91,7 +91,7 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
         writer.WriteInt64(record.Job.Slot);
         writer.WriteInt64(record.Job.Shard.Value);
         writer.WriteInt64OrNil((byte?)StateOf(record, job));
-        writer.WriteBool(job.AwaitsOthers && !isMet);
+        writer.WriteBool(job.AwaitsDependencies && !isMet);
         writer.WriteBinaryOrNil(isOmitted ? default : _dependencies.ReadResult(record));
         writer.WriteBool(isOmitted);
     }
@@ -101,7 +101,7 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
         if (record.HasSucceeded) return JobState.Succeeded;
 
         // A dependent that is neither blocked nor finished runs after failures, and shows the failure that released it.
-        bool isReleased = !dependent.AwaitsOthers && !dependent.State.IsFinished();
+        bool isReleased = !dependent.AwaitsDependencies && !dependent.State.IsFinished();
         if (record.Status != DependencyStatus.Pending || isReleased) return record.WasCancelled ? JobState.Cancelled : JobState.Dead;
         return _state.TryFind(record.Job, out JobRecord job) ? job.State : null;
     }

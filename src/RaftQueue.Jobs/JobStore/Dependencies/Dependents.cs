@@ -121,7 +121,7 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
             else missing.Add(i);
         }
 
-        if (!_entry.IsShown) return ResultCode.Ok;
+        if (!_entry.NeedsResult) return ResultCode.Ok;
         var writer = new MessagePackWriter(_entry.Reply);
         writer.WriteArrayHeader(missing.Count);
         foreach (int position in missing) writer.WriteInt64(position);

@@ -11,7 +11,7 @@ namespace RaftQueue.Jobs.State;
 /// </summary>
 internal static class DueTimeClustering
 {
-    private static readonly int MostBits = BitOperations.Log2(BlobStore.MaxDistrict);
+    private static readonly int MaxBits = BitOperations.Log2(BlobStore.MaxDistrict);
 
     /// <summary>
     /// Returns the district for a job that is due at <paramref name="time"/>, or the shared district 0 if that is soon. The
@@ -23,7 +23,7 @@ internal static class DueTimeClustering
     /// <param name="settings">Provides the horizon and the number of pages per district.</param>
     public static int Of(long time, long now, long pages, ReplicatedSettings settings)
     {
-        int bits = Math.Min(BitOperations.Log2((ulong)(pages / settings.PagesPerDistrict) | 1), MostBits);
+        int bits = Math.Min(BitOperations.Log2((ulong)(pages / settings.PagesPerDistrict) | 1), MaxBits);
         long width = settings.HorizonMs >> bits;
         if (bits == 0 || width == 0 || time - now < width) return 0;
         return 1 + (int)(time / width & ((1L << bits) - 1));

@@ -39,10 +39,10 @@ internal enum JobFlags : ushort
     Grouped = 1 << 12,
 
     /// <summary>The job holds a slot of its group (see <see cref="Groups"/>).</summary>
-    HasPlace = 1 << 13,
+    HasGroupSlot = 1 << 13,
 
     /// <summary>The job was created by a recurring schedule, whose name is stored in its <see cref="RareFields"/>.</summary>
-    OfSchedule = 1 << 14,
+    FromSchedule = 1 << 14,
 
     /// <summary>
     /// The job has a unique key that it no longer holds, or never held. The key index lists it as a former holder.

@@ -13,7 +13,7 @@ internal struct JobRecord
     public const int RecordSize = 96;
 
     private const byte LimitedBit = 0x80;
-    private const byte BorrowsPlaceBit = 0x40;
+    private const byte BorrowsGroupSlotBit = 0x40;
     private const byte PriorityMask = 0x0f;
     private const int ReasonBits = 3;
     private const int ReasonMask = (1 << ReasonBits) - 1;
@@ -66,7 +66,7 @@ internal struct JobRecord
     public ulong Fence;
 
     /// <summary>Whether the job is blocked on its dependencies. Such a job has not been leased in this run.</summary>
-    public readonly bool AwaitsOthers => State == JobState.Blocked && Reason == JobReason.AwaitsOthers;
+    public readonly bool AwaitsDependencies => State == JobState.Blocked && Reason == JobReason.AwaitsDependencies;
 
     /// <summary>Whether the job died or was cancelled because a dependency did.</summary>
     public readonly bool EndedByDependency => State.IsFinished() && Reason == JobReason.Dependency;
@@ -104,10 +104,10 @@ internal struct JobRecord
     /// <summary>
     /// Whether the last lease pulled the job ahead while it held no group slot, in which case a release gives the slot back.
     /// </summary>
-    public bool BorrowsPlace
+    public bool BorrowsGroupSlot
     {
-        readonly get => (_priority & BorrowsPlaceBit) != 0;
-        set => _priority = (byte)(value ? _priority | BorrowsPlaceBit : _priority & ~BorrowsPlaceBit);
+        readonly get => (_priority & BorrowsGroupSlotBit) != 0;
+        set => _priority = (byte)(value ? _priority | BorrowsGroupSlotBit : _priority & ~BorrowsGroupSlotBit);
     }
 
     /// <summary>Whether the job has named limits, which are stored in its <see cref="RareFields"/>.</summary>
@@ -117,7 +117,7 @@ internal struct JobRecord
         set => _priority = (byte)(value ? _priority | LimitedBit : _priority & ~LimitedBit);
     }
 
-    public readonly bool IsUnderWay => State == JobState.Dead && Time == UntilDelivered;
+    public readonly bool IsMoveInFlight => State == JobState.Dead && Time == UntilDelivered;
 
     public readonly bool Has(JobFlags flag) => (Flags & flag) != JobFlags.None;
 

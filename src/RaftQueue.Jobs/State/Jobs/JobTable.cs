@@ -15,21 +15,21 @@ internal sealed class JobTable : IDisposable
 {
     private const byte Nil = 0xc0; // the encoding of an absent rare field
 
-    private static readonly byte[] NewRecord = new byte[JobRecord.RecordSize];
+    private static readonly byte[] EmptyRecord = new byte[JobRecord.RecordSize];
 
-    private readonly JobPlaces _places;
+    private readonly JobLocations _locations;
     private readonly ScratchBuffer _rare = new();
     private readonly ScratchBuffer _limits = new();
     private readonly ScratchBuffer _filteredRare = new();
     private readonly RunData _filteredRun;
     private readonly PooledBuffer _rareOut = new();
-    private long _touched;
+    private long _recordAccesses;
 
-    public JobTable(PageStore pages, PageNumber root, int placesHeader, BlobStore blobs)
+    public JobTable(PageStore pages, PageNumber root, int locationsHeader, BlobStore blobs)
     {
         Invariant.That(BitConverter.IsLittleEndian, "the platform is little endian, like the records in pages");
         Invariant.That(Unsafe.SizeOf<JobRecord>() == JobRecord.RecordSize, "JobRecord has its declared size");
-        _places = new JobPlaces(pages, root, placesHeader);
+        _locations = new JobLocations(pages, root, locationsHeader);
         Blobs = blobs;
         Run = new RunData(blobs);
         _filteredRun = new RunData(blobs);
@@ -40,7 +40,7 @@ internal sealed class JobTable : IDisposable
     {
         _rare.Trim();
         _limits.Trim();
-        _rareOut.Clear(ApplyOutput.KeptBytes);
+        _rareOut.Clear(ApplyOutput.MaxRetainedBytes);
         Run.Trim();
         _filteredRare.Trim();
         _filteredRun.Trim();
@@ -53,21 +53,21 @@ internal sealed class JobTable : IDisposable
     /// <summary>The shared editor for run data. It holds the run data that was loaded last.</summary>
     public RunData Run { get; }
 
-    public long Count => _places.Count;
+    public long Count => _locations.Count;
 
     /// <summary>The number of record reads and writes so far. Safe to read from any thread.</summary>
-    public long Touched => Volatile.Read(ref _touched);
+    public long RecordAccesses => Volatile.Read(ref _recordAccesses);
 
     /// <summary>Allocates a slot with an empty record in the given district (see <see cref="DueTimeClustering"/>).</summary>
-    public long Allocate(int district) => _places.Allocate(Blobs.Write(NewRecord, district));
+    public long Allocate(int district) => _locations.Allocate(Blobs.Write(EmptyRecord, district));
 
     /// <summary>
     /// Evaluates the filter conditions that need data outside the job record. Does not disturb <see cref="Rare"/> or
     /// <see cref="Run"/>.
     /// </summary>
-    public bool FitsInside(scoped in JobFilter filter, in JobRecord job)
+    public bool MatchesDetails(scoped in JobFilter filter, in JobRecord job)
     {
-        if (!filter.Fits(ReadRare(job, _filteredRare))) return false;
+        if (!filter.Matches(ReadRare(job, _filteredRare))) return false;
         if (filter.Worker.IsEmpty) return true;
         _filteredRun.Load(job.Run);
         return _filteredRun.LastWorker.SequenceEqual(filter.Worker);
@@ -79,27 +79,27 @@ internal sealed class JobTable : IDisposable
         FreeBlob(job.Payload);
         FreeBlob(job.Rare);
         FreeBlob(job.Run);
-        Blobs.Free(PlaceOf(slot));
-        _places.Free(slot);
+        Blobs.Free(LocationOf(slot));
+        _locations.Free(slot);
     }
 
     /// <summary>
     /// Moves a job and its blobs to a district, unless it is already there. The caller must save the job. For
-    /// <paramref name="isLarge"/>, see <see cref="JobPlaces.Set"/>.
+    /// <paramref name="isLarge"/>, see <see cref="JobLocations.Set"/>.
     /// </summary>
     public void Move(long slot, ref JobRecord job, int district, bool isLarge)
     {
-        BlobRef place = PlaceOf(slot);
-        if (Blobs.DistrictOf(place) == district) return;
-        _places.Set(slot, Blobs.Write(NewRecord, district), isLarge);
-        Blobs.Free(place);
+        BlobRef location = LocationOf(slot);
+        if (Blobs.DistrictOf(location) == district) return;
+        _locations.Set(slot, Blobs.Write(EmptyRecord, district), isLarge);
+        Blobs.Free(location);
         job.Payload = Blobs.Move(job.Payload, district);
         job.Rare = Blobs.Move(job.Rare, district);
         job.Run = Blobs.Move(job.Run, district);
     }
 
     /// <summary>Returns the district that holds a job and its blobs (see <see cref="DueTimeClustering"/>).</summary>
-    public int DistrictOf(long slot) => Blobs.DistrictOf(PlaceOf(slot));
+    public int DistrictOf(long slot) => Blobs.DistrictOf(LocationOf(slot));
 
     public void FreeBlob(BlobRef blob)
     {
@@ -109,7 +109,7 @@ internal sealed class JobTable : IDisposable
     /// <summary>
     /// Returns the page that holds a job's record, or the default value if the slot, which may be any value, is not in use.
     /// </summary>
-    public PageNumber PageOf(long slot) => _places.TryGet(slot, out BlobRef place) ? new PageNumber(place.Page) : default;
+    public PageNumber PageOf(long slot) => _locations.TryGet(slot, out BlobRef location) ? new PageNumber(location.Page) : default;
 
     /// <summary>
     /// Like <see cref="PageOf"/>, but without I/O. Returns false if a page must be read first, and sets <paramref name="page"/>
@@ -117,18 +117,18 @@ internal sealed class JobTable : IDisposable
     /// </summary>
     public bool TryPageOf(long slot, out PageNumber page)
     {
-        if (!_places.IsAtHand(slot, out page)) return false;
+        if (!_locations.IsInMemory(slot, out page)) return false;
         page = PageOf(slot);
         return true;
     }
 
     /// <summary>No slot above this holds a record.</summary>
-    public long HighWater => _places.HighWater;
+    public long HighWater => _locations.HighWater;
 
     /// <summary>
     /// Returns the next slot that holds a record, including ghosts, or 0 if there is none up to <paramref name="through"/>.
     /// </summary>
-    public long Next(long after, long through) => _places.NextAfter(after, through);
+    public long Next(long after, long through) => _locations.NextAfter(after, through);
 
     /// <summary>
     /// Loads a job by an untrusted slot and sequence. Returns false if the slot does not hold that job. Ghosts are found.
@@ -136,24 +136,24 @@ internal sealed class JobTable : IDisposable
     public bool TryLoad(long slot, ulong sequence, out JobRecord job)
     {
         job = default;
-        if (!_places.TryGet(slot, out BlobRef place)) return false;
-        _touched++;
-        using RecordHandle handle = Blobs.Pin(place, PageIntent.Read);
+        if (!_locations.TryGet(slot, out BlobRef location)) return false;
+        _recordAccesses++;
+        using RecordHandle handle = Blobs.Pin(location, PageIntent.Read);
         job = MemoryMarshal.Read<JobRecord>(handle.Bytes);
         return job.Sequence == sequence;
     }
 
     public JobRecord Load(long slot)
     {
-        _touched++;
-        using RecordHandle handle = Blobs.Pin(PlaceOf(slot), PageIntent.Read);
+        _recordAccesses++;
+        using RecordHandle handle = Blobs.Pin(LocationOf(slot), PageIntent.Read);
         return MemoryMarshal.Read<JobRecord>(handle.Bytes);
     }
 
     public void Save(long slot, in JobRecord job)
     {
-        _touched++;
-        using RecordHandle handle = Blobs.Pin(PlaceOf(slot), PageIntent.Write);
+        _recordAccesses++;
+        using RecordHandle handle = Blobs.Pin(LocationOf(slot), PageIntent.Write);
         MemoryMarshal.Write(handle.Bytes, in job);
     }
 
@@ -221,13 +221,13 @@ internal sealed class JobTable : IDisposable
 
     private void SetLink(long slot, int offset, long value)
     {
-        using RecordHandle handle = Blobs.Pin(PlaceOf(slot), PageIntent.Write);
+        using RecordHandle handle = Blobs.Pin(LocationOf(slot), PageIntent.Write);
         MemoryMarshal.Write(handle.Bytes[offset..], (UInt48)value);
     }
 
-    private BlobRef PlaceOf(long slot)
+    private BlobRef LocationOf(long slot)
     {
-        if (!_places.TryGet(slot, out BlobRef place)) Invariant.Broken("the accessed job slot has a record");
-        return place;
+        if (!_locations.TryGet(slot, out BlobRef location)) Invariant.Broken("the accessed job slot has a record");
+        return location;
     }
 }

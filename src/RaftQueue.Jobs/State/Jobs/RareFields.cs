@@ -57,11 +57,11 @@ internal ref struct RareFields
         writer.WriteStringOrNil(ContentType);
         writer.WriteStringOrNil(UniqueKey);
         writer.WriteInt64OrNil(TimeoutMs);
-        bool goesOn = !Origin.IsNone || !MovedTo.IsNone || !Group.IsEmpty || !DependsOn.IsEmpty || !Limits.IsEmpty;
-        if (Schedule.IsEmpty && !goesOn) return;
+        bool hasLaterFields = !Origin.IsNone || !MovedTo.IsNone || !Group.IsEmpty || !DependsOn.IsEmpty || !Limits.IsEmpty;
+        if (Schedule.IsEmpty && !hasLaterFields) return;
         writer.WriteStringOrNil(Schedule);
         writer.WriteInt64(Schedule.IsEmpty ? 0 : ScheduledForMs);
-        if (!goesOn) return;
+        if (!hasLaterFields) return;
         Origin.Write(writer);
         if (!Origin.IsNone) writer.WriteBinaryOrNil(DiedIn);
         MovedTo.Write(writer);
@@ -76,7 +76,7 @@ internal ref struct RareFields
     {
         RareFields fields = default;
         var reader = new MessagePackReader(bytes);
-        bool isWhole = reader.TryReadInt64OrNil(out fields.ExpireAfterMs)
+        bool isValid = reader.TryReadInt64OrNil(out fields.ExpireAfterMs)
             && reader.TryReadInt64OrNil(out fields.KeepMs)
             && reader.TryReadInt64OrNil(out fields.KeepDeadMs)
             && reader.TryReadRetryOrNil(out fields.Retry)
@@ -93,7 +93,7 @@ internal ref struct RareFields
             && (reader.IsAtEnd || reader.TryReadBinaryOrNil(out fields.DependsOn))
             && (reader.IsAtEnd || reader.TryReadRaw(out fields.Limits))
             && reader.IsAtEnd;
-        Invariant.That(isWhole, "a job's rare fields decode to the end of their blob");
+        Invariant.That(isValid, "a job's rare fields decode to the end of their blob");
         return fields;
     }
 }

@@ -17,11 +17,11 @@ internal sealed class RunData(BlobStore blobs)
     private const byte HasLeaseKey = 1 << 7; // shares a byte with the attempt count
     private const int AttemptBytes = 1 + (5 * VarInt.MaxBytes);
     private const ulong SameWorker = 0;
-    private const int FirstBytes = 1024;
-    private const int KeptBytes = 64 * 1024;
-    private readonly RunAttempt[] _attempts = new RunAttempt[JobLimits.RememberedAttempts];
+    private const int InitialBytes = 1024;
+    private const int RetainedBytes = 64 * 1024;
+    private readonly RunAttempt[] _attempts = new RunAttempt[JobLimits.RetainedAttempts];
     private readonly ScratchBuffer _encoded = new();
-    private byte[] _bytes = new byte[FirstBytes];
+    private byte[] _bytes = new byte[InitialBytes];
     private int _used;
     private ByteRange _progress;
     private ByteRange _result;
@@ -90,7 +90,7 @@ internal sealed class RunData(BlobStore blobs)
     public void Trim()
     {
         _encoded.Trim();
-        if (_bytes.Length > KeptBytes) _bytes = new byte[FirstBytes];
+        if (_bytes.Length > RetainedBytes) _bytes = new byte[InitialBytes];
     }
 
     /// <summary>Starts a new attempt. <paramref name="leaseKey"/> is the slot of the lease's idempotency key, or 0.</summary>
@@ -102,7 +102,7 @@ internal sealed class RunData(BlobStore blobs)
             AttemptCount--;
         }
 
-        _attempts[AttemptCount++] = new RunAttempt { Number = number, StartedAt = now, Worker = Keep(worker) };
+        _attempts[AttemptCount++] = new RunAttempt { Number = number, StartedAt = now, Worker = Store(worker) };
         StartedAt = now;
         FinishedAt = 0;
         LeaseKey = leaseKey;
@@ -113,12 +113,12 @@ internal sealed class RunData(BlobStore blobs)
     public void End(AttemptOutcome outcome, ReadOnlySpan<byte> error, long now)
     {
         Invariant.That(AttemptCount > 0, "an attempt has started before it ends");
-        ByteRange kept = Keep(error);
+        ByteRange stored = Store(error);
         ref RunAttempt attempt = ref _attempts[AttemptCount - 1];
         Invariant.That(attempt.Outcome == AttemptOutcome.Running, "an attempt ends only once");
         attempt.Outcome = outcome;
         attempt.EndedAt = now;
-        attempt.Error = kept;
+        attempt.Error = stored;
         LeaseKey = 0;
     }
 
@@ -135,7 +135,7 @@ internal sealed class RunData(BlobStore blobs)
     }
 
     /// <summary>Clears everything but the attempt history, because the job restarts as a new job.</summary>
-    public void BeginAnew()
+    public void Restart()
     {
         StartedAt = 0;
         FinishedAt = 0;
@@ -143,9 +143,9 @@ internal sealed class RunData(BlobStore blobs)
         _result = default;
     }
 
-    public void SetProgress(ReadOnlySpan<byte> progress) => _progress = Keep(progress);
+    public void SetProgress(ReadOnlySpan<byte> progress) => _progress = Store(progress);
 
-    public void SetResult(ReadOnlySpan<byte> result) => _result = Keep(result);
+    public void SetResult(ReadOnlySpan<byte> result) => _result = Store(result);
 
     /// <summary>Writes the data to a new blob in the given district and frees <paramref name="old"/>.</summary>
     public BlobRef Save(BlobRef old, int district = 0)
@@ -159,31 +159,31 @@ internal sealed class RunData(BlobStore blobs)
     {
         ReadOnlySpan<byte> bytes = _bytes.AsSpan(0, _used);
         AttemptCount = bytes[0] & ~HasLeaseKey;
-        int at = 1;
-        if ((bytes[0] & HasLeaseKey) != 0) LeaseKey = (long)VarInt.Read(bytes, ref at);
-        StartedAt = (long)VarInt.Read(bytes, ref at);
-        FinishedAt = EndAfter(StartedAt, VarInt.Read(bytes, ref at));
-        int progress = (int)VarInt.Read(bytes, ref at);
-        int result = (int)VarInt.Read(bytes, ref at);
-        long before = 0;
+        int offset = 1;
+        if ((bytes[0] & HasLeaseKey) != 0) LeaseKey = (long)VarInt.Read(bytes, ref offset);
+        StartedAt = (long)VarInt.Read(bytes, ref offset);
+        FinishedAt = DecodeEnd(StartedAt, VarInt.Read(bytes, ref offset));
+        int progress = (int)VarInt.Read(bytes, ref offset);
+        int result = (int)VarInt.Read(bytes, ref offset);
+        long previous = 0;
         ByteRange worker = default;
         for (int i = 0; i < AttemptCount; i++)
         {
             ref RunAttempt attempt = ref _attempts[i];
-            attempt.Outcome = (AttemptOutcome)bytes[at++];
-            attempt.Number = (uint)VarInt.Read(bytes, ref at);
-            attempt.StartedAt = before += (long)VarInt.Read(bytes, ref at);
-            attempt.EndedAt = EndAfter(before, VarInt.Read(bytes, ref at));
-            ulong length = VarInt.Read(bytes, ref at);
-            if (length != SameWorker) worker = Next(ref at, (int)length - 1);
+            attempt.Outcome = (AttemptOutcome)bytes[offset++];
+            attempt.Number = (uint)VarInt.Read(bytes, ref offset);
+            attempt.StartedAt = previous += (long)VarInt.Read(bytes, ref offset);
+            attempt.EndedAt = DecodeEnd(previous, VarInt.Read(bytes, ref offset));
+            ulong length = VarInt.Read(bytes, ref offset);
+            if (length != SameWorker) worker = Next(ref offset, (int)length - 1);
             attempt.Worker = worker;
-            int error = (int)VarInt.Read(bytes, ref at);
-            attempt.Error = Next(ref at, error);
+            int error = (int)VarInt.Read(bytes, ref offset);
+            attempt.Error = Next(ref offset, error);
         }
 
-        _progress = Next(ref at, progress);
-        _result = Next(ref at, result);
-        Invariant.That(at == _used, "a job's run data decodes to the end of its blob");
+        _progress = Next(ref offset, progress);
+        _result = Next(ref offset, result);
+        Invariant.That(offset == _used, "a job's run data decodes to the end of its blob");
     }
 
     private ReadOnlySpan<byte> Encode()
@@ -192,71 +192,71 @@ internal sealed class RunData(BlobStore blobs)
         for (int i = 0; i < AttemptCount; i++) size += AttemptBytes + _attempts[i].Worker.Length + _attempts[i].Error.Length;
         Span<byte> bytes = _encoded.Take(size);
         bytes[0] = (byte)(AttemptCount | (LeaseKey == 0 ? 0 : HasLeaseKey));
-        int at = 1;
-        if (LeaseKey != 0) VarInt.Write(bytes, ref at, (ulong)LeaseKey);
-        VarInt.Write(bytes, ref at, (ulong)StartedAt);
-        VarInt.Write(bytes, ref at, EndFrom(StartedAt, FinishedAt));
-        VarInt.Write(bytes, ref at, (ulong)_progress.Length);
-        VarInt.Write(bytes, ref at, (ulong)_result.Length);
-        long before = 0;
+        int offset = 1;
+        if (LeaseKey != 0) VarInt.Write(bytes, ref offset, (ulong)LeaseKey);
+        VarInt.Write(bytes, ref offset, (ulong)StartedAt);
+        VarInt.Write(bytes, ref offset, EncodeEnd(StartedAt, FinishedAt));
+        VarInt.Write(bytes, ref offset, (ulong)_progress.Length);
+        VarInt.Write(bytes, ref offset, (ulong)_result.Length);
+        long previous = 0;
         ReadOnlySpan<byte> worker = default;
         for (int i = 0; i < AttemptCount; i++)
         {
             ref readonly RunAttempt attempt = ref _attempts[i];
-            Invariant.That(attempt.StartedAt >= before, "attempts are in chronological order");
-            bytes[at++] = (byte)attempt.Outcome;
-            VarInt.Write(bytes, ref at, attempt.Number);
-            VarInt.Write(bytes, ref at, (ulong)(attempt.StartedAt - before));
-            VarInt.Write(bytes, ref at, EndFrom(attempt.StartedAt, attempt.Outcome == AttemptOutcome.Running ? 0 : attempt.EndedAt));
-            WriteWorker(bytes, ref at, Bytes(attempt.Worker), worker);
-            VarInt.Write(bytes, ref at, (ulong)attempt.Error.Length);
-            Append(bytes, ref at, attempt.Error);
-            before = attempt.StartedAt;
+            Invariant.That(attempt.StartedAt >= previous, "attempts are in chronological order");
+            bytes[offset++] = (byte)attempt.Outcome;
+            VarInt.Write(bytes, ref offset, attempt.Number);
+            VarInt.Write(bytes, ref offset, (ulong)(attempt.StartedAt - previous));
+            VarInt.Write(bytes, ref offset, EncodeEnd(attempt.StartedAt, attempt.Outcome == AttemptOutcome.Running ? 0 : attempt.EndedAt));
+            WriteWorker(bytes, ref offset, Bytes(attempt.Worker), worker);
+            VarInt.Write(bytes, ref offset, (ulong)attempt.Error.Length);
+            Append(bytes, ref offset, attempt.Error);
+            previous = attempt.StartedAt;
             worker = Bytes(attempt.Worker);
         }
 
-        Append(bytes, ref at, _progress);
-        Append(bytes, ref at, _result);
-        return bytes[..at];
+        Append(bytes, ref offset, _progress);
+        Append(bytes, ref offset, _result);
+        return bytes[..offset];
     }
 
     /// <summary>Encodes an end time relative to its start. The value 0 means that there is no end yet.</summary>
-    private static ulong EndFrom(long start, long end)
+    private static ulong EncodeEnd(long start, long end)
     {
         if (end == 0) return 0;
         Invariant.That(end >= start, "an end time is not before its start time");
         return (ulong)(end - start) + 1;
     }
 
-    private static long EndAfter(long start, ulong stored) => stored == 0 ? 0 : start + (long)stored - 1;
+    private static long DecodeEnd(long start, ulong stored) => stored == 0 ? 0 : start + (long)stored - 1;
 
-    private static void WriteWorker(Span<byte> bytes, ref int at, ReadOnlySpan<byte> worker, ReadOnlySpan<byte> before)
+    private static void WriteWorker(Span<byte> bytes, ref int offset, ReadOnlySpan<byte> worker, ReadOnlySpan<byte> previous)
     {
-        if (worker.SequenceEqual(before))
+        if (worker.SequenceEqual(previous))
         {
-            VarInt.Write(bytes, ref at, SameWorker);
+            VarInt.Write(bytes, ref offset, SameWorker);
             return;
         }
 
-        VarInt.Write(bytes, ref at, (ulong)worker.Length + 1);
-        worker.CopyTo(bytes[at..]);
-        at += worker.Length;
+        VarInt.Write(bytes, ref offset, (ulong)worker.Length + 1);
+        worker.CopyTo(bytes[offset..]);
+        offset += worker.Length;
     }
 
-    private static ByteRange Next(ref int at, int length)
+    private static ByteRange Next(ref int offset, int length)
     {
-        var range = new ByteRange(at, length);
-        at += length;
+        var range = new ByteRange(offset, length);
+        offset += length;
         return range;
     }
 
-    private void Append(Span<byte> destination, ref int at, ByteRange range)
+    private void Append(Span<byte> destination, ref int offset, ByteRange range)
     {
-        Bytes(range).CopyTo(destination[at..]);
-        at += range.Length;
+        Bytes(range).CopyTo(destination[offset..]);
+        offset += range.Length;
     }
 
-    private ByteRange Keep(ReadOnlySpan<byte> value)
+    private ByteRange Store(ReadOnlySpan<byte> value)
     {
         if (value.IsEmpty) return default;
         Reserve(_used + value.Length);

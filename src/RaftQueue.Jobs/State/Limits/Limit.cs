@@ -3,16 +3,16 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// The setting of a named limit, encoded as <c>[ concurrency|nil, rate|nil, isOfCluster ]</c> with the rate as a map (see
+/// The setting of a named limit, encoded as <c>[ concurrency|nil, rate|nil, isClusterWide ]</c> with the rate as a map (see
 /// <see cref="RateLimit.TryRead"/>).
 /// </summary>
 /// <param name="Concurrency">The maximum number of concurrently running jobs (0 or more), or null for no limit.</param>
 /// <param name="Rate">The maximum rate of job starts, or null for no limit.</param>
-/// <param name="IsOfCluster">
+/// <param name="IsClusterWide">
 /// Whether the limit applies across all shards (<c>scope: cluster</c>). The shard that its name hashes to then counts the
 /// permits, and other shards request a permit from it before a job starts.
 /// </param>
-public sealed record Limit(long? Concurrency, RateLimit? Rate, bool IsOfCluster = false)
+public sealed record Limit(long? Concurrency, RateLimit? Rate, bool IsClusterWide = false)
 {
     private const int FieldCount = 3;
 
@@ -22,20 +22,20 @@ public sealed record Limit(long? Concurrency, RateLimit? Rate, bool IsOfCluster 
         writer.WriteInt64OrNil(Concurrency);
         if (Rate is null) writer.WriteNil();
         else Rate.Write(writer);
-        writer.WriteBool(IsOfCluster);
+        writer.WriteBool(IsClusterWide);
     }
 
     /// <summary>Reads an encoded limit. Returns false if the array is malformed or a value is out of range.</summary>
     public static bool TryRead(scoped ref MessagePackReader reader, out Limit limit)
     {
         RateLimit? rate = null;
-        bool isOfCluster = false;
+        bool isClusterWide = false;
         bool isRead = reader.TryReadArray(FieldCount)
             & reader.TryReadInt64OrNil(out long? concurrency)
             && concurrency is null or >= 0
             && (reader.TryReadNil() || RateLimit.TryRead(ref reader, out rate))
-            && reader.TryReadBool(out isOfCluster);
-        limit = new Limit(concurrency, rate, isOfCluster);
+            && reader.TryReadBool(out isClusterWide);
+        limit = new Limit(concurrency, rate, isClusterWide);
         return isRead;
     }
 }

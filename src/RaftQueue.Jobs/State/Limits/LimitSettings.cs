@@ -32,7 +32,7 @@ internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs
             _byName.Add(name.ToArray(), new Setting(slot, limit));
         }
 
-        NotePrefixes();
+        RebuildPrefixLengths();
     }
 
     /// <summary>Returns the setting for exactly this name, or null.</summary>
@@ -69,7 +69,7 @@ internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs
         long slot = _slab.Allocate();
         _slab.Write(slot, blobs.Write(encoded.WrittenSpan));
         _byName.Add(key, new Setting(slot, limit));
-        NotePrefixes();
+        RebuildPrefixLengths();
     }
 
     /// <summary>Removes a setting. Returns false if it does not exist.</summary>
@@ -78,11 +78,11 @@ internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs
         if (!_byName.Remove(name.ToArray(), out Setting? setting)) return false;
         blobs.Free(_slab.Read<BlobRef>(setting.Slot));
         _slab.Free(setting.Slot);
-        NotePrefixes();
+        RebuildPrefixLengths();
         return true;
     }
 
-    private void NotePrefixes()
+    private void RebuildPrefixLengths()
     {
         _prefixLengths.Clear();
         _prefixLengths.AddRange(_byName.Keys.Where(name => name[^1] == Wildcard).Select(name => name.Length - 1).Distinct().OrderDescending());

@@ -30,7 +30,7 @@ internal sealed partial class LimitUses
     private const long NextPollMs = 5 * UnusedMs;
 
     /// <summary>A request for permits that has had no response for this long is repeated.</summary>
-    private const long LostMs = 60_000;
+    private const long RequestRetryMs = 60_000;
 
     /// <summary>How long the home shard's own workers have to acquire a permit before it is lent to another shard.</summary>
     private const long OwnTurnMs = 20;
@@ -39,8 +39,8 @@ internal sealed partial class LimitUses
     private const long PrefetchMs = 100;
 
     /// <summary>Returns whether the limit is cluster-wide and its home is another shard.</summary>
-    public bool LivesElsewhere(ReadOnlySpan<byte> name) =>
-        state.Limits.For(name) is { IsOfCluster: true } && state.Settings.Shards > 1 && !state.IsOwn(name);
+    public bool HasRemoteHome(ReadOnlySpan<byte> name) =>
+        state.Limits.For(name) is { IsClusterWide: true } && state.Settings.Shards > 1 && !state.IsOwn(name);
 
     /// <summary>
     /// Requests permits from the home shard because a worker could start this many jobs. Does nothing unless the limit's home is
@@ -48,7 +48,7 @@ internal sealed partial class LimitUses
     /// </summary>
     public void Request(ReadOnlySpan<byte> name, long permits, long now)
     {
-        if (!LivesElsewhere(name)) return;
+        if (!HasRemoteHome(name)) return;
         Limit allowed = state.Limits.For(name)!;
         long limit = state.NumberOf(name);
         long slot = FindOrCreate(limit, name);
@@ -56,7 +56,7 @@ internal sealed partial class LimitUses
         long usable = Math.Min(allowed.Concurrency - use.Running ?? permits, allowed.Rate?.Burst ?? permits);
         use.AwaitsWorker = use.Borrowed == 0;
         _slab.Write(slot, use with { Wanted = Math.Max(use.Wanted, Math.Min(permits, usable)) });
-        LookAgain(limit, slot, now);
+        ScheduleCheck(limit, slot, now);
     }
 
     /// <summary>Whether permits were requested just now, and the home shard has not responded yet.</summary>
@@ -65,13 +65,13 @@ internal sealed partial class LimitUses
         && now < use.RequestedAt + UnusedMs;
 
     /// <summary>Applies a message from another shard.</summary>
-    public void Receive(scoped in LimitPlaceCommand message, long now)
+    public void Receive(scoped in LimitPermitCommand message, long now)
     {
         long limit = state.NumberOf(message.Name);
         long slot = FindOrCreate(limit, message.Name);
         if (message.Lent is { } lent) Borrow(slot, lent, now);
-        else TakeReport(limit, slot, message, now);
-        LookAgain(limit, slot, now);
+        else ApplyReport(limit, slot, message, now);
+        ScheduleCheck(limit, slot, now);
     }
 
     private void Borrow(long slot, long permits, long now)
@@ -88,7 +88,7 @@ internal sealed partial class LimitUses
         _slab.Write(slot, use);
     }
 
-    private void TakeReport(long limit, long slot, scoped in LimitPlaceCommand report, long now)
+    private void ApplyReport(long limit, long slot, scoped in LimitPermitCommand report, long now)
     {
         // A report can arrive twice if the cluster was down for longer than duplicate messages are detected.
         LimitUse use = _slab.Read<LimitUse>(slot);
@@ -126,14 +126,14 @@ internal sealed partial class LimitUses
         use.Unreported += permits;
         if (state.Limits.For(name)?.Rate is { } rate) AddDebt(ref use, rate, permits, now);
         _slab.Write(slot, use);
-        Send(new ShardId((ushort)(request.Sequence - FirstShard)), new LimitPlaceCommand { Name = name, Lent = permits });
-        LookAgain(request.Time, slot, now);
+        Send(new ShardId((ushort)(request.Sequence - FirstShard)), new LimitPermitCommand { Name = name, Lent = permits });
+        ScheduleCheck(request.Time, slot, now);
     }
 
     /// <summary>Reports all pending changes, if there are any, to the home shard in one message.</summary>
     private void ReportToHome(ref LimitUse use, ReadOnlySpan<byte> name, bool holdsJobs, long now)
     {
-        var report = new LimitPlaceCommand
+        var report = new LimitPermitCommand
         {
             Name = name,
             Started = use.Started,
@@ -142,10 +142,10 @@ internal sealed partial class LimitUses
         };
         use.Borrowed -= report.Released + report.Unused;
         use.Spare -= report.Unused;
-        if (now >= use.RequestedAt + LostMs) use.Requested = 0;
+        if (now >= use.RequestedAt + RequestRetryMs) use.Requested = 0;
         long wanted = Math.Max(use.Wanted, holdsJobs ? 1 : 0);
         (use.Started, use.Wanted) = (0, 0);
-        if (wanted > 0 && LivesElsewhere(name))
+        if (wanted > 0 && HasRemoteHome(name))
         {
             // Jobs that were leased before the limit was set use up the first permits.
             wanted += Math.Max(0, use.Running - use.Borrowed) + (holdsJobs && use.Claim.ReservesSlot ? 1 : 0);
@@ -178,7 +178,7 @@ internal sealed partial class LimitUses
         bool hasLater = false;
         for (var names = new LimitNames(state.AllLimitsOf(state.Jobs.Load(claim.Slot))); names.MoveNext();)
         {
-            if (state.Limits.For(names.Current) is not { IsOfCluster: true }) continue;
+            if (state.Limits.For(names.Current) is not { IsClusterWide: true }) continue;
             int order = names.Current.SequenceCompareTo(name);
             if (order < 0) return false;
             hasLater |= order > 0;
@@ -192,7 +192,7 @@ internal sealed partial class LimitUses
     {
         for (var names = new LimitNames(state.AllLimitsOf(state.Jobs.Load(claim.Slot))); names.MoveNext();)
         {
-            if (names.Current.SequenceCompareTo(name) >= 0 || !LivesElsewhere(names.Current)) continue;
+            if (names.Current.SequenceCompareTo(name) >= 0 || !HasRemoteHome(names.Current)) continue;
             if (FreePermits(names.Current, now, claim.Sequence) <= 0) return true;
         }
 
@@ -214,7 +214,7 @@ internal sealed partial class LimitUses
     private long PermitsToPrefetch(in LimitUse use, Limit allowed, long now) =>
         Math.Min(StartsSince(use, now - PrefetchMs) - 1, allowed.Concurrency / 2 ?? long.MaxValue);
 
-    private void Send(ShardId to, scoped LimitPlaceCommand message)
+    private void Send(ShardId to, scoped LimitPermitCommand message)
     {
         message.From = state.Shard;
         using var body = new PooledBuffer();

@@ -37,7 +37,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     public bool IsShownAsFull(ReadOnlySpan<byte> name, long now, ulong sequence = 0)
     {
         if (FreePermits(name, now, sequence) > 0) return false;
-        if (!LivesElsewhere(name)) return true;
+        if (!HasRemoteHome(name)) return true;
         LimitUse use = Read(name, now, sequence);
         return use.Requested > 0 || use.Spare > 0 || use.Running >= state.Limits.For(name)!.Concurrency;
     }
@@ -68,7 +68,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
             LimitUse use = _slab.Read<LimitUse>(slot);
             AddDebt(ref use, rate, 1, now);
             AddStarts(ref use, allowed, 1, now);
-            if (LivesElsewhere(name)) use.Wanted = Math.Max(use.Wanted, Math.Min(backlog, PermitsToPrefetch(use, allowed, now)));
+            if (HasRemoteHome(name)) use.Wanted = Math.Max(use.Wanted, Math.Min(backlog, PermitsToPrefetch(use, allowed, now)));
             _slab.Write(slot, use);
         }
 
@@ -87,8 +87,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         if (jobs > 0) NoteWorker(ref use, now);
         UseSpares(ref use);
         _slab.Write(slot, use);
-        if (use.Borrowed > 0 || use.Claim.ReservesSlot || (jobs < 0 && Holds(limit))) LookAgain(limit, slot, now);
-        else if (jobs < 0) SetTimerOrForget(limit, slot, now);
+        if (use.Borrowed > 0 || use.Claim.ReservesSlot || (jobs < 0 && Holds(limit))) ScheduleCheck(limit, slot, now);
+        else if (jobs < 0) SetTimerOrFree(limit, slot, now);
     }
 
     /// <summary>
@@ -99,15 +99,15 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         long limit = state.NumberOf(name);
         long slot = FindOrCreate(limit, name);
         _index.Insert(new TreeEntry(limit, queue.Value, isWholeQueue ? 1 : 0));
-        if (LivesElsewhere(name)) LookAgain(limit, slot, now);
-        else SetTimerOrForget(limit, slot, now);
+        if (HasRemoteHome(name)) ScheduleCheck(limit, slot, now);
+        else SetTimerOrFree(limit, slot, now);
     }
 
     /// <summary>Undoes <see cref="Hold"/>.</summary>
-    public void LetGo(long limit, PageNumber queue, long now, bool isWholeQueue = false)
+    public void RemoveHold(long limit, PageNumber queue, long now, bool isWholeQueue = false)
     {
         _index.Remove(new TreeEntry(limit, queue.Value, isWholeQueue ? 1 : 0));
-        if (!Holds(limit) && TryFind(limit, out long slot)) SetTimerOrForget(limit, slot, now);
+        if (!Holds(limit) && TryFind(limit, out long slot)) SetTimerOrFree(limit, slot, now);
     }
 
     /// <summary>The claim on the limit; the default value if there is none or it has lapsed.</summary>
@@ -118,32 +118,32 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         long limit = state.NumberOf(name);
         long slot = FindOrCreate(limit, name);
         LimitUse use = _slab.Read<LimitUse>(slot);
-        bool changesRoom = (use.Claim.ReservesSlot, use.Claim.ReservesStart) != (claim.ReservesSlot, claim.ReservesStart);
+        bool changesCapacity = (use.Claim.ReservesSlot, use.Claim.ReservesStart) != (claim.ReservesSlot, claim.ReservesStart);
         use.Claim = claim;
         NoteWorker(ref use, now);
         _slab.Write(slot, use);
-        if (changesRoom) LookAgain(limit, slot, now);
-        else SetTimerOrForget(limit, slot, now);
+        if (changesCapacity) ScheduleCheck(limit, slot, now);
+        else SetTimerOrFree(limit, slot, now);
     }
 
     /// <summary>
     /// Re-evaluates all held jobs after a setting has changed. Claims are dropped until a lease request renews them.
     /// </summary>
-    public void LookAtAll(long now)
+    public void ReevaluateAll(long now)
     {
         for (TreeEntry last = default; _index.TryNext(last, out TreeEntry next); last = next)
         {
             if (next.Sequence != 0) continue;
             LimitUse use = _slab.Read<LimitUse>(next.Value);
             if (use.Claim != default) _slab.Write(next.Value, use with { Claim = default });
-            if (Holds(next.Time)) LookAgain(next.Time, next.Value, now);
+            if (Holds(next.Time)) ScheduleCheck(next.Time, next.Value, now);
         }
     }
 
     /// <summary>
     /// Handles the limit's timer. The timer is set again while there is more to do; the record stays while a job needs it.
     /// </summary>
-    public Offer LookAt(in TreeEntry timer, long now)
+    public Offer OnTimer(in TreeEntry timer, long now)
     {
         long slot = timer.Value;
         long limit = timer.Sequence & TreeEntry.MaxTime;
@@ -166,7 +166,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
 
         if (free <= 0)
         {
-            SetTimerOrForget(limit, slot, now);
+            SetTimerOrFree(limit, slot, now);
             return offer;
         }
 
@@ -178,7 +178,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
             return offer;
         }
 
-        LookAgain(limit, slot, TryFindWaiting(limit, FirstShard - 1, out _) ? now + OwnTurnMs : now);
+        ScheduleCheck(limit, slot, TryFindWaiting(limit, FirstShard - 1, out _) ? now + OwnTurnMs : now);
         return offer with { Queue = new PageNumber((uint)waiting.Sequence), IsWholeQueue = waiting.Value == 1 };
     }
 
@@ -195,14 +195,14 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     {
         if (allowed.Concurrency is not { } concurrency) return long.MaxValue;
         long free = concurrency - use.Running - use.Lent;
-        return (LivesElsewhere(name) ? Math.Min(free, use.Spare) : free) - (use.Claim.ReservesSlot ? 1 : 0);
+        return (HasRemoteHome(name) ? Math.Min(free, use.Spare) : free) - (use.Claim.ReservesSlot ? 1 : 0);
     }
 
     private long FreeStarts(in LimitUse use, Limit allowed, ReadOnlySpan<byte> name, long now)
     {
         if (allowed.Rate is not { } rate) return long.MaxValue;
         long free = PermitsLeft(use, rate, now);
-        return (LivesElsewhere(name) ? Math.Min(free, use.Spare) : free) - (use.Claim.ReservesStart ? 1 : 0);
+        return (HasRemoteHome(name) ? Math.Min(free, use.Spare) : free) - (use.Claim.ReservesStart ? 1 : 0);
     }
 
     private bool Holds(long limit) => TryFindWaiting(limit, 0, out _);
@@ -213,9 +213,9 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
 
     private bool TryFind(long limit, out long slot)
     {
-        bool isThere = _index.TryNext(new TreeEntry(limit, 0, 0), out TreeEntry entry) && entry.Time == limit && entry.Sequence == 0;
-        slot = isThere ? entry.Value : 0;
-        return isThere;
+        bool isFound = _index.TryNext(new TreeEntry(limit, 0, 0), out TreeEntry entry) && entry.Time == limit && entry.Sequence == 0;
+        slot = isFound ? entry.Value : 0;
+        return isFound;
     }
 
     private long FindOrCreate(long limit, ReadOnlySpan<byte> name)
@@ -236,21 +236,21 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     }
 
     /// <summary>Sets the timer for the next time-based change, or frees the record if it no longer affects any job.</summary>
-    private void SetTimerOrForget(long limit, long slot, long now)
+    private void SetTimerOrFree(long limit, long slot, long now)
     {
         LimitUse use = _slab.Read<LimitUse>(slot);
         RateLimit? rate = state.Limits.For(NameOf(use))?.Rate;
         bool holds = Holds(limit);
-        if (use.Claim != default) LookAgain(limit, slot, Math.Max(now, use.Claim.UntilMs));
-        if (use.Spare > 0) LookAgain(limit, slot, now + UnusedMs - ((now - use.BorrowedAt) % UnusedMs));
-        if (use.Requested > 0) LookAgain(limit, slot, Math.Max(now, use.RequestedAt + LostMs));
+        if (use.Claim != default) ScheduleCheck(limit, slot, Math.Max(now, use.Claim.UntilMs));
+        if (use.Spare > 0) ScheduleCheck(limit, slot, now + UnusedMs - ((now - use.BorrowedAt) % UnusedMs));
+        if (use.Requested > 0) ScheduleCheck(limit, slot, Math.Max(now, use.RequestedAt + RequestRetryMs));
         if (rate is not null && use.Claim.ReservesSlot) AwaitPermits(limit, slot, rate, 1, now);
         if (rate is not null && holds) AwaitPermits(limit, slot, rate, use.Claim.ReservesStart ? 2 : 1, now);
         if (holds || use is not { Running: 0, Lent: 0, Unreported: 0, Borrowed: 0 }) return;
 
         // Starts within the rate's last interval still count.
         long until = rate is not null && !use.Starts.IsNone ? FewerFrom(use, 1, rate.PerMs) : 0;
-        if (until > now) LookAgain(limit, slot, until);
+        if (until > now) ScheduleCheck(limit, slot, until);
         else if (_slab.Read<LimitUse>(slot).TimerAt == 0) Free(limit, slot, use);
     }
 
@@ -264,11 +264,11 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         if (PermitsLeft(use, rate, now) >= permits || fewerThan <= 0 || permits > rate.Burst) return;
         long inBucket = now + rate.MsUntilNext(DebtOf(use, rate, now) + ((permits - 1) * rate.PerMs));
         long inSpan = use.Starts.IsNone ? 0 : FewerFrom(use, fewerThan, rate.PerMs);
-        LookAgain(limit, slot, Math.Max(now + 1, Math.Max(inBucket, inSpan)));
+        ScheduleCheck(limit, slot, Math.Max(now + 1, Math.Max(inBucket, inSpan)));
     }
 
     /// <summary>Sets the timer, unless there is an earlier one.</summary>
-    private void LookAgain(long limit, long slot, long at)
+    private void ScheduleCheck(long limit, long slot, long at)
     {
         LimitUse use = _slab.Read<LimitUse>(slot);
         if (use.TimerAt != 0 && use.TimerAt <= at) return;
@@ -305,7 +305,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         if (use.Starts.IsNone) use.Starts = blobs.Write(NoStarts);
         using RecordHandle history = blobs.Pin(use.Starts, PageIntent.Write);
         // Lent permits already lose a round trip per interval, so cluster-wide limits use finer buckets, which lose less.
-        int groups = allowed.IsOfCluster ? 2 * StartHistory.GroupsOfSpan : StartHistory.GroupsOfSpan;
+        int groups = allowed.IsClusterWide ? 2 * StartHistory.BucketsPerSpan : StartHistory.BucketsPerSpan;
         MemoryMarshal.AsRef<StartHistory>(history.Bytes).Add(now, allowed.Rate!.PerMs, starts, groups);
     }
 

@@ -35,7 +35,7 @@ internal struct OperationRecord
     public UInt48 Next;
 
     /// <summary>When the finished operation's record is removed, or 0 while it is running.</summary>
-    public UInt48 ForgetAt;
+    public UInt48 RetainUntil;
 
     /// <summary>The target queue of a move or nil, followed by an encoded <see cref="JobFilter"/>. Freed at the end.</summary>
     public BlobRef Arguments;
@@ -52,7 +52,7 @@ internal struct OperationRecord
     /// <summary>
     /// Whether the scan has a position in this stage (see <see cref="AfterSequence"/> and <see cref="Cursor"/>).
     /// </summary>
-    public bool HasBegun;
+    public bool HasPosition;
 
     /// <summary>When scanning a tree, the time of the last job examined.</summary>
     public UInt48 AfterTime;
@@ -65,7 +65,7 @@ internal struct OperationRecord
     public int Arrivals;
 
     /// <summary>When scanning a tree, the position just after the last job examined.</summary>
-    public readonly TreeEntry Place => new(AfterTime, (long)AfterSequence, TreeEntry.MaxValue);
+    public readonly TreeEntry Position => new(AfterTime, (long)AfterSequence, TreeEntry.MaxValue);
 
     /// <summary>
     /// Whether the operation ends unfinished jobs, so that none of its jobs may be leased or changed before it acts.

@@ -51,7 +51,7 @@ internal sealed class Operations
         }
     }
 
-    public bool AnyRuns => _running.Count > 0;
+    public bool AnyRunning => _running.Count > 0;
 
     public int RunningCount => _running.Count;
 
@@ -142,7 +142,7 @@ internal sealed class Operations
     public bool Matches(RunningOperation operation, in JobRecord job)
     {
         JobFilter filter = operation.ReadFilter();
-        return filter.Fits(job) && (!filter.LooksInside || _state.Jobs.FitsInside(filter, job));
+        return filter.Matches(job) && (!filter.NeedsContent || _state.Jobs.MatchesDetails(filter, job));
     }
 
     /// <summary>The oldest purge or cancel that applies to the job and has not processed it yet; null if there is none.</summary>
@@ -194,17 +194,17 @@ internal sealed class Operations
     }
 
     /// <summary>Removes a finished operation and its timer.</summary>
-    public void Forget(long slot)
+    public void Remove(long slot)
     {
         OperationRecord operation = _slab.Read<OperationRecord>(slot);
-        _state.Timers.Remove(TimerKind.Operation, operation.ForgetAt, operation.Number, slot);
+        _state.Timers.Remove(TimerKind.Operation, operation.RetainUntil, operation.Number, slot);
         _slab.Free(slot);
     }
 
     /// <summary>Writes the changes to the pages.</summary>
     public void Flush()
     {
-        if (!_dirty && !AnyRuns) return;
+        if (!_dirty && !AnyRunning) return;
         _dirty = false;
         long next = 0;
         for (int i = _running.Count - 1; i >= 0; i--)
@@ -232,8 +232,8 @@ internal sealed class Operations
         _state.Jobs.Blobs.Free(record.Arguments);
         _state.Pages.Free(new PageNumber(record.SelectionPage));
         (record.Arguments, record.SelectionPage, record.Next) = (BlobRef.None, 0, 0L);
-        record.ForgetAt = _state.Entry.Now + _state.Settings.DefaultKeepMs;
-        _state.Timers.Insert(TimerKind.Operation, record.ForgetAt, record.Number, operation.Slot);
+        record.RetainUntil = _state.Entry.Now + _state.Settings.DefaultKeepMs;
+        _state.Timers.Insert(TimerKind.Operation, record.RetainUntil, record.Number, operation.Slot);
         _slab.Write(operation.Slot, record);
         _running.Remove(operation);
         _dirty = true;

@@ -15,18 +15,18 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
 {
     public const int HeaderSize = 2 * OrderedTree.HeaderSize;
 
-    private readonly OrderedTree _places = new(pages, queue, headerOffset);                          // (group, the job's sequence)
+    private readonly OrderedTree _holders = new(pages, queue, headerOffset);                          // (group, the job's sequence)
     private readonly OrderedTree _waiting = new(pages, queue, headerOffset + OrderedTree.HeaderSize); // (group, turn)
 
-    /// <summary>Returns whether fewer than <paramref name="places"/> jobs hold a slot of the group.</summary>
-    public bool HasRoom(long group, int places) =>
-        _places.CountBetween(new TreeEntry(group, 0, 0), new TreeEntry(group, TreeEntry.MaxSequence, TreeEntry.MaxValue), places) < places;
+    /// <summary>Returns whether fewer than <paramref name="concurrency"/> jobs hold a slot of the group.</summary>
+    public bool HasCapacity(long group, int concurrency) =>
+        _holders.CountBetween(new TreeEntry(group, 0, 0), new TreeEntry(group, TreeEntry.MaxSequence, TreeEntry.MaxValue), concurrency) < concurrency;
 
-    public void TakePlace(long group, ulong sequence, long slot) =>
-        Invariant.That(_places.Insert(new TreeEntry(group, (long)sequence, slot)), "a job holds at most one slot of its group");
+    public void AcquireSlot(long group, ulong sequence, long slot) =>
+        Invariant.That(_holders.Insert(new TreeEntry(group, (long)sequence, slot)), "a job holds at most one slot of its group");
 
-    public void LeavePlace(long group, ulong sequence, long slot) =>
-        Invariant.That(_places.Remove(new TreeEntry(group, (long)sequence, slot)), "a job releases only a group slot that it holds");
+    public void ReleaseSlot(long group, ulong sequence, long slot) =>
+        Invariant.That(_holders.Remove(new TreeEntry(group, (long)sequence, slot)), "a job releases only a group slot that it holds");
 
     public void Wait(long group, long turn, long slot) =>
         Invariant.That(_waiting.Insert(new TreeEntry(group, turn, slot)), "turns in a group's wait list are unique");
@@ -44,7 +44,7 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
     public bool TryNextOf(long group, ref TreeEntry at, bool waits)
     {
         TreeEntry after = at == default ? new TreeEntry(group, 0, 0) : at;
-        return (waits ? _waiting : _places).TryNext(after, out at) && at.Time == group;
+        return (waits ? _waiting : _holders).TryNext(after, out at) && at.Time == group;
     }
 
     /// <summary>Finds the next waiting job, in (group, turn) order, after an entry that need not exist any more.</summary>

@@ -51,8 +51,8 @@ internal struct QueueRecord
     /// Whether a timer is admitting blocked jobs after the group concurrency was raised. <c>AdmittedThrough</c> is the number of
     /// the last group that it has completed.
     /// </summary>
-    public bool LettingIn;
-    public long LetInThrough;
+    public bool IsAdmitting;
+    public long AdmittedThrough;
 
     /// <summary>Leased jobs in the order in which they were leased.</summary>
     public JobList Leased;

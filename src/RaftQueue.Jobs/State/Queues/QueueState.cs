@@ -20,11 +20,11 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     private const int GroupsField = PageStore.PageSize - Groups.HeaderSize; // at the end of the page
     private static readonly int StartsField = GroupsField - Unsafe.SizeOf<StartHistory>();
 
-    private static readonly int LimitedField = StartsField - LimitLines.HeaderSize;
+    private static readonly int LimitedField = StartsField - LimitWaitLists.HeaderSize;
 
     private QueueSettings? _settings;
     private Groups? _groups; // created lazily, because few queues have groups
-    private LimitLines? _limited; // also created lazily
+    private LimitWaitLists? _limited; // also created lazily
 
     public PageNumber Page { get; } = page;
 
@@ -44,7 +44,7 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
 
     public Groups Groups => _groups ??= new Groups(pages, Page, GroupsField);
 
-    public LimitLines Limited => _limited ??= new LimitLines(pages, Page, LimitedField);
+    public LimitWaitLists Limited => _limited ??= new LimitWaitLists(pages, Page, LimitedField);
 
     /// <summary>Whether <c>defaults.limits</c> is set.</summary>
     public bool HasLimits => Settings.Defaults.Limits.Length > 0;
@@ -53,8 +53,8 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     public QueueRecord Record;
 
     /// <summary>Whether the queue can be removed: it has been used or deleted, and has no jobs or other state left.</summary>
-    public bool IsUsedUp =>
-        Record is { HeldKeys: 0, Settings.IsNone: true, Trimming: false, Paused: false, LettingIn: false } && (Record.EnqueuedTotal > 0 || IsDeleted) && !HasJobs;
+    public bool IsRemovable =>
+        Record is { HeldKeys: 0, Settings.IsNone: true, Trimming: false, Paused: false, IsAdmitting: false } && (Record.EnqueuedTotal > 0 || IsDeleted) && !HasJobs;
 
     /// <summary>
     /// The queue's settings. They are parsed on first use, and again after they have been evicted from the cache.
@@ -124,7 +124,7 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     }
 
     /// <summary>Records a job start in the history that is stored in the queue's page.</summary>
-    public void NoteStart(long nowMs)
+    public void RecordStart(long nowMs)
     {
         long? spanMs = Settings.Rate?.PerMs;
         using PageHandle handle = pages.Pin(Page, PageIntent.Write);
@@ -145,9 +145,9 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
         return MemoryMarshal.AsRef<StartHistory>(handle.Read[StartsField..]).FewerFrom(starts, spanMs);
     }
 
-    public void ForgetName() => Name = [];
+    public void ClearName() => Name = [];
 
-    public void ForgetSettings() => _settings = null;
+    public void EvictSettings() => _settings = null;
 
     public void Load()
     {

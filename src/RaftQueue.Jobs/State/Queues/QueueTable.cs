@@ -23,10 +23,10 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     /// </summary>
     internal const int BytesPerQueue = 1_056;
 
-    private const uint LetsWaitBit = 1u << 31;
+    private const uint WaitsWhenFullBit = 1u << 31;
     private const int LengthField = sizeof(uint);
     private const int NameField = LengthField + 1;
-    private const long MostParsedBytes = 1 << 20;
+    private const long MaxParsedBytes = 1 << 20;
 
     private static ReadOnlySpan<byte> EmptyMap => [0x80];
 
@@ -37,12 +37,12 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     private readonly Queue<(QueueState Queue, int Bytes)> _parsed = new(); // queues whose settings are cached, oldest first
     private long _parsedBytes;
     private long _bytes; // memory used by all queues, excluding their settings
-    private volatile HashSet<byte[]>? _lettingWait; // copy-on-write; null if empty
+    private volatile HashSet<byte[]>? _waitingWhenFull; // copy-on-write; null if empty
 
     public int Count => _sorted.Count;
 
     /// <summary>Gets the queue at an index in the ordinal order of the names.</summary>
-    public QueueState this[int place] => Loaded(_sorted[place]);
+    public QueueState this[int index] => Loaded(_sorted[index]);
 
     /// <summary>Reads the names of all queues.</summary>
     public void Open()
@@ -52,9 +52,9 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
             using RecordHandle record = directory.Pin(slot, PageIntent.Read);
             byte[] name = record.Bytes.Slice(NameField, record.Bytes[LengthField]).ToArray();
             uint page = record.Bytes.GetUInt32(0);
-            QueueState queue = Index(new PageNumber(page & ~LetsWaitBit), name, slot);
+            QueueState queue = Index(new PageNumber(page & ~WaitsWhenFullBit), name, slot);
             if (!queue.IsDeleted) _sorted.Add(queue);
-            if (page >= LetsWaitBit) NoteLetsWait(name, true);
+            if (page >= WaitsWhenFullBit) SetWaitsWhenFull(name, true);
         }
 
         _sorted.Sort((one, other) => one.Name.AsSpan().SequenceCompareTo(other.Name));
@@ -66,7 +66,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     /// <summary>
     /// Returns whether the queue is configured to let enqueues wait when it is full. Safe to call from any thread.
     /// </summary>
-    public bool LetsWait(ReadOnlySpan<byte> name) => _lettingWait?.GetAlternateLookup<ReadOnlySpan<byte>>().Contains(name) == true;
+    public bool WaitsWhenFull(ReadOnlySpan<byte> name) => _waitingWhenFull?.GetAlternateLookup<ReadOnlySpan<byte>>().Contains(name) == true;
 
     public QueueState At(uint page) => Loaded(_byPage[page]);
 
@@ -74,7 +74,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     public QueueState? InDirectorySlot(long slot)
     {
         if (!directory.TryPin(slot, PageIntent.Read, out RecordHandle record)) return null;
-        uint page = record.Bytes.GetUInt32(0) & ~LetsWaitBit;
+        uint page = record.Bytes.GetUInt32(0) & ~WaitsWhenFullBit;
         record.Dispose();
         return At(page);
     }
@@ -103,11 +103,11 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     /// <summary>
     /// Marks the queue as deleted, which frees its name for reuse. The queue itself is removed once it is empty.
     /// </summary>
-    public void ForgetName(QueueState queue)
+    public void MarkDeleted(QueueState queue)
     {
         using (RecordHandle record = directory.Pin(queue.DirectorySlot, PageIntent.Write)) record.Bytes[LengthField..].Clear();
         RemoveName(queue);
-        queue.ForgetName();
+        queue.ClearName();
         MarkDirty(queue);
     }
 
@@ -121,20 +121,20 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     /// <summary>Evicts cached settings that exceed the memory budget. Must be called between commands.</summary>
     public void TrimSettings()
     {
-        while (_parsedBytes > MostParsedBytes)
+        while (_parsedBytes > MaxParsedBytes)
         {
             (QueueState oldest, int bytes) = _parsed.Dequeue();
-            oldest.ForgetSettings();
+            oldest.EvictSettings();
             _parsedBytes -= bytes;
         }
     }
 
-    /// <summary>Removes the changed queues that satisfy <paramref name="over"/>.</summary>
-    public void RemoveThose(Predicate<QueueState> over)
+    /// <summary>Removes the changed queues that satisfy <paramref name="isRemovable"/>.</summary>
+    public void RemoveWhere(Predicate<QueueState> isRemovable)
     {
         for (int i = _dirty.Count - 1; i >= 0; i--)
         {
-            if (!over(_dirty[i])) continue;
+            if (!isRemovable(_dirty[i])) continue;
             Remove(_dirty[i]);
             _dirty.RemoveAt(i);
         }
@@ -160,13 +160,13 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     {
         if (!queue.Record.Settings.IsNone) blobs.Free(queue.Record.Settings);
         queue.Record.Settings = map.IsEmpty || map.SequenceEqual(EmptyMap) ? BlobRef.None : blobs.Write(map);
-        queue.ForgetSettings();
+        queue.EvictSettings();
         MarkDirty(queue);
-        bool letsWait = queue.Settings.LetsWait;
-        if (letsWait == LetsWait(queue.Name)) return;
+        bool waitsWhenFull = queue.Settings.WaitsWhenFull;
+        if (waitsWhenFull == WaitsWhenFull(queue.Name)) return;
         using (RecordHandle record = directory.Pin(queue.DirectorySlot, PageIntent.Write))
-            record.Bytes.SetUInt32(0, queue.Page.Value | (letsWait ? LetsWaitBit : 0));
-        NoteLetsWait(queue.Name, letsWait);
+            record.Bytes.SetUInt32(0, queue.Page.Value | (waitsWhenFull ? WaitsWhenFullBit : 0));
+        SetWaitsWhenFull(queue.Name, waitsWhenFull);
     }
 
     /// <summary>Returns the encoded settings map, or an empty array if nothing is set.</summary>
@@ -206,12 +206,12 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         return settings;
     }
 
-    private void NoteLetsWait(byte[] name, bool letsWait)
+    private void SetWaitsWhenFull(byte[] name, bool waitsWhenFull)
     {
-        HashSet<byte[]> names = new(_lettingWait ?? [], new NameComparer());
-        if (letsWait) names.Add(name);
+        HashSet<byte[]> names = new(_waitingWhenFull ?? [], new NameComparer());
+        if (waitsWhenFull) names.Add(name);
         else names.Remove(name);
-        _lettingWait = names.Count > 0 ? names : null;
+        _waitingWhenFull = names.Count > 0 ? names : null;
     }
 
     private static QueueState Loaded(QueueState queue)
@@ -229,7 +229,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         return queue;
     }
 
-    private void CountBytes(int bytes) => pages.BesideBytes = _bytes += bytes;
+    private void CountBytes(int bytes) => pages.ExternalBytes = _bytes += bytes;
 
     private void Remove(QueueState queue)
     {

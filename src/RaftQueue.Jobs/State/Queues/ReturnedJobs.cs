@@ -37,8 +37,8 @@ internal sealed class ReturnedJobs(PageStore pages, PageNumber queue, int header
     {
         if (Count == 0) return 0;
         long before = TimeOf(priority, dueAt: 0);
-        bool isThere = _tree.TryNext(new TreeEntry(before, 0, 0), out TreeEntry first) && first.Time <= before + LatestDue;
-        return isThere ? first.Value : 0;
+        bool isFound = _tree.TryNext(new TreeEntry(before, 0, 0), out TreeEntry first) && first.Time <= before + LatestDue;
+        return isFound ? first.Value : 0;
     }
 
     /// <summary>Finds the next job in delivery order after an entry that need not exist any more.</summary>

@@ -12,41 +12,41 @@ namespace RaftQueue.Jobs.State;
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
 internal struct StartHistory
 {
-    private const int MostGroups = 64;
+    private const int MaxBuckets = 64;
 
     /// <summary>
     /// The number of buckets per interval. A bucket leaves the interval as a whole, so at most one bucket's share of the rate is
     /// lost.
     /// </summary>
-    public const int GroupsOfSpan = 16;
+    public const int BucketsPerSpan = 16;
 
     /// <summary>The interval to use if the queue has no rate.</summary>
-    private const long UsualSpanMs = 16_000;
+    private const long DefaultSpanMs = 16_000;
 
     /// <summary>The buckets, oldest first.</summary>
-    private GroupList _groups;
+    private BucketList _buckets;
     private int _count;
 
     /// <summary>Records job starts. <paramref name="spanMs"/> is the <c>perMs</c> of the queue's rate.</summary>
-    public void Add(long nowMs, long? spanMs, long starts = 1, int groupsOfSpan = GroupsOfSpan)
+    public void Add(long nowMs, long? spanMs, long starts = 1, int bucketsPerSpan = BucketsPerSpan)
     {
-        long span = spanMs ?? UsualSpanMs;
-        long length = (span + groupsOfSpan - 1) / groupsOfSpan;
-        if (_count == 0 || _groups[_count - 1].LastMs / length != nowMs / length)
+        long span = spanMs ?? DefaultSpanMs;
+        long length = (span + bucketsPerSpan - 1) / bucketsPerSpan;
+        if (_count == 0 || _buckets[_count - 1].LastMs / length != nowMs / length)
         {
-            if (_count == MostGroups) JoinTwo(nowMs, span, length);
-            _groups[_count++] = default;
+            if (_count == MaxBuckets) MergeTwoBuckets(nowMs, span, length);
+            _buckets[_count++] = default;
         }
 
-        _groups[_count - 1].LastMs = nowMs;
-        _groups[_count - 1].Starts += starts;
+        _buckets[_count - 1].LastMs = nowMs;
+        _buckets[_count - 1].Starts += starts;
     }
 
     /// <summary>Returns an upper bound for the number of jobs that started at or after <paramref name="fromMs"/>.</summary>
     public readonly long Since(long fromMs)
     {
         long starts = 0;
-        for (int i = _count - 1; i >= 0 && _groups[i].LastMs >= fromMs; i--) starts += _groups[i].Starts;
+        for (int i = _count - 1; i >= 0 && _buckets[i].LastMs >= fromMs; i--) starts += _buckets[i].Starts;
         return starts;
     }
 
@@ -57,42 +57,42 @@ internal struct StartHistory
     public readonly long FewerFrom(long starts, long spanMs)
     {
         int i = _count;
-        while (i > 0 && starts > 0) starts -= _groups[--i].Starts;
-        return starts > 0 ? 0 : _groups[i].LastMs + spanMs + 1;
+        while (i > 0 && starts > 0) starts -= _buckets[--i].Starts;
+        return starts > 0 ? 0 : _buckets[i].LastMs + spanMs + 1;
     }
 
     /// <summary>
     /// Merges the two adjacent buckets whose distance is smallest relative to their age. Within the interval, only buckets at
     /// most one bucket length apart are eligible. Such a pair always exists.
     /// </summary>
-    private void JoinTwo(long nowMs, long spanMs, long length)
+    private void MergeTwoBuckets(long nowMs, long spanMs, long length)
     {
-        int joined = 0;
-        long least = long.MaxValue;
+        int merged = 0;
+        long minRatio = long.MaxValue;
         for (int i = 1; i < _count; i++)
         {
-            long apart = _groups[i].LastMs - _groups[i - 1].LastMs;
-            if (apart > length && _groups[i].LastMs >= nowMs - spanMs) continue;
-            long part = apart * 1_024 / (nowMs - _groups[i - 1].LastMs);
-            if (part < least) (joined, least) = (i, part);
+            long distance = _buckets[i].LastMs - _buckets[i - 1].LastMs;
+            if (distance > length && _buckets[i].LastMs >= nowMs - spanMs) continue;
+            long ratio = distance * 1_024 / (nowMs - _buckets[i - 1].LastMs);
+            if (ratio < minRatio) (merged, minRatio) = (i, ratio);
         }
 
-        _groups[joined].Starts += _groups[joined - 1].Starts;
-        Span<Group> groups = _groups;
-        groups[joined.._count].CopyTo(groups[(joined - 1)..]);
+        _buckets[merged].Starts += _buckets[merged - 1].Starts;
+        Span<Bucket> buckets = _buckets;
+        buckets[merged.._count].CopyTo(buckets[(merged - 1)..]);
         _count--;
     }
 
     [StructLayout(LayoutKind.Sequential, Pack = 1)]
-    private struct Group
+    private struct Bucket
     {
         public long LastMs;
         public long Starts;
     }
 
-    [InlineArray(MostGroups)]
-    private struct GroupList
+    [InlineArray(MaxBuckets)]
+    private struct BucketList
     {
-        private Group _first;
+        private Bucket _first;
     }
 }

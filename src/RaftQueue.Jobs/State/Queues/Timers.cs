@@ -19,9 +19,9 @@ internal sealed class Timers(OrderedTree tree)
     private static readonly TreeEntry BeforeMessages = Entry(TimerKind.Message, Never, 0, 0);
 
     // Pending insertions and removals that have not been applied to the tree yet.
-    private readonly List<TreeEntry> _set = [];
-    private readonly List<TreeEntry> _takenBack = [];
-    private long _earliestSet = long.MaxValue;
+    private readonly List<TreeEntry> _pendingInserts = [];
+    private readonly List<TreeEntry> _pendingRemovals = [];
+    private long _earliestPendingInsert = long.MaxValue;
 
     /// <summary>The number of messages in the outbox.</summary>
     public long MessageCount { get; private set; }
@@ -41,32 +41,32 @@ internal sealed class Timers(OrderedTree tree)
 
     public void Insert(TimerKind kind, long time, ulong sequence, long value)
     {
-        _set.Add(Entry(kind, time, sequence, value));
-        _earliestSet = Math.Min(_earliestSet, time);
+        _pendingInserts.Add(Entry(kind, time, sequence, value));
+        _earliestPendingInsert = Math.Min(_earliestPendingInsert, time);
         if (kind == TimerKind.Message) MessageCount++;
     }
 
     public void Remove(TimerKind kind, long time, ulong sequence, long value)
     {
-        _takenBack.Add(Entry(kind, time, sequence, value));
+        _pendingRemovals.Add(Entry(kind, time, sequence, value));
         if (kind == TimerKind.Message) MessageCount--;
     }
 
     /// <summary>Removes a timer by its tree entry.</summary>
-    public void Remove(in TreeEntry entry) => _takenBack.Add(entry);
+    public void Remove(in TreeEntry entry) => _pendingRemovals.Add(entry);
 
     /// <summary>Applies the pending changes to the tree. Must be called before a log entry ends.</summary>
     public void Flush()
     {
-        if (_set.Count == 0 && _takenBack.Count == 0) return;
-        Sort(_set);
-        Sort(_takenBack);
-        LeaveOutCommon();
-        tree.RemoveAll(CollectionsMarshal.AsSpan(_takenBack));
-        tree.InsertAll(CollectionsMarshal.AsSpan(_set));
-        _set.Clear();
-        _takenBack.Clear();
-        _earliestSet = long.MaxValue;
+        if (_pendingInserts.Count == 0 && _pendingRemovals.Count == 0) return;
+        Sort(_pendingInserts);
+        Sort(_pendingRemovals);
+        CancelOutPairs();
+        tree.RemoveAll(CollectionsMarshal.AsSpan(_pendingRemovals));
+        tree.InsertAll(CollectionsMarshal.AsSpan(_pendingInserts));
+        _pendingInserts.Clear();
+        _pendingRemovals.Clear();
+        _earliestPendingInsert = long.MaxValue;
     }
 
     private static void Sort(List<TreeEntry> entries)
@@ -80,32 +80,32 @@ internal sealed class Timers(OrderedTree tree)
     }
 
     /// <summary>Cancels out timers that were both inserted and removed, in either order.</summary>
-    private void LeaveOutCommon()
+    private void CancelOutPairs()
     {
-        int set = 0;
-        int takenBack = 0;
+        int insert = 0;
+        int removal = 0;
         int common = 0;
-        while (set < _set.Count && takenBack < _takenBack.Count)
+        while (insert < _pendingInserts.Count && removal < _pendingRemovals.Count)
         {
-            if (_set[set] == _takenBack[takenBack])
+            if (_pendingInserts[insert] == _pendingRemovals[removal])
             {
                 common++;
-                set++;
-                takenBack++;
+                insert++;
+                removal++;
             }
-            else if (_set[set].IsBefore(_takenBack[takenBack]))
+            else if (_pendingInserts[insert].IsBefore(_pendingRemovals[removal]))
             {
-                _set[set - common] = _set[set++];
+                _pendingInserts[insert - common] = _pendingInserts[insert++];
             }
             else
             {
-                _takenBack[takenBack - common] = _takenBack[takenBack++];
+                _pendingRemovals[removal - common] = _pendingRemovals[removal++];
             }
         }
 
         if (common == 0) return;
-        _set.RemoveRange(set - common, common);
-        _takenBack.RemoveRange(takenBack - common, common);
+        _pendingInserts.RemoveRange(insert - common, common);
+        _pendingRemovals.RemoveRange(removal - common, common);
     }
 
     /// <summary>Initializes <see cref="MessageCount"/> after the state has been opened.</summary>
@@ -132,7 +132,7 @@ internal sealed class Timers(OrderedTree tree)
     {
         kind = TimerKind.None;
         // Usually no timer is due, in which case the pending changes need not be flushed.
-        if (_earliestSet > now && !(tree.TryFirst(out entry) && entry.Time <= now)) return false;
+        if (_earliestPendingInsert > now && !(tree.TryFirst(out entry) && entry.Time <= now)) return false;
         if (!(Tree.TryFirst(out entry) && entry.Time <= now)) return false;
         kind = KindOf(entry);
         return true;

@@ -11,7 +11,7 @@ public enum JobParts : byte
     Payload = 1,
 
     /// <summary>
-    /// The first <see cref="JobLimits.PayloadStartBytes"/> bytes of the payload. It has no effect together with
+    /// The first <see cref="JobLimits.PayloadPreviewBytes"/> bytes of the payload. It has no effect together with
     /// <see cref="Payload"/>.
     /// </summary>
     PayloadStart = 2,

@@ -18,7 +18,7 @@ public enum JobReason : byte
     Dependency = 4,
 
     /// <summary>The stored form of <see cref="Dependency"/> while the job is blocked. It never appears in views.</summary>
-    AwaitsOthers = 5,
+    AwaitsDependencies = 5,
 
     /// <summary>The job is ready but held back by a named limit. This value appears only in views.</summary>
     Limit = 6,

@@ -19,10 +19,10 @@ public static class JobReplies
     {
         if (!JobView.TryRead(ref body, out JobView job)) return false;
         reply.BeginObject();
-        bool whole = TryWriteMembers(reply, shard, ref job, fields);
+        bool isComplete = TryWriteMembers(reply, shard, ref job, fields);
         if (Wants(fields, JsonNames.Lease)) WriteLease(reply, job);
         reply.EndObject();
-        return whole;
+        return isComplete;
     }
 
     /// <summary>Writes the response to a single enqueue and returns the job's id in <paramref name="id"/>.</summary>
@@ -34,11 +34,11 @@ public static class JobReplies
         id = new JobId(view.Job.Sequence, shard, view.Job.Slot);
         created = view.Created;
         reply.BeginObject();
-        bool whole = TryWriteMembers(reply, shard, ref view.Job, fields: null, withContent: false);
+        bool isComplete = TryWriteMembers(reply, shard, ref view.Job, fields: null, withContent: false);
         WriteLease(reply, view.Job);
         WriteDuplicate(reply, view.Duplicate, view.Replaced);
         reply.EndObject();
-        return whole;
+        return isComplete;
     }
 
     /// <summary>Writes the response to a batch enqueue.</summary>
@@ -136,8 +136,8 @@ public static class JobReplies
     {
         WriteId(reply, new JobId(job.Sequence, shard, job.Slot));
         Text(reply, JsonNames.Queue, job.Queue, fields);
-        byte[]? attributes = KeptAttributes.Take(ref job);
-        if (!TryWriteContent(reply, job.Content, fields, withContent, attributes is null ? default : KeptAttributes.HeaderUtf8)) return false;
+        byte[]? attributes = StoredMessageAttributes.Extract(ref job);
+        if (!TryWriteContent(reply, job.Content, fields, withContent, attributes is null ? default : StoredMessageAttributes.HeaderUtf8)) return false;
         Json(reply, JsonNames.Attributes, attributes, fields);
         if (TryName(reply, JsonNames.State, fields)) reply.Value(JsonNames.Of(job.State));
         if (job.Reason != JobReason.None && TryName(reply, JsonNames.Reason, fields)) reply.Value(job.Reason.Text());
@@ -163,7 +163,7 @@ public static class JobReplies
         Text(reply, JsonNames.Error, job.Error, fields);
         if (job.CancelRequested && TryName(reply, JsonNames.CancelRequested, fields)) reply.Value(true);
         if (Wants(fields, JsonNames.Attempts) && !TryWriteAttempts(reply, job)) return false;
-        if (!job.Limits.IsEmpty && Wants(fields, JsonNames.Limits) && !TryWriteTexts(reply, JsonNames.Limits, job.Limits, isMap: false)) return false;
+        if (!job.Limits.IsEmpty && Wants(fields, JsonNames.Limits) && !TryWriteStrings(reply, JsonNames.Limits, job.Limits, isMap: false)) return false;
         if (job.DependencyCount > 0 && !TryWriteDependencies(reply, job.Dependencies, job.DependencyCount)) return false;
         return TryWriteDependents(reply, shard, job);
     }
@@ -180,7 +180,7 @@ public static class JobReplies
             bool isText = field.Kind == ContentKind.Text;
             if (!Wants(fields, name) || (!isText && !withLists)) continue;
             if (isText) Text(reply, name, JobContent.FindText(content, field), fields);
-            else if (!TryWriteTexts(reply, name, JobContent.Find(content, field), isMap: field.Kind == ContentKind.Map, hiddenHeader)) return false;
+            else if (!TryWriteStrings(reply, name, JobContent.Find(content, field), isMap: field.Kind == ContentKind.Map, hiddenHeader)) return false;
         }
 
         return true;
@@ -204,10 +204,10 @@ public static class JobReplies
         if (job.PayloadKind != PayloadKind.None && !job.HasPayload) return;
         ReadOnlySpan<byte> json = job.HasPayload ? job.Payload : "null"u8;
         Json(reply, JsonNames.Payload, json, fields);
-        if (fields?.Has(JsonNames.PayloadPreview) == true) Text(reply, JsonNames.PayloadPreview, TextRules.Cut(json, JobFields.PreviewBytes));
+        if (fields?.Has(JsonNames.PayloadPreview) == true) Text(reply, JsonNames.PayloadPreview, TextRules.Truncate(json, JobFields.PreviewBytes));
     }
 
-    private static bool TryWriteTexts(ReplyWriter reply, JsonName name, ReadOnlySpan<byte> encoded, bool isMap, ReadOnlySpan<byte> hidden = default)
+    private static bool TryWriteStrings(ReplyWriter reply, JsonName name, ReadOnlySpan<byte> encoded, bool isMap, ReadOnlySpan<byte> hidden = default)
     {
         reply.Name(name);
         if (isMap) reply.BeginObject();

@@ -22,7 +22,7 @@ internal static class LimitReplies
             reply.EndObject();
         }
 
-        reply.Member("scope"u8, view.Limit.IsOfCluster ? "cluster" : "shard");
+        reply.Member("scope"u8, view.Limit.IsClusterWide ? "cluster" : "shard");
         if (!view.Name.EndsWith("*"u8)) reply.Member("running"u8, view.Running);
         reply.EndObject();
         return true;

@@ -73,7 +73,7 @@ internal static class Outcomes
     };
 
     /// <summary>Returns the problem that applies to all tokens of a request, or null if each token has its own result.</summary>
-    public static Problem? Refused(TokenResults results) => results.ForAll is { } outcome ? Undecided(outcome) ?? Refused(outcome.Code) : null;
+    public static Problem? Refused(TokenResults results) => results.CommonFailure is { } outcome ? Undecided(outcome) ?? Refused(outcome.Code) : null;
 
     /// <summary>
     /// Returns null if a request took effect in all of its shards. If it took effect in only some of them, the outcome is
@@ -81,8 +81,8 @@ internal static class Outcomes
     /// </summary>
     public static Problem? Refused(ShardOutcomes outcomes)
     {
-        Problem? problem = Undecided(outcomes.Decisive) ?? Refused(outcomes.Decisive.Code);
-        return problem is not null && outcomes.Effects > 0 ? Unknown : problem;
+        Problem? problem = Undecided(outcomes.Overall) ?? Refused(outcomes.Overall.Code);
+        return problem is not null && outcomes.AppliedCount > 0 ? Unknown : problem;
     }
 
     private static Problem NoLeader(string detail) => new(ProblemCode.NoLeader, detail) { RetryAfterMs = 500 };

@@ -63,8 +63,8 @@ public static class QueueReplies
             case MessagePackType.Integer when reader.TryReadInt64(out long number):
                 reply.Value(number);
                 return true;
-            case MessagePackType.Bool when reader.TryReadBool(out bool truth):
-                reply.Value(truth);
+            case MessagePackType.Bool when reader.TryReadBool(out bool flag):
+                reply.Value(flag);
                 return true;
             case MessagePackType.Nil when reader.TryReadNil():
                 reply.Null();

@@ -113,10 +113,10 @@ public sealed class ReplyWriter : IResettable, IDisposable
         Value(number);
     }
 
-    public void Member(ReadOnlySpan<byte> name, bool truth)
+    public void Member(ReadOnlySpan<byte> name, bool flag)
     {
         Name(name);
-        Value(truth);
+        Value(flag);
     }
 
     /// <summary>Starts a member whose value is an object.</summary>
@@ -169,11 +169,11 @@ public sealed class ReplyWriter : IResettable, IDisposable
         else _json.WriteNumberValue(number);
     }
 
-    public void Value(bool truth)
+    public void Value(bool flag)
     {
         Count();
-        if (_isPack) Pack.WriteBool(truth);
-        else _json.WriteBooleanValue(truth);
+        if (_isPack) Pack.WriteBool(flag);
+        else _json.WriteBooleanValue(flag);
     }
 
     public void Null()

@@ -56,7 +56,7 @@ public sealed class RequestErrors
     /// <summary>
     /// Removes the most recent error. Valid only while there are fewer than <see cref="RequestLimits.MaxErrors"/> errors.
     /// </summary>
-    public void TakeBack()
+    public void RemoveLast()
     {
         if (Count == _errors.Count) _errors.RemoveAt(Count - 1);
         Count--;

@@ -52,7 +52,7 @@ internal static class ScheduleReplies
         Recurrence? recurrence = null;
         if (schedule.Spec.EveryMs is { } everyMs) recurrence = Recurrence.Every(everyMs);
         else if (Recurrence.TryFindZone(schedule.Spec.TimeZone.IsEmpty ? null : Encoding.UTF8.GetString(schedule.Spec.TimeZone), out TimeZoneInfo? zone))
-            Recurrence.TryOfCron(Encoding.UTF8.GetString(schedule.Spec.Cron), zone, out recurrence, out _);
+            Recurrence.TryFromCron(Encoding.UTF8.GetString(schedule.Spec.Cron), zone, out recurrence, out _);
         IEnumerable<long> further = recurrence?.Next(schedule.KnownThroughMs, NextRuns) ?? [];
         return schedule.Times.Concat(further).Take(NextRuns);
     }

@@ -72,12 +72,12 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
         while (members.Next(ref reader, out string name))
         {
             if (name is "retrying") _filter.Retrying = FieldReading.Bool(ref reader, _errors, name);
-            else if (name is "state" or "tag" && reader.Kind == ValueKind.Array) ReadSeveral(ref reader, name);
+            else if (name is "state" or "tag" && reader.Kind == ValueKind.Array) ReadCriterionList(ref reader, name);
             else if (!reader.TryTakeNull()) ReadCriterion(ref reader, name, name);
         }
     }
 
-    private void ReadSeveral(scoped ref ValueReader reader, string name)
+    private void ReadCriterionList(scoped ref ValueReader reader, string name)
     {
         if (!ArrayItems.TryOpen(ref reader, _errors, name, 1, name == "tag" ? limits.Tags : JobStates.Count, out ArrayItems items)) return;
         while (items.Next(ref reader)) ReadCriterion(ref reader, name, null);
@@ -89,6 +89,6 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
     private void ReadCriterion(scoped ref ValueReader reader, string name, string? member)
     {
         if (!reader.TryTakeString(out ReadOnlySpan<byte> text)) FieldReading.Refuse(ref reader, _errors, member, "Must be a string.");
-        else if (_filter.Add(name, text) is { } wrong) _errors.Add(member, wrong);
+        else if (_filter.Add(name, text) is { } error) _errors.Add(member, error);
     }
 }

@@ -51,9 +51,9 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
 
     private void ReadText(scoped ref ValueReader reader, ContentField field, MessagePackWriter writer)
     {
-        int mostCharacters = field.MaxBytes / 4;
+        int maxCharacters = field.MaxBytes / 4;
         ReadOnlySpan<byte> text = FieldReading.String(ref reader, _errors, field.Name, field.MaxBytes);
-        if (TextRules.CountCharacters(text) > mostCharacters) _errors.Add(field.Name, $"Must be at most {mostCharacters} characters.");
+        if (TextRules.CountCharacters(text) > maxCharacters) _errors.Add(field.Name, $"Must be at most {maxCharacters} characters.");
         else writer.WriteString(text);
     }
 
@@ -66,7 +66,7 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
         {
             bool isString = reader.TryTakeString(out ReadOnlySpan<byte> tag);
             if (!isString) FieldReading.Refuse(ref reader, _errors, null, "Must be a string.");
-            else if (FieldReading.WrongLength(tag, limits.TagBytes) is { } wrong) _errors.Add(wrong);
+            else if (FieldReading.CheckLength(tag, limits.TagBytes) is { } error) _errors.Add(error);
             else writer.WriteString(tag);
         }
 
@@ -120,7 +120,7 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
         }
 
         if (value.IsEmpty && reader.Kind != ValueKind.String) reader.Skip();
-        _errors.Add(Fields.Shown(name), isRepeated ? "Duplicate header." : name.IsEmpty ? "A header name must not be empty." : "Must be a string.");
+        _errors.Add(Fields.ForDisplay(name), isRepeated ? "Duplicate header." : name.IsEmpty ? "A header name must not be empty." : "Must be a string.");
         return 0;
     }
 

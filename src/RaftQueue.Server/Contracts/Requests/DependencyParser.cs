@@ -106,13 +106,13 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
         if (text is [(byte)'#', ..])
         {
             if (_refs is not null && _refs.TryGetValue(Encoding.UTF8.GetString(text[1..]), out int earlier)) return new Dependency { EarlierJob = earlier };
-            _errors.Add(hasRefs ? $"No earlier job in this batch has the ref {Fields.Shown(text[1..])}." : "Must be a job id. Refs are only allowed between jobs in the same batch.");
+            _errors.Add(hasRefs ? $"No earlier job in this batch has the ref {Fields.ForDisplay(text[1..])}." : "Must be a job id. Refs are only allowed between jobs in the same batch.");
             return null;
         }
 
         if (JobId.TryParse(text, out JobId id) && id.Slot != 0 && id.Shard.Value < shards)
             return missing?.Contains(id) == true ? NoJob : new Dependency { Sequence = id.Sequence, Slot = id.Slot, Shard = id.Shard.Value };
-        _errors.Add(ProblemCode.JobNotFound, null, $"Job {Fields.Shown(text)} does not exist.");
+        _errors.Add(ProblemCode.JobNotFound, null, $"Job {Fields.ForDisplay(text)} does not exist.");
         return null;
     }
 }

@@ -16,7 +16,7 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
 {
     private static readonly Fields Names = new("payload", "payloadBase64", "contentType", "priority", "delayMs", "runAt", "tags")
     {
-        NoSuchField = "This field cannot be changed",
+        UnknownFieldMessage = "This field cannot be changed",
     };
 
     private readonly RequestErrors _errors = scratch.Errors;

@@ -12,7 +12,7 @@ public sealed class JobFields
     /// The maximum size of <c>payloadPreview</c>. It is slightly less than the prefix that is read, so that the preview can end
     /// on a character boundary.
     /// </summary>
-    internal const int PreviewBytes = JobLimits.PayloadStartBytes - 4;
+    internal const int PreviewBytes = JobLimits.PayloadPreviewBytes - 4;
 
     /// <summary>All selectable members, in the order in which a job is written.</summary>
     private static readonly JsonName[] Members =

@@ -44,13 +44,13 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
                 return state >= 0 ? null : $"Must be one of {States}.";
             case "tag":
                 _tags.Add(text.ToArray());
-                return FieldReading.WrongLength(text, limits.TagBytes) ?? (_tags.Count > limits.Tags ? $"Must have at most {limits.Tags} tags." : null);
+                return FieldReading.CheckLength(text, limits.TagBytes) ?? (_tags.Count > limits.Tags ? $"Must have at most {limits.Tags} tags." : null);
             case "type": return Keep(text, ContentField.Type.MaxBytes, out _type);
             case "group": return Keep(text, limits.KeyBytes, out _group);
             case "uniqueKey": return Keep(text, limits.KeyBytes, out _uniqueKey);
             case "worker": return Keep(text, JobLimits.MaxWorkerBytes, out _worker);
-            case "createdAfter": return FieldReading.WrongTime(text, out _createdAfterMs);
-            case "createdBefore": return FieldReading.WrongTime(text, out _createdBeforeMs);
+            case "createdAfter": return FieldReading.CheckTime(text, out _createdAfterMs);
+            case "createdBefore": return FieldReading.CheckTime(text, out _createdBeforeMs);
             case "retrying":
                 Retrying = text.SequenceEqual("true"u8);
                 return Retrying.Value || text.SequenceEqual("false"u8) ? null : "Must be true or false.";
@@ -85,7 +85,7 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
     private static string? Keep(ReadOnlySpan<byte> text, int maxBytes, out byte[] kept)
     {
         kept = text.ToArray();
-        return FieldReading.WrongLength(text, maxBytes);
+        return FieldReading.CheckLength(text, maxBytes);
     }
 
     private ReadOnlySpan<byte> EncodedTags()

@@ -12,8 +12,8 @@ namespace RaftQueue.Server.Contracts;
 public sealed class JobParser(RequestLimits limits, RequestScratch scratch, ReadOnlyMemory<byte> traceParent, DependencyParser? dependencies = null)
 {
     private static readonly Fields UniqueNames = new("key", "until", "windowMs", "onConflict");
-    private static readonly Fields Untils = new("leased", "finished", "window");
-    private static readonly Fields Conflicts = new("return", "reject", "replace");
+    private static readonly Fields UntilValues = new("leased", "finished", "window");
+    private static readonly Fields ConflictValues = new("return", "reject", "replace");
     private static readonly Fields RetryNames = new("backoff", "baseMs", "maxMs", "jitter");
     private static readonly Fields NewStates = new("dead");
     private static readonly Fields Backoffs = new("exponential", "linear", "fixed");
@@ -75,11 +75,11 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
             case "timeoutMs": job.TimeoutMs = FieldReading.Duration(ref reader, _errors, name, 1); break;
             case "group": job.Group = FieldReading.String(ref reader, _errors, name, limits.KeyBytes); break;
             case "limits": ReadLimits(ref reader, ref job, name); break;
-            case "dependsOn" or "onDependencyFailure" or "ref" or "state" or "error" when dependencies is null: RefuseForNew(ref reader, name); break;
+            case "dependsOn" or "onDependencyFailure" or "ref" or "state" or "error" when dependencies is null: RefuseEnqueueOnlyField(ref reader, name); break;
             case "dependsOn" or "onDependencyFailure" or "ref": dependencies!.ReadField(ref reader, name); break;
             case "state": job.IsDead = FieldReading.Choice(ref reader, _errors, name, NewStates) is not null; break;
             case "error":
-                if (FieldReading.TryTakeText(ref reader, _errors, name, out ReadOnlySpan<byte> error)) job.Error = TextRules.Cut(error, limits.ErrorBytes);
+                if (FieldReading.TryTakeText(ref reader, _errors, name, out ReadOnlySpan<byte> error)) job.Error = TextRules.Truncate(error, limits.ErrorBytes);
                 break;
             case "jobs": FieldReading.Refuse(ref reader, _errors, name, "A job cannot contain other jobs."); break;
             default: _content.Read(ref reader, ContentField.Named(name)!); break;
@@ -130,7 +130,7 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
         return policy;
     }
 
-    private void RefuseForNew(scoped ref ValueReader reader, string name)
+    private void RefuseEnqueueOnlyField(scoped ref ValueReader reader, string name)
     {
         if (!reader.TryTakeNull()) FieldReading.Refuse(ref reader, _errors, name, "Is only allowed when a job is enqueued directly.");
     }
@@ -138,9 +138,9 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
     private void ReadPayload(scoped ref ValueReader reader, ref JobSpec job)
     {
         if (reader.Format == BodyFormat.MessagePack && reader.TryTakeNull()) return;
-        if (!reader.TryTakeJsonText(out ReadOnlySpan<byte> text, out string? wrong))
+        if (!reader.TryTakeJsonText(out ReadOnlySpan<byte> text, out string? error))
         {
-            FieldReading.Refuse(ref reader, _errors, "payload", Sentence(wrong));
+            FieldReading.Refuse(ref reader, _errors, "payload", Sentence(error));
             return;
         }
 
@@ -157,8 +157,8 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
         }
 
         if (!FieldReading.TryTakeText(ref reader, _errors, Name, out ReadOnlySpan<byte> text)) return;
-        Span<byte> room = scratch.Payload.GetSpan(Base64.GetMaxDecodedFromUtf8Length(text.Length) + 1);
-        if (Base64.DecodeFromUtf8(text, room, out _, out int written) != OperationStatus.Done)
+        Span<byte> buffer = scratch.Payload.GetSpan(Base64.GetMaxDecodedFromUtf8Length(text.Length) + 1);
+        if (Base64.DecodeFromUtf8(text, buffer, out _, out int written) != OperationStatus.Done)
         {
             _errors.Add(Name, "Must be padded base64 (RFC 4648, section 4).");
             return;
@@ -224,9 +224,9 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
             switch (name)
             {
                 case "key": job.UniqueKey = FieldReading.String(ref reader, _errors, name, limits.KeyBytes); break;
-                case "until": job.UniqueUntil = (UniqueUntil)(FieldReading.Choice(ref reader, _errors, name, Untils) ?? (int)UniqueUntil.Finished); break;
+                case "until": job.UniqueUntil = (UniqueUntil)(FieldReading.Choice(ref reader, _errors, name, UntilValues) ?? (int)UniqueUntil.Finished); break;
                 case "windowMs": window = FieldReading.Duration(ref reader, _errors, name, 1); break;
-                default: job.OnConflict = (ConflictChoice)(FieldReading.Choice(ref reader, _errors, name, Conflicts) ?? 0); break;
+                default: job.OnConflict = (ConflictChoice)(FieldReading.Choice(ref reader, _errors, name, ConflictValues) ?? 0); break;
             }
         }
 
@@ -244,5 +244,5 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
         _errors.Leave();
     }
 
-    private static string Sentence(string? wrong) => wrong is null ? "" : char.ToUpperInvariant(wrong[0]) + wrong[1..] + ".";
+    private static string Sentence(string? error) => error is null ? "" : char.ToUpperInvariant(error[0]) + error[1..] + ".";
 }

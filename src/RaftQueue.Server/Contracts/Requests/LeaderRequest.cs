@@ -17,8 +17,8 @@ public sealed class LeaderRequest(RequestScratch scratch, int shards) : BodyRequ
         if (!Names.TryOpen(ref reader, scratch.Errors, null, out ObjectMembers members)) return;
         while (members.Next(ref reader, out string name))
         {
-            long least = name == "to" ? 1 : 0;
-            if (FieldReading.Integer(ref reader, scratch.Errors, name, least, name == "to" ? int.MaxValue : shards - 1) is not { } number) continue;
+            long min = name == "to" ? 1 : 0;
+            if (FieldReading.Integer(ref reader, scratch.Errors, name, min, name == "to" ? int.MaxValue : shards - 1) is not { } number) continue;
             if (name == "to") To = new NodeId((int)number);
             else Shard = new ShardId((ushort)number);
         }

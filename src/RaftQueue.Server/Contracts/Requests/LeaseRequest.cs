@@ -10,7 +10,7 @@ namespace RaftQueue.Server.Contracts;
 public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, int shards, IdempotencyKey? key) : BodyRequest, IDisposable
 {
     private static readonly Fields Names = new("queues", "maxJobs", "leaseMs", "waitMs", "worker", "pullAheadMs", "finish");
-    private const int MostWeight = 1_000_000;
+    private const int MaxWeight = 1_000_000;
     private static readonly Fields QueueNames = new("name", "weight");
     private static readonly Fields FinishNames = new("acks", "nacks", "reschedules");
     private readonly RequestErrors _errors = scratch.Errors;
@@ -43,7 +43,7 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
     /// Converts the request to a lease order. The response holds at most <paramref name="maxBytes"/> of jobs, or a single larger
     /// job.
     /// </summary>
-    public LeaseOrder ToOrder(int maxBytes, long waitMs) => new()
+    public LeaseParameters ToOrder(int maxBytes, long waitMs) => new()
     {
         Queues = _queues,
         Weights = _weights,
@@ -86,7 +86,7 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
             CommandType verb = list switch { "acks" => CommandType.Ack, "nacks" => CommandType.Nack, _ => CommandType.Reschedule };
             var tokens = new TokensRequest(limits, scratch, verb, shards, _finishKey?.Part(verb));
             _finish.Add(tokens);
-            tokens.ReadList(ref reader, list, least: 0);
+            tokens.ReadList(ref reader, list, min: 0);
         }
 
         Finish = _finish.FindAll(list => list.Items.Count > 0);
@@ -115,7 +115,7 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
         long? weight = null;
         while (members.Next(ref reader, out string member))
         {
-            if (member == "weight") weight = FieldReading.Integer(ref reader, _errors, member, 1, MostWeight);
+            if (member == "weight") weight = FieldReading.Integer(ref reader, _errors, member, 1, MaxWeight);
             else if (FieldReading.TryTakeText(ref reader, _errors, member, out ReadOnlySpan<byte> queue)) AddQueue(member, queue);
         }
 

@@ -5,12 +5,12 @@ namespace RaftQueue.Server.Contracts;
 /// <summary>The body of a PUT of a named limit.</summary>
 public sealed class LimitRequest(RequestErrors errors) : BodyRequest
 {
-    private const long MostJobs = 1_000_000_000;
+    private const long MaxJobs = 1_000_000_000;
 
     private static readonly Fields Names = new("concurrency", "rate", "scope");
     private static readonly Fields Scopes = new("shard", "cluster");
 
-    public Limit Limit { get; private set; } = new(null, null, IsOfCluster: false);
+    public Limit Limit { get; private set; } = new(null, null, IsClusterWide: false);
 
     public override void Read(scoped ref ValueReader reader)
     {
@@ -19,9 +19,9 @@ public sealed class LimitRequest(RequestErrors errors) : BodyRequest
         {
             switch (name)
             {
-                case "concurrency": Limit = Limit with { Concurrency = FieldReading.Integer(ref reader, errors, name, 0, MostJobs) }; break;
+                case "concurrency": Limit = Limit with { Concurrency = FieldReading.Integer(ref reader, errors, name, 0, MaxJobs) }; break;
                 case "rate": Limit = Limit with { Rate = ReadRate(ref reader) }; break;
-                default: Limit = Limit with { IsOfCluster = FieldReading.Choice(ref reader, errors, name, Scopes) == 1 }; break;
+                default: Limit = Limit with { IsClusterWide = FieldReading.Choice(ref reader, errors, name, Scopes) == 1 }; break;
             }
         }
 
@@ -41,7 +41,7 @@ public sealed class LimitRequest(RequestErrors errors) : BodyRequest
             else burst = FieldReading.Integer(ref reader, errors, name, 1, RateLimit.MaxPermits);
         }
 
-        if (permits is { } most && perMs is { } span) return new RateLimit(most, span, burst ?? Math.Max(1, most / 10));
+        if (permits is { } permitCount && perMs is { } span) return new RateLimit(permitCount, span, burst ?? Math.Max(1, permitCount / 10));
         if (!errors.Any) errors.Add("rate", "Must have permits and perMs.");
         return null;
     }

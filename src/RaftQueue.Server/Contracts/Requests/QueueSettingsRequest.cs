@@ -14,7 +14,7 @@ namespace RaftQueue.Server.Contracts;
 public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch scratch, byte[] queue, bool replaceAll) : BodyRequest
 {
     private const long MaxKeepFinished = 1_000_000_000;
-    private const long MostJobs = 1_000_000_000; // upper bound for concurrency and maxJobs
+    private const long MaxJobs = 1_000_000_000; // upper bound for concurrency and maxJobs
     private const int MaxPointerBytes = 256;
 
     private static readonly Fields Names = new(
@@ -54,21 +54,21 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
             case "defaults": CheckDefaults(ref reader, name); break;
             case "uniqueBy": CheckUniqueBy(ref reader, name); break;
             case "keepFinished": FieldReading.Integer(ref reader, _errors, name, 0, MaxKeepFinished); break;
-            case "concurrency" or "maxJobs": FieldReading.Integer(ref reader, _errors, name, 1, MostJobs); break;
+            case "concurrency" or "maxJobs": FieldReading.Integer(ref reader, _errors, name, 1, MaxJobs); break;
             case "groupConcurrency": FieldReading.Integer(ref reader, _errors, name, 1, JobLimits.MaxGroupConcurrency); break;
             case "onFull": FieldReading.Choice(ref reader, _errors, name, WhenFull); break;
             case "rate": CheckRate(ref reader, name); break;
             case "deadLetterQueue": CheckDeadLetterQueue(ref reader, name); break;
-            default: FieldReading.NotYet(ref reader, _errors, name); break;
+            default: FieldReading.NotImplemented(ref reader, _errors, name); break;
         }
     }
 
     private void CheckDeadLetterQueue(scoped ref ValueReader reader, string name)
     {
-        ReadOnlySpan<byte> letters = FieldReading.String(ref reader, _errors, name, QueueName.MaxLength);
-        if (letters.IsEmpty) return;
-        if (!QueueName.IsValid(letters)) _errors.Add(name, $"{LeaseRequest.NameRule}.");
-        else if (letters.SequenceEqual(queue)) _errors.Add(name, "Must be a different queue, because dead jobs would otherwise return to this one.");
+        ReadOnlySpan<byte> deadLetterQueue = FieldReading.String(ref reader, _errors, name, QueueName.MaxLength);
+        if (deadLetterQueue.IsEmpty) return;
+        if (!QueueName.IsValid(deadLetterQueue)) _errors.Add(name, $"{LeaseRequest.NameRule}.");
+        else if (deadLetterQueue.SequenceEqual(queue)) _errors.Add(name, "Must be a different queue, because dead jobs would otherwise return to this one.");
     }
 
     private void CheckRate(scoped ref ValueReader reader, string rate)
@@ -94,7 +94,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
         while (members.Next(ref reader, out string name))
         {
             if (name == "leaseMs") FieldReading.Integer(ref reader, _errors, name, limits.MinLeaseMs, limits.MaxLeaseMs);
-            else if (name is "runAt" or "onDependencyFailure") FieldReading.NotYet(ref reader, _errors, name);
+            else if (name is "runAt" or "onDependencyFailure") FieldReading.NotImplemented(ref reader, _errors, name);
             else parser.ReadField(ref reader, ref job, name);
         }
     }

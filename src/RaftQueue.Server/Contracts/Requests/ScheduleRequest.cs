@@ -36,7 +36,7 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
             {
                 case "cron": _cron = Text(ref reader, name); break;
                 case "timeZone": _zone = Text(ref reader, name); break;
-                case "everyMs": _everyMs = FieldReading.Duration(ref reader, _errors, name, ScheduleSpec.LeastEveryMs); break;
+                case "everyMs": _everyMs = FieldReading.Duration(ref reader, _errors, name, ScheduleSpec.MinEveryMs); break;
                 case "queue": Queue = FieldReading.String(ref reader, _errors, name, QueueName.MaxLength).ToArray(); break;
                 case "missed": _missed = (MissedChoice)(FieldReading.Choice(ref reader, _errors, name, MissedWords) ?? 0); break;
                 case "overlap": _skipsOverlap = FieldReading.Choice(ref reader, _errors, name, OverlapWords) == 1; break;
@@ -90,9 +90,9 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
         {
             _errors.Add("timeZone", $"Unknown time zone {_zone}. Use an IANA name, such as Europe/Berlin.");
         }
-        else if (!Recurrence.TryOfCron(_cron, zone, out Recurrence? recurrence, out string wrong))
+        else if (!Recurrence.TryFromCron(_cron, zone, out Recurrence? recurrence, out string error))
         {
-            _errors.Add("cron", wrong);
+            _errors.Add("cron", error);
         }
         else if (recurrence.Next(0, 1).Count == 0)
         {

@@ -47,9 +47,9 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
         _values.Clear();
         while (members.Next(ref reader, out string name)) ReadField(ref reader, ref draft, name);
         if (!members.Has("token"u8)) _errors.Add("token", "Is required.");
-        CheckWhole(ref draft);
+        ValidateItem(ref draft);
         if (_values.Any && draft.Refusal is null) draft.Refusal = Problem.Invalid(_values);
-        if (draft.Refusal is { } refusal) draft.Refusal = TheSame(refusal);
+        if (draft.Refusal is { } refusal) draft.Refusal = Intern(refusal);
         return _errors.Count == before;
     }
 
@@ -59,7 +59,7 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
     /// Interns a problem. A thousand tokens may be rejected for the same reason, and their problems stay in memory until the
     /// other tokens have been applied.
     /// </summary>
-    private Problem TheSame(Problem refusal)
+    private Problem Intern(Problem refusal)
     {
         _refusals ??= [];
         if (_refusals.TryGetValue(refusal.Detail, out Problem? known)) return known;
@@ -68,9 +68,9 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
 
     private void ReadField(scoped ref ValueReader reader, ref Draft draft, string name)
     {
-        if (IsWrongType(reader.Kind, name, reader.Format) is { } must)
+        if (CheckType(reader.Kind, name, reader.Format) is { } typeError)
         {
-            FieldReading.Refuse(ref reader, _errors, name, must);
+            FieldReading.Refuse(ref reader, _errors, name, typeError);
             return;
         }
 
@@ -84,7 +84,7 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
             case "progress": ReadJson(ref reader, ref draft, name, limits.ProgressBytes); break;
             case "error":
                 if (FieldReading.TryTakeText(ref reader, _errors, name, out ReadOnlySpan<byte> error))
-                    draft.Update.Error = TextRules.Cut(error, limits.ErrorBytes);
+                    draft.Update.Error = TextRules.Truncate(error, limits.ErrorBytes);
                 break;
             case "dead": draft.Update.Dead = FieldReading.Bool(ref reader, _errors, name) ?? false; break;
             case "leaseMs":
@@ -105,7 +105,7 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
     }
 
     /// <summary>Returns an error message if the value's type is never valid for the field, and otherwise null.</summary>
-    private static string? IsWrongType(ValueKind kind, string name, BodyFormat format)
+    private static string? CheckType(ValueKind kind, string name, BodyFormat format)
     {
         if (kind == ValueKind.Null) return null;
         return name switch
@@ -121,9 +121,9 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
     private void ReadJson(scoped ref ValueReader reader, ref Draft draft, string name, int maxBytes)
     {
         if (reader.Format == BodyFormat.MessagePack && reader.TryTakeNull()) return;
-        if (!reader.TryTakeJsonText(out ReadOnlySpan<byte> text, out string? wrong))
+        if (!reader.TryTakeJsonText(out ReadOnlySpan<byte> text, out string? reason))
         {
-            FieldReading.Refuse(ref reader, _errors, name, $"It {wrong}.");
+            FieldReading.Refuse(ref reader, _errors, name, $"It {reason}.");
         }
         else if (text.Length > maxBytes)
         {
@@ -150,11 +150,11 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
         {
             // An oversized payload invalidates only this token. The request itself is well formed.
             draft.Refusal = new Problem(ProblemCode.PayloadTooLarge, $"{name}: {_errors.Items[^1].Detail}");
-            _errors.TakeBack();
+            _errors.RemoveLast();
         }
     }
 
-    private void CheckWhole(ref Draft draft)
+    private void ValidateItem(ref Draft draft)
     {
         switch (verb)
         {

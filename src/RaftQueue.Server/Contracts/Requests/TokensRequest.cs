@@ -36,14 +36,14 @@ public sealed class TokensRequest(RequestLimits limits, RequestScratch scratch, 
     public override void Read(scoped ref ValueReader reader)
     {
         if (!Names[verb].TryOpen(ref reader, _errors, null, out ObjectMembers members)) return;
-        while (members.Next(ref reader, out string list)) ReadList(ref reader, list, least: 1);
+        while (members.Next(ref reader, out string list)) ReadList(ref reader, list, min: 1);
         if (members.Count == 0) _errors.Add($"{Names[verb]}", "Is required.");
     }
 
     /// <summary>Reads only the list of items, which may be embedded in another request.</summary>
-    public void ReadList(scoped ref ValueReader reader, string name, int least)
+    public void ReadList(scoped ref ValueReader reader, string name, int min)
     {
-        if (!ArrayItems.TryOpen(ref reader, _errors, name, least, limits.Tokens, out ArrayItems items)) return;
+        if (!ArrayItems.TryOpen(ref reader, _errors, name, min, limits.Tokens, out ArrayItems items)) return;
         while (items.Next(ref reader)) ReadItem(ref reader);
     }
 

@@ -27,15 +27,15 @@ internal static class ClusterCommand
         IEnumerable<ClusterMember> leaders = seen.Shards
             .SelectMany(shard => shard.Members.Where(member => member.Id == shard.Leader && member.Id != seen.NodeId))
             .DistinctBy(leader => leader.Id);
-        ClusterInfo?[] told = await Task.WhenAll(leaders.Select(leader => run.AskAsync(leader.Http, node => node.GetClusterAsync())));
-        Write(seen, [seen, .. told.OfType<ClusterInfo>()]);
-        return ExitCode.Done;
+        ClusterInfo?[] views = await Task.WhenAll(leaders.Select(leader => run.QueryNodeAsync(leader.Http, node => node.GetClusterAsync())));
+        Write(seen, [seen, .. views.OfType<ClusterInfo>()]);
+        return ExitCode.Success;
     }
 
     /// <summary>Prints the cluster's state.</summary>
     /// <param name="cluster">The view of the node that was queried first.</param>
-    /// <param name="told">The views of all nodes that responded.</param>
-    private static void Write(ClusterInfo cluster, ClusterInfo[] told)
+    /// <param name="views">The views of all nodes that responded.</param>
+    private static void Write(ClusterInfo cluster, ClusterInfo[] views)
     {
         Console.Out.WriteLine($"cluster {cluster.ClusterId}, as seen by node {cluster.NodeId} (version {cluster.Version})");
         foreach (ShardInfo shard in cluster.Shards)
@@ -48,7 +48,7 @@ internal static class ClusterCommand
             if (shard.LacksLog) Console.Out.WriteLine("  part of the log was lost to corruption; until it is recovered, this node does not lead and votes only for nodes that have all of it");
             if (shard.Repair is { } repair) Write("repair of corrupt pages", repair);
 
-            ShardInfo? atLeader = told.SelectMany(node => node.Shards).FirstOrDefault(other => other.Id == shard.Id && other.Role == "leader");
+            ShardInfo? atLeader = views.SelectMany(node => node.Shards).FirstOrDefault(other => other.Id == shard.Id && other.Role == "leader");
             var table = new TextTable("  NODE", "ROLE", "HTTP", "MATCH", "LAG", "REACHABLE");
             foreach (ClusterMember member in shard.Members)
             {

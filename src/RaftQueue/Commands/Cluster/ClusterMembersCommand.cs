@@ -7,8 +7,8 @@ namespace RaftQueue.Commands;
 /// <summary>The commands that add a node, waiting until it is a voter, and that remove a node.</summary>
 internal static class ClusterMembersCommand
 {
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan TellEvery = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(5);
 
     public static Command BuildAdd()
     {
@@ -19,8 +19,8 @@ internal static class ClusterMembersCommand
         {
             int id = run.Parsed.GetValue(node);
             string address = run.Parsed.GetValue(http)!;
-            if (!Uri.TryCreate(address, UriKind.Absolute, out Uri? users)) throw new UsageException($"--http is \"{address}\"; expected a URL such as http://node4:8080.");
-            await run.Client.AddMemberAsync(id, run.Parsed.GetValue(peer)!, users);
+            if (!Uri.TryCreate(address, UriKind.Absolute, out Uri? httpAddress)) throw new UsageException($"--http is \"{address}\"; expected a URL such as http://node4:8080.");
+            await run.Client.AddMemberAsync(id, run.Parsed.GetValue(peer)!, httpAddress);
             await AwaitVoterAsync(run, id);
             return await run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, _ => Console.Out.WriteLine($"node {id} is now a voting member"));
         });
@@ -40,21 +40,21 @@ internal static class ClusterMembersCommand
 
     private static async Task AwaitVoterAsync(ClientCommand run, int id)
     {
-        var progress = new ProgressLine(TellEvery);
+        var progress = new ProgressLine(ProgressInterval);
         while (true)
         {
             ClusterInfo cluster = await run.Client.GetClusterAsync();
             ClusterMember?[] seen = [.. cluster.Shards.Select(shard => shard.Members.FirstOrDefault(member => member.Id == id))];
             if (Array.TrueForAll(seen, member => member?.Role == "voter")) break;
-            bool isHere = cluster.NodeId == id || seen.Any(member => member?.Reachable == true);
+            bool isConnected = cluster.NodeId == id || seen.Any(member => member?.Reachable == true);
             if (progress.IsDue)
             {
-                progress.Show(isHere
+                progress.Show(isConnected
                     ? $"node {id} is a learner and is catching up …"
                     : $"node {id} was added but is not connected yet: start it with Join set to true and the current Members …");
             }
 
-            await Task.Delay(LookEvery);
+            await Task.Delay(PollInterval);
         }
 
         progress.End();

@@ -14,7 +14,7 @@ internal static class JobCommand
 
     private static readonly Argument<string?> Payload = new("PAYLOAD") { Description = "The new payload as JSON. If omitted, the payload is unchanged.", Arity = ArgumentArity.ZeroOrOne };
 
-    private const int MostOthers = 20;
+    private const int MaxIdsShown = 20;
 
     public static Command Build()
     {
@@ -30,11 +30,11 @@ internal static class JobCommand
 
     private static async Task<int> ShowAllAsync(ClientCommand run)
     {
-        int code = ExitCode.Done;
+        int code = ExitCode.Success;
         await foreach (string id in IdsAsync(run.Parsed.GetValue(Ids)!))
         {
             int shown = await ShowAsync(run, id, run.Parsed.GetValue(Wait) ?? TimeSpan.Zero);
-            if (shown != ExitCode.Done) code = shown;
+            if (shown != ExitCode.Success) code = shown;
         }
 
         return code;
@@ -64,8 +64,8 @@ internal static class JobCommand
         {
             if (await change(run, run.Parsed.GetValue(id)!) is not { } job) return NotFound(run.Parsed.GetValue(id)!);
             if (run.IsJson) return await ShowAsync(run, job.Id);
-            Console.Out.WriteLine(job.CancelRequested && !job.IsFinished ? $"{job.Id} cancellation requested" : $"{job.Id} {Word(job.State)}");
-            return ExitCode.Done;
+            Console.Out.WriteLine(job.CancelRequested && !job.IsFinished ? $"{job.Id} cancellation requested" : $"{job.Id} {StateName(job.State)}");
+            return ExitCode.Success;
         });
     }
 
@@ -98,21 +98,21 @@ internal static class JobCommand
             ("id", job.Id),
             ("queue", job.Queue),
             ("type", job.Type),
-            ("state", Word(job.State) + (job.Limit is not null ? $", held back by {job.Limit}" : job.Reason is null ? "" : $" ({job.Reason})") + (job.CancelRequested ? ", cancellation requested" : "")),
+            ("state", StateName(job.State) + (job.Limit is not null ? $", held back by {job.Limit}" : job.Reason is null ? "" : $" ({job.Reason})") + (job.CancelRequested ? ", cancellation requested" : "")),
             ("priority", $"{job.Priority}"),
             ("attempt", $"{job.Attempt} of {job.MaxAttempts}"),
             ("created", Times.Text(job.CreatedAt)),
             ("source", job.Source),
             ("due", Times.Text(job.RunAt)),
             ("schedule", job.Schedule is null ? null : $"{job.Schedule}, for {Times.Text(job.ScheduledFor)}"),
-            ("origin", Place(job.Origin)),
-            ("moved to", Place(job.MovedTo)),
+            ("origin", FormatReference(job.Origin)),
+            ("moved to", FormatReference(job.MovedTo)),
             ("started", Times.Text(job.StartedAt)),
             ("finished", Times.Text(job.FinishedAt)),
             ("group", job.Group),
-            ("waits for", Others(job.Dependencies.Where(other => IsAwaited(job, other)).Select(other => other.Id))),
-            ("waited for", Others(job.Dependencies.Where(other => !IsAwaited(job, other)).Select(other => other.Id))),
-            ("awaited by", Others(job.Dependents)),
+            ("waits for", FormatIds(job.Dependencies.Where(other => IsAwaited(job, other)).Select(other => other.Id))),
+            ("waited for", FormatIds(job.Dependencies.Where(other => !IsAwaited(job, other)).Select(other => other.Id))),
+            ("awaited by", FormatIds(job.Dependents)),
             ("limits", job.Limits.Count == 0 ? null : string.Join(", ", job.Limits)),
             ("unique key", job.UniqueKey),
             ("tags", job.Tags.Count == 0 ? null : string.Join(", ", job.Tags)),
@@ -133,20 +133,20 @@ internal static class JobCommand
         }
     }
 
-    private static bool IsAwaited(Job job, JobDependency other) => other.IsOpen && job.State == JobState.Blocked;
+    private static bool IsAwaited(Job job, JobDependency other) => other.IsPending && job.State == JobState.Blocked;
 
     /// <summary>
     /// Formats a list of job ids, or returns null if it is empty. Only the first ids are shown, because there may be ten
     /// thousand.
     /// </summary>
-    private static string? Others(IEnumerable<string> ids)
+    private static string? FormatIds(IEnumerable<string> ids)
     {
         string[] all = [.. ids];
         if (all.Length == 0) return null;
-        return string.Join(", ", all.Take(MostOthers)) + (all.Length > MostOthers ? $" and {all.Length - MostOthers} more" : "");
+        return string.Join(", ", all.Take(MaxIdsShown)) + (all.Length > MaxIdsShown ? $" and {all.Length - MaxIdsShown} more" : "");
     }
 
-    private static string? Place(JobReference? job) => job is null ? null : $"{job.Id} in {job.Queue}";
+    private static string? FormatReference(JobReference? job) => job is null ? null : $"{job.Id} in {job.Queue}";
 
     internal static ConsoleColor? Color(JobState state) => state switch
     {
@@ -157,5 +157,5 @@ internal static class JobCommand
         _ => null,
     };
 
-    internal static string Word(JobState state) => state.ToString().ToLowerInvariant();
+    internal static string StateName(JobState state) => state.ToString().ToLowerInvariant();
 }

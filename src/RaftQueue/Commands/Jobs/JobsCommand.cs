@@ -23,7 +23,7 @@ internal sealed class JobsCommand
 
     /// <summary>The accepted state names, including "running", which the dashboard uses for leased jobs.</summary>
     private static readonly Dictionary<string, JobState> States =
-        new(Enum.GetValues<JobState>().Where(state => state != JobState.Unknown).Select(state => KeyValuePair.Create(JobCommand.Word(state), state)), StringComparer.Ordinal) { ["running"] = JobState.Leased };
+        new(Enum.GetValues<JobState>().Where(state => state != JobState.Unknown).Select(state => KeyValuePair.Create(JobCommand.StateName(state), state)), StringComparer.Ordinal) { ["running"] = JobState.Leased };
 
     private JobsCommand() => _state.AcceptOnlyFromAmong([.. States.Keys]);
 
@@ -87,11 +87,11 @@ internal sealed class JobsCommand
 
         if (!run.IsJson) table.Write("No jobs.");
         if (shown > limit) Console.Error.WriteLine("raftqueue: more jobs match; use --limit to list more.");
-        return ExitCode.Done;
+        return ExitCode.Success;
     }
 
     private static void Add(TextTable table, Job job) => table.Add(
         job.Id, job.Queue, job.Type ?? "", job.Group ?? "",
-        new Cell(JobCommand.Word(job.State) + (job.MovedTo is { } there ? $", now in {there.Queue}" : job.Limit is { } limit ? $", held back by {limit}" : ""), JobCommand.Color(job.State)),
-        $"{job.Attempt} of {job.MaxAttempts}", Durations.Rough(DateTimeOffset.UtcNow - job.CreatedAt) + " ago", WorkRun.Headline(job.Error ?? ""));
+        new Cell(JobCommand.StateName(job.State) + (job.MovedTo is { } there ? $", now in {there.Queue}" : job.Limit is { } limit ? $", held back by {limit}" : ""), JobCommand.Color(job.State)),
+        $"{job.Attempt} of {job.MaxAttempts}", Durations.Approximate(DateTimeOffset.UtcNow - job.CreatedAt) + " ago", WorkRun.Headline(job.Error ?? ""));
 }

@@ -25,7 +25,7 @@ internal static class LimitsCommand
             "set", "Create or update a limit for all jobs that name it. Omitted options are unchanged, and the value 'none' removes a setting.",
             [Name, Concurrency, QueueSetCommand.Rate, QueueSetCommand.Burst, Scope], SetAsync));
         command.Add(ClientCommand.Build("delete", "Delete a limit, so that it no longer holds back any jobs.", [Name], static async run =>
-            await run.Client.DeleteLimitAsync(NameOf(run)) ? ExitCode.Done : ExitCode.Fail($"there is no limit {NameOf(run)}.")));
+            await run.Client.DeleteLimitAsync(NameOf(run)) ? ExitCode.Success : ExitCode.Fail($"there is no limit {NameOf(run)}.")));
         return command;
     }
 
@@ -56,7 +56,7 @@ internal static class LimitsCommand
 
     private static long? Read(string concurrency) =>
         concurrency == "none" ? null
-        : long.TryParse(concurrency, NumberStyles.None, CultureInfo.InvariantCulture, out long most) ? most
+        : long.TryParse(concurrency, NumberStyles.None, CultureInfo.InvariantCulture, out long max) ? max
         : throw new UsageException($"--concurrency is \"{concurrency}\"; expected a number or none.");
 
     /// <summary>Formats a limit, for example <c>5 at once, 10/s</c>.</summary>
@@ -64,7 +64,7 @@ internal static class LimitsCommand
     {
         string?[] words =
         [
-            limit.Concurrency is { } most ? $"{most} at once" : null,
+            limit.Concurrency is { } max ? $"{max} at once" : null,
             limit.Rate is { } rate ? Rates.Text(rate) : null,
             limit.Scope == LimitScope.Cluster ? "across all shards" : null,
         ];

@@ -16,9 +16,9 @@ internal static class QueueLimits
     {
         var words = new List<string>();
         if (queue.Settings.Concurrency is { } concurrency) words.Add($"{concurrency} at once");
-        if (queue.Settings.GroupConcurrency is { } ofGroup) words.Add($"{ofGroup} at once of a group");
+        if (queue.Settings.GroupConcurrency is { } perGroup) words.Add($"{perGroup} at once of a group");
         if (queue.Settings.Rate is { } rate) words.Add(Rates.Text(rate));
-        if (queue.Settings.MaxJobs is { } most) words.Add(Words.Count(most, "job"));
+        if (queue.Settings.MaxJobs is { } maxJobs) words.Add(Words.Count(maxJobs, "job"));
         words.AddRange((queue.Settings.Defaults?.Limits ?? []).Select(name => $"limit {name}"));
         return string.Join(", ", words);
     }

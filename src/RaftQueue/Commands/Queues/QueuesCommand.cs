@@ -22,7 +22,7 @@ internal static class QueuesCommand
             await run.Client.ResumeAsync(queue) is { } resumed ? await ConfirmAsync(run, resumed) : null));
         command.Add(QueueSetCommand.Build());
         Command delete = BuildChange("delete", "Delete a queue with its settings and all its jobs.", async (run, queue) =>
-            await run.Client.DeleteQueueAsync(queue, run.Parsed.GetValue(force)) ? ExitCode.Done : null);
+            await run.Client.DeleteQueueAsync(queue, run.Parsed.GetValue(force)) ? ExitCode.Success : null);
         delete.Add(force);
         command.Add(delete);
         return command;
@@ -51,9 +51,9 @@ internal static class QueuesCommand
         {
             JobCounts counts = queue.Counts;
             table.Add(
-                queue.Name, $"{counts.Ready}", Cell.Some(counts.Scheduled), Cell.Some(queue.Retrying), Cell.Some(counts.Blocked), $"{counts.Leased}", $"{counts.Succeeded}",
-                new Cell($"{counts.Dead}", counts.Dead > 0 ? ConsoleColor.Red : null), Cell.Some(counts.Cancelled),
-                queue.OldestReadyAge is { } age && counts.Ready > 0 ? Durations.Rough(age) : "", QueueLimits.Text(queue), new Cell(QueueLimits.Held(queue), ConsoleColor.Yellow));
+                queue.Name, $"{counts.Ready}", Cell.NonZero(counts.Scheduled), Cell.NonZero(queue.Retrying), Cell.NonZero(counts.Blocked), $"{counts.Leased}", $"{counts.Succeeded}",
+                new Cell($"{counts.Dead}", counts.Dead > 0 ? ConsoleColor.Red : null), Cell.NonZero(counts.Cancelled),
+                queue.OldestReadyAge is { } age && counts.Ready > 0 ? Durations.Approximate(age) : "", QueueLimits.Text(queue), new Cell(QueueLimits.Held(queue), ConsoleColor.Yellow));
         }
 
         table.Write("No queues yet. Create one with 'raftqueue enqueue QUEUE PAYLOAD'.");

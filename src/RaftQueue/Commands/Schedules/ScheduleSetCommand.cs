@@ -46,22 +46,22 @@ internal static class ScheduleSetCommand
     }
 
     /// <summary>Merges the command-line options into a schedule.</summary>
-    /// <param name="now">The current schedule, or null for a new one.</param>
-    private static NewSchedule Changed(ParseResult parsed, ScheduleInfo? now)
+    /// <param name="current">The current schedule, or null for a new one.</param>
+    private static NewSchedule Changed(ParseResult parsed, ScheduleInfo? current)
     {
         string? cron = parsed.GetValue(Cron);
         TimeSpan? every = parsed.GetValue(Every);
         if (cron is not null && every is not null) throw new UsageException("--cron and --every cannot be used together.");
-        if (now is null && cron is null && every is null) throw new UsageException("a new schedule requires --cron or --every.");
+        if (current is null && cron is null && every is null) throw new UsageException("a new schedule requires --cron or --every.");
         bool isNewTime = cron is not null || every is not null;
-        return new NewSchedule(parsed.GetValue(Queue) ?? now?.Queue ?? throw new UsageException("a new schedule requires --queue."))
+        return new NewSchedule(parsed.GetValue(Queue) ?? current?.Queue ?? throw new UsageException("a new schedule requires --queue."))
         {
-            Cron = isNewTime ? cron : now?.Cron,
-            TimeZone = parsed.GetValue(TimeZone) ?? (every is null ? now?.TimeZone : null),
-            Every = isNewTime ? every : now?.Every,
-            Missed = parsed.GetValue(Missed) ?? now?.Missed,
-            Overlap = parsed.GetValue(Overlap) ?? now?.Overlap,
-            Job = Changed(parsed, now?.Job?.To(ClientJson.Default.NewJob) ?? new NewJob()),
+            Cron = isNewTime ? cron : current?.Cron,
+            TimeZone = parsed.GetValue(TimeZone) ?? (every is null ? current?.TimeZone : null),
+            Every = isNewTime ? every : current?.Every,
+            Missed = parsed.GetValue(Missed) ?? current?.Missed,
+            Overlap = parsed.GetValue(Overlap) ?? current?.Overlap,
+            Job = Changed(parsed, current?.Job?.To(ClientJson.Default.NewJob) ?? new NewJob()),
         };
     }
 

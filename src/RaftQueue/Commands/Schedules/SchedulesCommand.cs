@@ -30,12 +30,12 @@ internal static class SchedulesCommand
         {
             if (await run.Client.RunScheduleAsync(NameOf(run)) is not { } job) return NotFound(run);
             EnqueueCommand.Write(job, run.IsJson);
-            return ExitCode.Done;
+            return ExitCode.Success;
         }));
         command.Add(BuildChange("pause", "Pause a schedule, so that it creates no jobs until it is resumed.", static (client, name) => client.PauseScheduleAsync(name)));
         command.Add(BuildChange("resume", "Resume a paused schedule.", static (client, name) => client.ResumeScheduleAsync(name)));
         command.Add(ClientCommand.Build("delete", "Delete a schedule. The jobs that it has created are kept.", [Name], static async run =>
-            await run.Client.DeleteScheduleAsync(NameOf(run)) ? ExitCode.Done : NotFound(run)));
+            await run.Client.DeleteScheduleAsync(NameOf(run)) ? ExitCode.Success : NotFound(run)));
         return command;
     }
 
@@ -44,7 +44,7 @@ internal static class SchedulesCommand
     {
         if (run.IsJson) return run.ShowAsync($"v1/schedules/{Uri.EscapeDataString(schedule.Name)}", ClientJson.Default.ScheduleInfo, Write);
         Console.Out.WriteLine($"{schedule.Name} {(schedule.Paused ? "paused" : $"runs next at {Times(schedule.NextRuns[0])}")}");
-        return Task.FromResult(ExitCode.Done);
+        return Task.FromResult(ExitCode.Success);
     }
 
     private static Command BuildChange(string name, string description, Func<RaftQueueClient, string, Task<ScheduleInfo?>> change) =>

@@ -7,7 +7,7 @@ namespace RaftQueue.Server.Tests.Http;
 public sealed class DependenciesTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
-    public async Task AJobStartsAfterThoseThatItDependsOnAndHasTheirResults()
+    public async Task AJobStartsAfterItsDependenciesAndReceivesTheirResults()
     {
         string other = await EnqueueAsync("parts", "{}");
         Reply batch = await node.Http.PostAsync("/v1/queues/whole/jobs", $$"""{"jobs":[{"ref":"a"},{"dependsOn":["#a","{{other}}"]}]}""");
@@ -29,7 +29,7 @@ public sealed class DependenciesTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData("", "cancelled", "dependency")]
     [InlineData(""","onDependencyFailure":"run" """, "ready", null)]
-    public async Task AFailureIsPassedOnUnlessTheJobRunsAllTheSame(string field, string state, string? reason)
+    public async Task AFailurePropagatesUnlessOnDependencyFailureIsRun(string field, string state, string? reason)
     {
         string queue = $"after-{state}";
         string first = await EnqueueAsync($"first-{state}", "{}");
@@ -42,7 +42,7 @@ public sealed class DependenciesTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData("""{"dependsOn":["ID"]}""", "/dependsOn")]
     [InlineData("""{"jobs":[{},{"dependsOn":["ID"]}]}""", "/jobs/1/dependsOn")]
-    public async Task AForgottenJobRefusesTheRequest(string body, string pointer)
+    public async Task AnExpiredDependencyRejectsTheRequest(string body, string pointer)
     {
         string gone = await EnqueueAsync("gone", """{"keepMs":0}""");
         await AckAsync("gone");
@@ -64,7 +64,7 @@ public sealed class DependenciesTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{"queue":"q","job":{"dependsOn":["a"]},"cron":"@daily"}""", "/job/dependsOn")]
     [InlineData("""{"queue":"q","job":{"onDependencyFailure":"run"},"cron":"@daily"}""", "/job/onDependencyFailure")]
     [InlineData("""{"queue":"q","job":{"ref":"a"},"cron":"@daily"}""", "/job/ref")]
-    public async Task AScheduleHasNoJobsToWaitFor(string body, string pointer)
+    public async Task AScheduledJobCannotHaveDependencies(string body, string pointer)
     {
         Reply reply = await node.Http.SendAsync(HttpMethod.Put, "/v1/schedules/s", Encoding.UTF8.GetBytes(body), "application/json");
         Assert.Equal(400, reply.Status);

@@ -32,7 +32,7 @@ public sealed class FlowRetryTests(TwoShardNode node) : IClassFixture<TwoShardNo
     }
 
     [Theory, MemberData(nameof(Shards))]
-    public async Task RetryingADependencyReturnsItsDependentsTransitively(int shard)
+    public async Task RetryingADependencyRevivesItsDependentsTransitively(int shard)
     {
         (string shipments, string receipts) = (node.NewQueue(shard), node.NewQueue(0));
         string payment = await node.EnqueueAsync(_payments);
@@ -88,7 +88,7 @@ public sealed class FlowRetryTests(TwoShardNode node) : IClassFixture<TwoShardNo
     }
 
     [Theory, MemberData(nameof(Shards))]
-    public async Task ADependencyThatIsDeletedHasFailedForGood(int shard)
+    public async Task ADeletedDependencyIsAPermanentFailure(int shard)
     {
         string payment = await node.EnqueueAsync(_payments, """{"state":"dead"}""");
         string shipment = await node.EnqueueAsync(node.NewQueue(shard), "{}", payment);
@@ -102,7 +102,7 @@ public sealed class FlowRetryTests(TwoShardNode node) : IClassFixture<TwoShardNo
     }
 
     [Theory, MemberData(nameof(Shards))]
-    public async Task AJobThatReturnsWithItsDependencyKeepsItsDueTime(int shard)
+    public async Task ARevivedJobKeepsItsDueTime(int shard)
     {
         string payment = await node.EnqueueAsync(_payments);
         string reminder = await node.EnqueueAsync(node.NewQueue(shard), """{"delayMs":86400000}""", payment);
@@ -115,7 +115,7 @@ public sealed class FlowRetryTests(TwoShardNode node) : IClassFixture<TwoShardNo
     }
 
     [Theory, MemberData(nameof(Shards))]
-    public async Task AJobDoesNotReturnWhileItsUniqueKeyIsTaken(int shard)
+    public async Task AJobIsNotRevivedWhileItsUniqueKeyIsTaken(int shard)
     {
         const string Keyed = """{"unique":{"key":"order-7"}}""";
         string shipments = node.NewQueue(shard);

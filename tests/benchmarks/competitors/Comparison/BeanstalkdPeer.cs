@@ -22,14 +22,14 @@ internal sealed class BeanstalkdPeer : IPeer
     /// <param name="tube">The tube, which is created if it does not exist.</param>
     public static async Task<IPeer> OpenAsync(string address, string tube)
     {
-        string[] place = address.Split(':');
+        string[] hostAndPort = address.Split(':');
         var peer = new BeanstalkdPeer();
         for (int i = 0; i < Connections; i++)
         {
             var client = new TcpClient { NoDelay = true };
-            await client.ConnectAsync(place[0], int.Parse(place[1], CultureInfo.InvariantCulture));
+            await client.ConnectAsync(hostAndPort[0], int.Parse(hostAndPort[1], CultureInfo.InvariantCulture));
             var connection = new Connection(client);
-            await connection.AskAsync($"use {tube}", $"watch {tube}", "ignore default");
+            await connection.ExecuteAsync($"use {tube}", $"watch {tube}", "ignore default");
             peer._all.Add(connection);
             peer._free.Writer.TryWrite(connection);
         }
@@ -37,16 +37,16 @@ internal sealed class BeanstalkdPeer : IPeer
         return peer;
     }
 
-    public async Task<string> EnqueueAsync() => IdOf((await AskAsync(connection => connection.AskAsync(Put)))[0]);
+    public async Task<string> EnqueueAsync() => IdOf((await ExecuteAsync(connection => connection.ExecuteAsync(Put)))[0]);
 
-    public Task EnqueueBatchAsync(int jobs) => AskAsync(connection => connection.AskAsync([.. Enumerable.Repeat(Put, jobs)]));
+    public Task EnqueueBatchAsync(int jobs) => ExecuteAsync(connection => connection.ExecuteAsync([.. Enumerable.Repeat(Put, jobs)]));
 
     /// <summary>Uses a single connection, because only the connection that reserved a job can delete it.</summary>
-    public async Task<IReadOnlyList<string>> FinishAsync(int most) => await AskAsync(async connection =>
+    public async Task<IReadOnlyList<string>> FinishAsync(int maxJobs) => await ExecuteAsync(async connection =>
     {
-        string[] reserved = await connection.AskAsync(["reserve-with-timeout 1", .. Enumerable.Repeat("reserve-with-timeout 0", most - 1)]);
-        string[] ids = [.. reserved.Where(answer => answer != "TIMED_OUT").Select(IdOf)];
-        await connection.AskAsync([.. ids.Select(id => $"delete {id}")]);
+        string[] reserved = await connection.ExecuteAsync(["reserve-with-timeout 1", .. Enumerable.Repeat("reserve-with-timeout 0", maxJobs - 1)]);
+        string[] ids = [.. reserved.Where(response => response != "TIMED_OUT").Select(IdOf)];
+        await connection.ExecuteAsync([.. ids.Select(id => $"delete {id}")]);
         return ids;
     });
 
@@ -57,37 +57,37 @@ internal sealed class BeanstalkdPeer : IPeer
     }
 
     /// <summary>Extracts the id from an <c>INSERTED id</c> or <c>RESERVED id bytes</c> response.</summary>
-    private static string IdOf(string answer) => answer.Split(' ')[1];
+    private static string IdOf(string response) => response.Split(' ')[1];
 
-    private async Task<string[]> AskAsync(Func<Connection, Task<string[]>> ask)
+    private async Task<string[]> ExecuteAsync(Func<Connection, Task<string[]>> execute)
     {
         Connection connection = await _free.Reader.ReadAsync();
-        string[] answers = await ask(connection);
+        string[] responses = await execute(connection);
         _free.Writer.TryWrite(connection);
-        return answers;
+        return responses;
     }
 
     private sealed class Connection(TcpClient client) : IDisposable
     {
-        private static readonly string[] Good = ["INSERTED", "RESERVED", "TIMED_OUT", "DELETED", "USING", "WATCHING"];
+        private static readonly string[] SuccessResponses = ["INSERTED", "RESERVED", "TIMED_OUT", "DELETED", "USING", "WATCHING"];
 
-        private readonly StreamReader _answers = new(client.GetStream(), Encoding.ASCII);
+        private readonly StreamReader _responses = new(client.GetStream(), Encoding.ASCII);
 
         /// <summary>Sends the commands and returns the first line of each response, in order.</summary>
         /// <exception cref="IOException">A command was rejected.</exception>
-        public async Task<string[]> AskAsync(params string[] commands)
+        public async Task<string[]> ExecuteAsync(params string[] commands)
         {
             await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(string.Concat(commands.Select(command => $"{command}\r\n"))));
-            string[] answers = new string[commands.Length];
-            for (int i = 0; i < answers.Length; i++)
+            string[] responses = new string[commands.Length];
+            for (int i = 0; i < responses.Length; i++)
             {
-                answers[i] = await _answers.ReadLineAsync() ?? "nothing";
-                string word = answers[i].Split(' ')[0];
-                if (!Good.Contains(word)) throw new IOException($"beanstalkd responded with {answers[i]} to {commands[i]}");
-                if (word == "RESERVED") await _answers.ReadLineAsync(); // skip the payload
+                responses[i] = await _responses.ReadLineAsync() ?? "nothing";
+                string word = responses[i].Split(' ')[0];
+                if (!SuccessResponses.Contains(word)) throw new IOException($"beanstalkd responded with {responses[i]} to {commands[i]}");
+                if (word == "RESERVED") await _responses.ReadLineAsync(); // skip the payload
             }
 
-            return answers;
+            return responses;
         }
 
         public void Dispose() => client.Dispose();

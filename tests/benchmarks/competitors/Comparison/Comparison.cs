@@ -24,17 +24,17 @@ internal static class Comparison
     private static readonly Row[] Rows =
     [
         new("enqueue, lease, ack: one job per call, 1,000 concurrent calls", CycleAsync),
-        new("enqueue: one job per call, 1,000 concurrent calls", (peer, length) => CallRate.MeasureAsync(Callers, length, async () =>
+        new("enqueue: one job per call, 1,000 concurrent calls", (peer, duration) => CallRate.MeasureAsync(Callers, duration, async () =>
         {
             await peer.EnqueueAsync();
             return 1;
         })),
-        new("enqueue in batches of 100", (peer, length) => CallRate.MeasureAsync(BatchCallers, length, async () =>
+        new("enqueue in batches of 100", (peer, duration) => CallRate.MeasureAsync(BatchCallers, duration, async () =>
         {
             await peer.EnqueueBatchAsync(Batch);
             return Batch;
         })),
-        new("enqueue, lease, ack in batches of 100", (peer, length) => CallRate.MeasureAsync(BatchCallers, length, async () =>
+        new("enqueue, lease, ack in batches of 100", (peer, duration) => CallRate.MeasureAsync(BatchCallers, duration, async () =>
         {
             await peer.EnqueueBatchAsync(Batch);
             return (await peer.FinishAsync(Batch)).Count;
@@ -48,9 +48,9 @@ internal static class Comparison
     /// <param name="name">The competitor's name in the table.</param>
     /// <param name="servers">The addresses of the RaftQueue nodes.</param>
     /// <param name="rounds">The number of measured rounds per row, after the warm-up.</param>
-    /// <param name="length">The duration of a round.</param>
+    /// <param name="duration">The duration of a round.</param>
     /// <param name="results">The path of the results file.</param>
-    public static async Task MeasureAsync(string peer, string address, string name, string servers, int rounds, TimeSpan length, string results)
+    public static async Task MeasureAsync(string peer, string address, string name, string servers, int rounds, TimeSpan duration, string results)
     {
         for (int row = 0; row < Rows.Length; row++)
         {
@@ -58,7 +58,7 @@ internal static class Comparison
             await using IPeer theirs = await Peers[peer](address, $"row{row}");
             // The first row exercises almost all of the code that the other rows use, so they need less warm-up.
             int warmUpRounds = row == 0 ? CallRate.WarmUpRounds : 3;
-            (double one, double other) = await CallRate.CompareAsync(warmUpRounds, rounds, () => Rows[row].MeasureAsync(ours, length), () => Rows[row].MeasureAsync(theirs, length));
+            (double one, double other) = await CallRate.CompareAsync(warmUpRounds, rounds, () => Rows[row].MeasureAsync(ours, duration), () => Rows[row].MeasureAsync(theirs, duration));
             Console.WriteLine($"        {Rows[row].Name}: RaftQueue {Rows[row].Text(one)}, {name} {Rows[row].Text(other)}");
             File.AppendAllLines(results, [$"{name}\t{row}\t{one:R}\t{other:R}"]);
         }
@@ -93,13 +93,13 @@ internal static class Comparison
     /// <summary>
     /// Measures the full cycle. Each call enqueues a job and returns once a worker has finished it and acked it to the server.
     /// </summary>
-    private static async Task<double> CycleAsync(IPeer peer, TimeSpan length)
+    private static async Task<double> CycleAsync(IPeer peer, TimeSpan duration)
     {
         using var stop = new CancellationTokenSource();
         var finished = new ConcurrentDictionary<string, TaskCompletionSource>();
         TaskCompletionSource Completion(string id) => finished.GetOrAdd(id, _ => new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         Task working = peer.WorkAsync(id => Completion(id).TrySetResult(), stop.Token);
-        Task<double> measuring = CallRate.MeasureAsync(Callers, length, async () =>
+        Task<double> measuring = CallRate.MeasureAsync(Callers, duration, async () =>
         {
             string id = await peer.EnqueueAsync();
             await Completion(id).Task; // the job may finish before the enqueue returns its id
@@ -113,10 +113,10 @@ internal static class Comparison
         return await measuring;
     }
 
-    private static async Task<double> MedianAsync(IPeer peer, TimeSpan length)
+    private static async Task<double> MedianAsync(IPeer peer, TimeSpan duration)
     {
         var times = new List<double>();
-        await CallRate.MeasureAsync(1, length, async () =>
+        await CallRate.MeasureAsync(1, duration, async () =>
         {
             long start = Stopwatch.GetTimestamp();
             await peer.EnqueueAsync();

@@ -15,9 +15,9 @@ internal interface IPeer : IAsyncDisposable
     Task EnqueueBatchAsync(int jobs);
 
     /// <summary>
-    /// Leases up to <paramref name="most"/> jobs, acks them and returns their ids. The list is empty if no job is available.
+    /// Leases up to <paramref name="maxJobs"/> jobs, acks them and returns their ids. The list is empty if no job is available.
     /// </summary>
-    Task<IReadOnlyList<string>> FinishAsync(int most);
+    Task<IReadOnlyList<string>> FinishAsync(int maxJobs);
 
     /// <summary>
     /// Processes jobs until <paramref name="stop"/> is signaled, using the system's own worker if it has one and batches

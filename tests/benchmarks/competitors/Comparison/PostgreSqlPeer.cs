@@ -40,14 +40,14 @@ internal sealed class PostgreSqlPeer(NpgsqlDataSource database, string table) : 
         await insert.ExecuteNonQueryAsync();
     }
 
-    public async Task<IReadOnlyList<string>> FinishAsync(int most)
+    public async Task<IReadOnlyList<string>> FinishAsync(int maxJobs)
     {
         var ids = new List<long>();
         await using NpgsqlCommand lease = database.CreateCommand($"""
             update {table} set locked_until = now() + interval '30 seconds' where id = any(array(
                 select id from {table} where locked_until < now() order by id limit $1 for update skip locked)) returning id, payload
             """);
-        lease.Parameters.AddWithValue(most);
+        lease.Parameters.AddWithValue(maxJobs);
         await using (NpgsqlDataReader leased = await lease.ExecuteReaderAsync())
         {
             while (await leased.ReadAsync()) ids.Add(leased.GetInt64(0));

@@ -43,10 +43,10 @@ internal sealed class RabbitMqPeer(IConnection connection, IChannel[] publishers
 
     public Task EnqueueBatchAsync(int jobs) => Task.WhenAll(Enumerable.Range(0, jobs).Select(_ => EnqueueAsync()));
 
-    public async Task<IReadOnlyList<string>> FinishAsync(int most)
+    public async Task<IReadOnlyList<string>> FinishAsync(int maxJobs)
     {
         if (!_consumers.TryDequeue(out Consumer? consumer)) consumer = await Consumer.OpenAsync(connection, queue);
-        IReadOnlyList<string> ids = await consumer.FinishAsync(most);
+        IReadOnlyList<string> ids = await consumer.FinishAsync(maxJobs);
         _consumers.Enqueue(consumer);
         return ids;
     }
@@ -73,7 +73,7 @@ internal sealed class RabbitMqPeer(IConnection connection, IChannel[] publishers
     private sealed class Consumer(IChannel channel)
     {
         private const int Prefetch = 500;
-        private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(100);
+        private static readonly TimeSpan ReceiveTimeout = TimeSpan.FromMilliseconds(100);
 
         private readonly Channel<(ulong Tag, string Id)> _messages = Channel.CreateUnbounded<(ulong, string)>();
 
@@ -88,12 +88,12 @@ internal sealed class RabbitMqPeer(IConnection connection, IChannel[] publishers
             return consumer;
         }
 
-        public async Task<IReadOnlyList<string>> FinishAsync(int most)
+        public async Task<IReadOnlyList<string>> FinishAsync(int maxJobs)
         {
             var ids = new List<string>();
             ulong last = 0;
-            await Task.WhenAny(_messages.Reader.WaitToReadAsync().AsTask(), Task.Delay(Patience));
-            while (ids.Count < most && _messages.Reader.TryRead(out (ulong Tag, string Id) message))
+            await Task.WhenAny(_messages.Reader.WaitToReadAsync().AsTask(), Task.Delay(ReceiveTimeout));
+            while (ids.Count < maxJobs && _messages.Reader.TryRead(out (ulong Tag, string Id) message))
             {
                 last = message.Tag;
                 ids.Add(message.Id);

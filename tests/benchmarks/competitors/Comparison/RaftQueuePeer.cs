@@ -22,9 +22,9 @@ internal sealed class RaftQueuePeer(RaftQueueClient client, string queue) : IPee
 
     public Task EnqueueBatchAsync(int jobs) => client.EnqueueBatchAsync(queue, [.. Enumerable.Repeat(Job, jobs)]);
 
-    public async Task<IReadOnlyList<string>> FinishAsync(int most)
+    public async Task<IReadOnlyList<string>> FinishAsync(int maxJobs)
     {
-        IReadOnlyList<Job> jobs = await client.LeaseAsync(new LeaseRequest([queue]) { MaxJobs = most });
+        IReadOnlyList<Job> jobs = await client.LeaseAsync(new LeaseRequest([queue]) { MaxJobs = maxJobs });
         if (jobs.Count > 0) await client.AckAsync([.. jobs.Select(job => new Ack(job.Lease!.Token!))]);
         return [.. jobs.Select(job => job.Id)];
     }

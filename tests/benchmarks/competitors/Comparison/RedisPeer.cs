@@ -23,9 +23,9 @@ internal sealed class RedisPeer(ConnectionMultiplexer connection, string stream)
 
     public Task EnqueueBatchAsync(int jobs) => Task.WhenAll(Enumerable.Range(0, jobs).Select(_ => EnqueueAsync()));
 
-    public async Task<IReadOnlyList<string>> FinishAsync(int most)
+    public async Task<IReadOnlyList<string>> FinishAsync(int maxJobs)
     {
-        StreamEntry[] entries = await _database.StreamReadGroupAsync(stream, Group, "worker", StreamPosition.NewMessages, most);
+        StreamEntry[] entries = await _database.StreamReadGroupAsync(stream, Group, "worker", StreamPosition.NewMessages, maxJobs);
         if (entries.Length == 0) return [];
         RedisValue[] ids = [.. entries.Select(entry => entry.Id)];
         await Task.WhenAll(_database.StreamAcknowledgeAsync(stream, Group, ids), _database.StreamDeleteAsync(stream, ids));

@@ -11,17 +11,17 @@ using RaftQueue.Harness;
 //   RaftQueue.PeerOnDotNext cluster DIRECTORY PORT
 if (args is ["cluster", var directory, var first])
 {
-    string name = $"DotNext {Comparing.DotNextVersion}";
-    using Cluster cluster = Contestant.OnDotNext(name, asItComes: false).NewCluster(new ClusterPlan(directory, int.Parse(first, CultureInfo.InvariantCulture)));
+    string name = $"DotNext {DotNextComparison.DotNextVersion}";
+    using Cluster cluster = Contestant.OnDotNext(name, unmodified: false).NewCluster(new ClusterPlan(directory, int.Parse(first, CultureInfo.InvariantCulture)));
     cluster.Start();
-    var ended = new TaskCompletionSource();
+    var terminated = new TaskCompletionSource();
     using var signal = PosixSignalRegistration.Create(PosixSignal.SIGTERM, context =>
     {
         context.Cancel = true;
-        ended.TrySetResult();
+        terminated.TrySetResult();
     });
     Console.WriteLine($"{name} is ready");
-    await ended.Task;
+    await terminated.Task;
     return 0;
 }
 
@@ -30,7 +30,7 @@ if (args[0] != "node")
     try
     {
         (int port, int rounds) = (int.Parse(args[2], CultureInfo.InvariantCulture), int.Parse(args[3], CultureInfo.InvariantCulture));
-        return new Comparing(args[0], args[1], port, rounds, asItComes: bool.Parse(args[4])).Run();
+        return new DotNextComparison(args[0], args[1], port, rounds, unmodified: bool.Parse(args[4])).Run();
     }
     catch (Exception exception) when (exception is IOException or SocketException)
     {

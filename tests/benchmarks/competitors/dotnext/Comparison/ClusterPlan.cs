@@ -9,7 +9,7 @@ namespace RaftQueue.PeerOnDotNext.Comparison;
 /// </param>
 internal sealed record ClusterPlan(string Directory, int Port)
 {
-    private const int PeerPortsAbove = 50;
+    private const int PeerPortOffset = 50;
 
     public int Nodes { get; init; } = 3;
 
@@ -21,6 +21,6 @@ internal sealed record ClusterPlan(string Directory, int Port)
     /// </summary>
     public bool SlowHeartbeats { get; init; }
 
-    public IReadOnlyList<NodePlace> Places =>
-        [.. Enumerable.Range(Port, Nodes).Select(http => new NodePlace("127.0.0.1", http, http + PeerPortsAbove))];
+    public IReadOnlyList<NodeEndpoints> Places =>
+        [.. Enumerable.Range(Port, Nodes).Select(http => new NodeEndpoints("127.0.0.1", http, http + PeerPortOffset))];
 }

@@ -12,20 +12,20 @@ internal sealed record Contestant(string Name, Func<ClusterPlan, Cluster> NewClu
     private const int SlowElectionMs = 4_000;
 
     /// <summary>Returns RaftQueue as shipped, with its default settings.</summary>
-    public static Contestant OurCore(string program) =>
+    public static Contestant OnRaftQueue(string program) =>
         new("RaftQueue", plan => new Cluster(program, plan.Directory, plan.Places, settings: ""));
 
     /// <summary>Returns the job store running on DotNext.</summary>
     /// <param name="name">The name in the table.</param>
-    /// <param name="asItComes">Whether to omit the fix in <see cref="FlushedLog"/>.</param>
-    public static Contestant OnDotNext(string name, bool asItComes) => new(name, plan =>
+    /// <param name="unmodified">Whether to omit the fix in <see cref="FlushedLog"/>.</param>
+    public static Contestant OnDotNext(string name, bool unmodified) => new(name, plan =>
     {
         Directory.CreateDirectory(plan.Directory);
-        return new Cluster([.. Enumerable.Range(1, plan.Nodes).Select(id => new DotNextNode(plan, id, asItComes))]);
+        return new Cluster([.. Enumerable.Range(1, plan.Nodes).Select(id => new DotNextNode(plan, id, unmodified))]);
     });
 
     /// <summary>Runs this program as a node.</summary>
-    private sealed class DotNextNode(ClusterPlan plan, int id, bool asItComes)
+    private sealed class DotNextNode(ClusterPlan plan, int id, bool unmodified)
         : ProcessNode(Environment.ProcessPath!, plan.Directory, id, plan.Places, settings: "")
     {
         protected override IReadOnlyList<string> Command()
@@ -39,7 +39,7 @@ internal sealed record Contestant(string Name, Func<ClusterPlan, Cluster> NewClu
                 plan.SlowHeartbeats ? SlowElectionMs : ElectionMs,
                 plan.SlowHeartbeats ? 0.9 : 0.5,
                 plan.SnapshotEvery,
-                asItComes);
+                unmodified);
             return [Environment.ProcessPath!, "node", .. settings.ToArguments()];
         }
     }

@@ -16,7 +16,7 @@ internal sealed class FaultTrial(Contestant contestant, Fault fault, ClusterPlan
     private static readonly TimeSpan Frozen = TimeSpan.FromSeconds(1);
 
     /// <summary>Limits the duration of a trial, so that a busy machine runs fewer rounds instead of taking longer.</summary>
-    private static readonly TimeSpan MostTime = TimeSpan.FromSeconds(12);
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromSeconds(12);
 
     private readonly List<TimeSpan> _next = [];
 
@@ -31,10 +31,10 @@ internal sealed class FaultTrial(Contestant contestant, Fault fault, ClusterPlan
             {
                 calls = load.Calls;
                 long start = Stopwatch.GetTimestamp();
-                for (int round = 0; round < rounds && Stopwatch.GetElapsedTime(start) < MostTime; round++) MakeFault(cluster, load);
+                for (int round = 0; round < rounds && Stopwatch.GetElapsedTime(start) < MaxDuration; round++) InjectFault(cluster, load);
             }
 
-            return Judge(cluster, calls);
+            return CheckHistory(cluster, calls);
         }
         catch (IOException exception)
         {
@@ -43,7 +43,7 @@ internal sealed class FaultTrial(Contestant contestant, Fault fault, ClusterPlan
         }
     }
 
-    private void MakeFault(Cluster cluster, Load load)
+    private void InjectFault(Cluster cluster, Load load)
     {
         Waiting.Until(() => load.NextWriteAfter(0) is not null, "no write was confirmed");
         Thread.Sleep(LeadIn);
@@ -53,9 +53,9 @@ internal sealed class FaultTrial(Contestant contestant, Fault fault, ClusterPlan
         {
             case Fault.LeaderKilled:
                 leader.Send(Signals.Kill);
-                leader.WaitForEnd();
+                leader.WaitForExit();
                 AwaitWrite(load, from);
-                Cluster.Start(leader, Waiting.Patience);
+                Cluster.Start(leader, Waiting.DefaultTimeout);
                 break;
             case Fault.AllKilled:
                 cluster.KillAll();
@@ -78,19 +78,19 @@ internal sealed class FaultTrial(Contestant contestant, Fault fault, ClusterPlan
         _next.Add(load.NextWriteAfter(from)!.Value);
     }
 
-    private FaultResult Judge(Cluster cluster, SharedHistory calls)
+    private FaultResult CheckHistory(Cluster cluster, SharedHistory calls)
     {
         bool same = Waiting.ForSameState(cluster.All);
-        IReadOnlySet<JobId> jobs = JudgedHistory.JobsOf(calls.Calls());
+        IReadOnlySet<JobId> jobs = HistoryVerifier.JobsOf(calls.Calls());
         var found = new IReadOnlyDictionary<JobId, JobSnapshot>[cluster.All.Count];
         Parallel.For(0, found.Length, at =>
         {
-            using var caller = new HistoryCaller(client: 100 + at, calls, Waiting.Patience);
+            using var caller = new HistoryCaller(client: 100 + at, calls, Waiting.DefaultTimeout);
             found[at] = caller.ReadAll(cluster.All[at], jobs);
         });
         var byNode = cluster.All.Zip(found).ToDictionary(pair => pair.First.Id, pair => pair.Second);
         // Jobs remain in the queue, so skip the check that all work was completed (P11).
-        List<string> findings = [.. JudgedHistory.Judge(new History(calls.Calls()), byNode, healedNs: null, new Dictionary<int, IReadOnlyList<LogEntry>>())
+        List<string> findings = [.. HistoryVerifier.Verify(new History(calls.Calls()), byNode, healedNs: null, new Dictionary<int, IReadOnlyList<LogEntry>>())
             .Where(one => one is { Finding: not null, Property: not "P11" }).Select(one => one.Finding!)];
         if (!same) findings.Add("the nodes' states did not converge");
         List<JobId> confirmed = Confirmed(calls);

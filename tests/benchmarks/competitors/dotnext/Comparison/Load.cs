@@ -10,12 +10,12 @@ namespace RaftQueue.PeerOnDotNext.Comparison;
 internal sealed class Load : IDisposable
 {
     private const string Queue = "load";
-    private const int WritersANode = 4;
-    private const int MostThinkMs = 5;
+    private const int WritersPerNode = 4;
+    private const int MaxThinkMs = 5;
     private const int LeaseMs = 1_000;
-    private const int MostJobs = 4;
+    private const int MaxJobs = 4;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(4);
 
     private readonly Thread[] _threads;
     private volatile bool _stopping;
@@ -24,8 +24,8 @@ internal sealed class Load : IDisposable
 
     public Load(IReadOnlyList<ClusterNode> nodes)
     {
-        IEnumerable<ClusterNode> writing = Enumerable.Repeat(nodes, WritersANode).SelectMany(all => all);
-        _threads = [.. writing.Select(node => Begin(node, Enqueue)), .. nodes.Select(node => Begin(node, Work))];
+        IEnumerable<ClusterNode> writing = Enumerable.Repeat(nodes, WritersPerNode).SelectMany(all => all);
+        _threads = [.. writing.Select(node => StartClient(node, Enqueue)), .. nodes.Select(node => StartClient(node, Work))];
     }
 
     public SharedHistory Calls { get; } = new();
@@ -47,17 +47,17 @@ internal sealed class Load : IDisposable
         foreach (Thread thread in _threads) thread.Join();
     }
 
-    private Thread Begin(ClusterNode node, Action<HistoryCaller, ClusterNode, Random> step)
+    private Thread StartClient(ClusterNode node, Action<HistoryCaller, ClusterNode, Random> step)
     {
         int number = Interlocked.Increment(ref _clients);
         var thread = new Thread(() =>
         {
-            using var caller = new HistoryCaller(number, Calls, Patience);
+            using var caller = new HistoryCaller(number, Calls, RequestTimeout);
             var random = new Random(number);
             while (!_stopping)
             {
                 step(caller, node, random);
-                Thread.Sleep(random.Next(MostThinkMs));
+                Thread.Sleep(random.Next(MaxThinkMs));
             }
         })
         { IsBackground = true };
@@ -68,13 +68,13 @@ internal sealed class Load : IDisposable
     private void Enqueue(HistoryCaller caller, ClusterNode node, Random random)
     {
         string payload = string.Create(CultureInfo.InvariantCulture, $"\"job {Interlocked.Increment(ref _jobs)}\"");
-        caller.Enqueue(node, Queue, new AskedJob { Payload = payload }, key: null);
+        caller.Enqueue(node, Queue, new RequestedJob { Payload = payload }, key: null);
     }
 
     /// <summary>Abandons one job in ten, which is redelivered when its lease expires.</summary>
     private static void Work(HistoryCaller caller, ClusterNode node, Random random)
     {
-        foreach (Grant grant in caller.Lease(node, Queue, MostJobs, LeaseMs, waitMs: 0).Grants)
+        foreach (Grant grant in caller.Lease(node, Queue, MaxJobs, LeaseMs, waitMs: 0).Grants)
         {
             if (random.Next(10) > 0) caller.OnLease(node, OperationKind.Ack, grant, delayMs: null);
         }

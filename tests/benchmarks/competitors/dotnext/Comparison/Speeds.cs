@@ -12,7 +12,7 @@ namespace RaftQueue.PeerOnDotNext.Comparison;
 /// <param name="clusters">The clusters, which must be running.</param>
 internal sealed class Speeds(string program, IReadOnlyList<Cluster> clusters)
 {
-    private const int SecondsARun = 2;
+    private const int SecondsPerRun = 2;
 
     /// <summary>Returns the median of all rounds for each cluster.</summary>
     public IReadOnlyList<Speed> Measure(int connections, int batch, int rounds)
@@ -36,7 +36,7 @@ internal sealed class Speeds(string program, IReadOnlyList<Cluster> clusters)
         object[] arguments =
         [
             "bench", "enqueue", "--json", "--queue", "speed", "--server", servers,
-            "--seconds", SecondsARun, "--connections", connections, "--batch", batch,
+            "--seconds", SecondsPerRun, "--connections", connections, "--batch", batch,
         ];
         foreach (object argument in arguments) start.ArgumentList.Add(Convert.ToString(argument, CultureInfo.InvariantCulture)!);
         using Process bench = Process.Start(start)!;

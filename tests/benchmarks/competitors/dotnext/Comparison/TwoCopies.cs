@@ -12,7 +12,7 @@ namespace RaftQueue.PeerOnDotNext.Comparison;
 /// </summary>
 internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
 {
-    private const int JobsMeanwhile = 120;
+    private const int JobsDuringOutage = 120;
 
     private readonly ClusterPlan _plan = plan with { Nodes = 5, SnapshotEvery = 50 };
     private readonly SharedHistory _calls = new();
@@ -27,15 +27,15 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
             cluster.Start();
             ClusterNode leader = AwaitWrite(cluster, cluster.All);
             List<ClusterNode> followers = [.. cluster.All.Where(node => node != leader)];
-            (ClusterNode away, ClusterNode second) = (followers[0], followers[1]);
-            away.Send(Signals.Kill);
-            away.WaitForEnd();
-            for (int job = 0; job < JobsMeanwhile; job++) Enqueue(leader);
+            (ClusterNode lagging, ClusterNode second) = (followers[0], followers[1]);
+            lagging.Send(Signals.Kill);
+            lagging.WaitForExit();
+            for (int job = 0; job < JobsDuringOutage; job++) Enqueue(leader);
 
             // The second node learns from a heartbeat that the last job is committed, so the next heartbeat is seconds away.
             Waiting.ForSameState([leader, second]);
-            away.Start();
-            Waiting.Until(() => away.TryGet("/healthz/live", out _), "the stopped node did not restart");
+            lagging.Start();
+            Waiting.Until(() => lagging.TryGet("/healthz/live", out _), "the stopped node did not restart");
             foreach (ClusterNode node in followers.Skip(2)) node.Send(Signals.Stop);
             call = Enqueue(leader);
             cluster.KillAll();
@@ -47,7 +47,7 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
         foreach (ClusterNode node in rest) node.Start();
         AwaitWrite(after, rest);
         bool confirmed = call.End == OperationEnd.Applied;
-        return (confirmed, confirmed && !IsThere(rest, call.Jobs[0]));
+        return (confirmed, confirmed && !ExistsOnAll(rest, call.Jobs[0]));
     }
 
     /// <summary>Waits until a write is confirmed and returns the leader that confirmed it.</summary>
@@ -60,16 +60,16 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
 
     private Operation Enqueue(ClusterNode node)
     {
-        using var caller = new HistoryCaller(client: 1, _calls, Waiting.Patience);
-        return caller.Enqueue(node, "five", new AskedJob { Payload = string.Create(CultureInfo.InvariantCulture, $"\"job {_calls.Calls().Count}\"") }, key: null);
+        using var caller = new HistoryCaller(client: 1, _calls, Waiting.DefaultTimeout);
+        return caller.Enqueue(node, "five", new RequestedJob { Payload = string.Create(CultureInfo.InvariantCulture, $"\"job {_calls.Calls().Count}\"") }, key: null);
     }
 
     /// <summary>Compares the payload too, because another job may reuse the id of a lost job.</summary>
-    private bool IsThere(IReadOnlyCollection<ClusterNode> nodes, AskedJob asked)
+    private bool ExistsOnAll(IReadOnlyCollection<ClusterNode> nodes, RequestedJob job)
     {
         Waiting.ForSameState(nodes);
-        using var caller = new HistoryCaller(client: 2, _calls, Waiting.Patience);
-        JobId id = asked.Job!.Value;
-        return nodes.All(node => caller.ReadAll(node, [id]).TryGetValue(id with { Slot = 0 }, out JobSnapshot? found) && found.Payload == asked.Payload);
+        using var caller = new HistoryCaller(client: 2, _calls, Waiting.DefaultTimeout);
+        JobId id = job.Job!.Value;
+        return nodes.All(node => caller.ReadAll(node, [id]).TryGetValue(id with { Slot = 0 }, out JobSnapshot? found) && found.Payload == job.Payload);
     }
 }

@@ -8,17 +8,17 @@ namespace RaftQueue.PeerOnDotNext.Node;
 /// </summary>
 internal sealed class Forwarding
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(3);
 
     private readonly HttpClient _client = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
     private readonly Peer _peer;
     private readonly PeerSettings _settings;
-    private CancellationTokenSource _reign = new();
+    private CancellationTokenSource _leaderChanged = new();
 
     public Forwarding(Peer peer, PeerSettings settings)
     {
         (_peer, _settings) = (peer, settings);
-        peer.LeaderChanged += () => Interlocked.Exchange(ref _reign, new CancellationTokenSource()).Cancel();
+        peer.LeaderChanged += () => Interlocked.Exchange(ref _leaderChanged, new CancellationTokenSource()).Cancel();
     }
 
     /// <summary>
@@ -28,31 +28,31 @@ internal sealed class Forwarding
     {
         try
         {
-            await _peer.WaitForLeaderAsync(Patience, http.RequestAborted);
+            await _peer.WaitForLeaderAsync(LeaderTimeout, http.RequestAborted);
         }
         catch (TimeoutException)
         {
             return false;
         }
 
-        CancellationToken reign = _reign.Token;
+        CancellationToken leaderChanged = _leaderChanged.Token;
         int leader = _peer.Leader;
         if (leader == 0 || leader == _settings.Id) return false;
-        await ForwardAsync(http, new Uri(_settings.HttpOf(leader), http.Request.Path), reign);
+        await ForwardAsync(http, new Uri(_settings.HttpOf(leader), http.Request.Path), leaderChanged);
         return true;
     }
 
-    private async Task ForwardAsync(HttpContext http, Uri target, CancellationToken reign)
+    private async Task ForwardAsync(HttpContext http, Uri target, CancellationToken leaderChanged)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, target) { Content = new StreamContent(http.Request.Body) };
         request.Content.Headers.ContentLength = http.Request.ContentLength;
         if (http.Request.Headers.TraceParent is [{ } trace]) request.Headers.Add("traceparent", trace);
         try
         {
-            using HttpResponseMessage answer = await _client.SendAsync(request, reign);
-            byte[] body = await answer.Content.ReadAsByteArrayAsync(reign);
-            http.Response.StatusCode = (int)answer.StatusCode;
-            if (answer.Headers.TryGetValues("RaftQueue-Index", out IEnumerable<string>? index)) http.Response.Headers["RaftQueue-Index"] = index.Single();
+            using HttpResponseMessage response = await _client.SendAsync(request, leaderChanged);
+            byte[] body = await response.Content.ReadAsByteArrayAsync(leaderChanged);
+            http.Response.StatusCode = (int)response.StatusCode;
+            if (response.Headers.TryGetValues("RaftQueue-Index", out IEnumerable<string>? index)) http.Response.Headers["RaftQueue-Index"] = index.Single();
             http.Response.ContentType = "application/json";
             http.Response.ContentLength = body.Length;
             await http.Response.BodyWriter.WriteAsync(body, http.RequestAborted);

@@ -29,7 +29,7 @@ internal sealed class Peer
             // This strategy measured twice as fast as the alternative.
             MemoryManagement = WriteAheadLog.MemoryManagementStrategy.PrivateMemory,
         };
-        _log = settings.AsItComes ? new WriteAheadLog(options, state) : new FlushedLog(options, state);
+        _log = settings.Unmodified ? new WriteAheadLog(options, state) : new FlushedLog(options, state);
         _cluster = new RaftCluster(Configuration(settings)) { AuditTrail = _log };
         _cluster.LeaderChanged += (_, _) => LeaderChanged?.Invoke();
     }
@@ -38,10 +38,10 @@ internal sealed class Peer
 
     public JobState State { get; }
 
-    public bool Leads => !_cluster.LeadershipToken.IsCancellationRequested;
+    public bool IsLeader => !_cluster.LeadershipToken.IsCancellationRequested;
 
     /// <summary>Gets the id of the known leader, or 0 if there is none.</summary>
-    public int Leader => Leads ? _settings.Id : _cluster.Leader?.EndPoint is IPEndPoint place ? _settings.IdOf(place) : 0;
+    public int Leader => IsLeader ? _settings.Id : _cluster.Leader?.EndPoint is IPEndPoint endPoint ? _settings.IdOf(endPoint) : 0;
 
     /// <summary>Gets the index of the last log entry, in the job store's numbering.</summary>
     public long LastIndex => State.Applied.Index + _log.LastEntryIndex - _log.LastAppliedIndex;
@@ -67,9 +67,9 @@ internal sealed class Peer
     }
 
     /// <summary>Waits until a leader is known. Throws <see cref="TimeoutException"/> on timeout.</summary>
-    public async Task WaitForLeaderAsync(TimeSpan patience, CancellationToken token)
+    public async Task WaitForLeaderAsync(TimeSpan timeout, CancellationToken token)
     {
-        if (Leader == 0) await _cluster.WaitForLeaderAsync(patience, token);
+        if (Leader == 0) await _cluster.WaitForLeaderAsync(timeout, token);
     }
 
     /// <summary>
@@ -100,7 +100,7 @@ internal sealed class Peer
     /// </summary>
     private static RaftCluster.TcpConfiguration Configuration(PeerSettings settings)
     {
-        var configuration = new RaftCluster.TcpConfiguration(settings.PlaceOf(settings.Id))
+        var configuration = new RaftCluster.TcpConfiguration(settings.EndPointOf(settings.Id))
         {
             ColdStart = false,
             ConfigurationStorage = null,
@@ -109,7 +109,7 @@ internal sealed class Peer
             HeartbeatThreshold = settings.HeartbeatThreshold,
         };
         var members = ((InMemoryClusterConfigurationStorage<EndPoint>)configuration.ConfigurationStorage!).CreateInitialConfigurationBuilder();
-        for (int id = 1; id <= settings.Nodes; id++) members.Add(settings.PlaceOf(id));
+        for (int id = 1; id <= settings.Nodes; id++) members.Add(settings.EndPointOf(id));
         members.Build();
         return configuration;
     }

@@ -25,7 +25,7 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
     private static readonly Problem Unknown = new(ProblemCode.OutcomeUnknown, "The request may or may not take effect.");
 
     private readonly RequestLimits _limits = new();
-    private readonly QueueTurns _turns = new();
+    private readonly WeightedQueueSelector _turns = new();
     private readonly ObjectPool<RequestScratch> _scratch = ObjectPool.Create<RequestScratch>();
     private readonly ObjectPool<ReplyWriter> _replies = ObjectPool.Create<ReplyWriter>();
     private readonly Forwarding _forwarding = new(peer, settings);
@@ -52,10 +52,10 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
 
     private async Task AtLeaderAsync(HttpContext http, Func<HttpContext, RequestScratch, Task> handle)
     {
-        if (!peer.Leads && await _forwarding.TryForwardAsync(http)) return;
-        if (!peer.Leads)
+        if (!peer.IsLeader && await _forwarding.TryForwardAsync(http)) return;
+        if (!peer.IsLeader)
         {
-            await RefuseAsync(http, new Problem(ProblemCode.NoLeader, "No leader was found in time; nothing was applied."));
+            await RejectAsync(http, new Problem(ProblemCode.NoLeader, "No leader was found in time; nothing was applied."));
             return;
         }
 
@@ -71,7 +71,7 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
     {
         byte[] queue = Encoding.UTF8.GetBytes((string)http.Request.RouteValues["queue"]!);
         var request = new EnqueueRequest(_limits, scratch, queue, key: null, Encoding.ASCII.GetBytes(http.Request.Headers.TraceParent.ToString()));
-        if (BodyParsing.Run(request, scratch, BodyFormat.Json) is { } wrong) return RefuseAsync(http, wrong);
+        if (BodyParsing.Run(request, scratch, BodyFormat.Json) is { } problem) return RejectAsync(http, problem);
         return SubmitAsync(http, CommandType.Enqueue, scratch.Command.WrittenMemory, 201, (ReplyWriter reply, scoped ref MessagePackReader body) => request.IsSingle
             ? JobReplies.TryWriteSingle(reply, default, ref body, out _, out _)
             : JobReplies.TryWriteBatch(reply, default, ref body, out _));
@@ -80,14 +80,14 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
     private async Task LeaseAsync(HttpContext http, RequestScratch scratch)
     {
         using var request = new LeaseRequest(_limits, scratch, shards: 1, key: null);
-        if (BodyParsing.Run(request, scratch, BodyFormat.Json) is { } wrong)
+        if (BodyParsing.Run(request, scratch, BodyFormat.Json) is { } problem)
         {
-            await RefuseAsync(http, wrong);
+            await RejectAsync(http, problem);
             return;
         }
 
         // As in RaftQueue, a lease request that finds no job is not written to the log.
-        LeaseOrder order = request.ToOrder(_limits.LeaseBytes, request.WaitMs);
+        LeaseParameters order = request.ToOrder(_limits.LeaseBytes, request.WaitMs);
         if (!peer.State.CanLease(order.Queues))
         {
             await WriteAsync(http, 200, WriteNoJobs);
@@ -106,9 +106,9 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
     private async Task AckAsync(HttpContext http, RequestScratch scratch)
     {
         using var request = new TokensRequest(_limits, scratch, CommandType.Ack, shards: 1, key: null);
-        if (BodyParsing.Run(request, scratch, BodyFormat.Json) is { } wrong)
+        if (BodyParsing.Run(request, scratch, BodyFormat.Json) is { } problem)
         {
-            await RefuseAsync(http, wrong);
+            await RejectAsync(http, problem);
             return;
         }
 
@@ -137,7 +137,7 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
     {
         if (await peer.SubmitAsync(type, command) is not { } encoded)
         {
-            await RefuseAsync(http, Unknown);
+            await RejectAsync(http, Unknown);
             return;
         }
 
@@ -158,7 +158,7 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
         bool isId = JobId.TryParse(Encoding.ASCII.GetBytes((string)http.Request.RouteValues["job"]!), out JobId id);
         if (!isId || !peer.State.TryWriteJob(id, job))
         {
-            await RefuseAsync(http, new Problem(ProblemCode.JobNotFound, "No job has this id."));
+            await RejectAsync(http, new Problem(ProblemCode.JobNotFound, "No job has this id."));
             return;
         }
 
@@ -189,7 +189,7 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
         reply.Member("nodeId"u8, (long)settings.Id);
         reply.BeginArray("shards"u8);
         reply.BeginObject();
-        reply.Member("role"u8, peer.Leads ? "leader" : "follower");
+        reply.Member("role"u8, peer.IsLeader ? "leader" : "follower");
         reply.Member("leader"u8, (long)peer.Leader);
         reply.Member("lastIndex"u8, peer.LastIndex);
         reply.Member("commitIndex"u8, peer.CommitIndex);
@@ -215,7 +215,7 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
         return true;
     }
 
-    private static Task RefuseAsync(HttpContext http, Problem problem) => SendAsync(http, problem.Code.Status, ProblemReplies.Write(problem));
+    private static Task RejectAsync(HttpContext http, Problem problem) => SendAsync(http, problem.Code.Status, ProblemReplies.Write(problem));
 
     private async Task WriteAsync(HttpContext http, int status, Func<ReplyWriter, bool> write)
     {

@@ -12,19 +12,19 @@ namespace RaftQueue.PeerOnDotNext.Node;
 /// <param name="ElectionMs">The minimum election timeout. The maximum is twice as long.</param>
 /// <param name="HeartbeatThreshold">The heartbeat interval as a fraction of the minimum election timeout.</param>
 /// <param name="SnapshotEvery">The number of entries between snapshots, or 0 for none.</param>
-/// <param name="AsItComes">Whether to omit the fix in <see cref="FlushedLog"/>.</param>
+/// <param name="Unmodified">Whether to omit the fix in <see cref="FlushedLog"/>.</param>
 internal sealed record PeerSettings(
-    string Directory, int Id, int Nodes, int HttpPort, int PeerPort, int ElectionMs, double HeartbeatThreshold, int SnapshotEvery, bool AsItComes)
+    string Directory, int Id, int Nodes, int HttpPort, int PeerPort, int ElectionMs, double HeartbeatThreshold, int SnapshotEvery, bool Unmodified)
 {
-    public IPEndPoint PlaceOf(int id) => new(IPAddress.Loopback, PeerPort + id - 1);
+    public IPEndPoint EndPointOf(int id) => new(IPAddress.Loopback, PeerPort + id - 1);
 
-    public int IdOf(IPEndPoint place) => place.Port - PeerPort + 1;
+    public int IdOf(IPEndPoint endPoint) => endPoint.Port - PeerPort + 1;
 
     public Uri HttpOf(int id) => new(string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{HttpPort + id - 1}"));
 
     public IEnumerable<string> ToArguments()
     {
-        object[] all = [Directory, Id, Nodes, HttpPort, PeerPort, ElectionMs, HeartbeatThreshold, SnapshotEvery, AsItComes];
+        object[] all = [Directory, Id, Nodes, HttpPort, PeerPort, ElectionMs, HeartbeatThreshold, SnapshotEvery, Unmodified];
         return all.Select(value => Convert.ToString(value, CultureInfo.InvariantCulture)!);
     }
 

@@ -1,0 +1,30 @@
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Checkers;
+
+/// <summary>
+/// P10 across restarts: a node that restarts with the same incarnation either still has all committed entries that it had stored
+/// durably, or does not vote. O(1).
+/// </summary>
+public sealed class LogDurabilityChecker
+{
+    private readonly Dictionary<(ShardId Shard, Incarnation Life), long> _stored = [];
+
+    /// <summary>
+    /// Records that a node has stored the committed entries through this index in such a way that corruption in them cannot be
+    /// mistaken for a torn tail.
+    /// </summary>
+    public void OnStored(ShardId shard, Incarnation incarnation, long index)
+    {
+        if (index > _stored.GetValueOrDefault((shard, incarnation))) _stored[(shard, incarnation)] = index;
+    }
+
+    /// <summary>Checks a node that starts with a log ending at <paramref name="lastIndex"/>.</summary>
+    public void OnStart(ShardId shard, Incarnation incarnation, NodeId node, long lastIndex, bool mayVote)
+    {
+        long stored = _stored.GetValueOrDefault((shard, incarnation));
+        Require.That(
+            !mayVote || lastIndex >= stored,
+            $"P10: node {node} starts with shard {shard} up to {lastIndex}, had stored it up to {stored}, and is still allowed to vote");
+    }
+}

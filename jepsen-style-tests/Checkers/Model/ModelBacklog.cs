@@ -1,0 +1,28 @@
+namespace RaftQueue.Checkers.Model;
+
+/// <summary>Counts how often more work was due than one entry may process, and which commands encountered the backlog.</summary>
+public sealed class ModelBacklog
+{
+    /// <summary>The number of entries that left due work for the next entry.</summary>
+    public long Entries { get; set; }
+
+    /// <summary>The number of lease requests that had to process their queue's overdue timers.</summary>
+    public long Leases { get; set; }
+
+    /// <summary>The number of jobs accessed during a backlog by a call on a lease, a cancel or a repeat.</summary>
+    public long Calls { get; set; }
+
+    /// <summary>The number of lookups of a held unique key during a backlog.</summary>
+    public long Keys { get; set; }
+
+    public void Add(ModelBacklog other)
+    {
+        ArgumentNullException.ThrowIfNull(other);
+        Entries += other.Entries;
+        Leases += other.Leases;
+        Calls += other.Calls;
+        Keys += other.Keys;
+    }
+
+    public override string ToString() => $"{Entries} entries, affecting {Leases} lease requests, {Calls} calls on jobs and {Keys} enqueues with a unique key";
+}

@@ -1,0 +1,36 @@
+using System.Buffers.Binary;
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Checkers;
+
+/// <summary>A message between shards, or the sender's confirmation that a message was received.</summary>
+/// <param name="Type">The type of the message; <see cref="CommandType.Delivered"/> for a confirmation.</param>
+/// <param name="Sender">The shard that sent the message.</param>
+/// <param name="Number">The sender's number for the message.</param>
+public readonly record struct ShardExchange(CommandType Type, ShardId Sender, ulong Number)
+{
+    /// <summary>
+    /// Reads a command of a shard's log. Returns null if it is neither a message with a key nor a confirmation.
+    /// </summary>
+    public static ShardExchange? Read(ShardId shard, CommandType type, ReadOnlySpan<byte> body)
+    {
+        if (type == CommandType.Delivered)
+        {
+            Require.Readable(DeliveredCommand.TryRead(body, out DeliveredCommand delivered));
+            return new ShardExchange(type, shard, delivered.Sequence);
+        }
+
+        var reader = new MessagePackReader(body);
+        if (!type.IsShardMessage() || !reader.TryReadArrayHeader(out _) || reader.TryReadNil()) return null;
+        Require.Readable(reader.TryReadArrayHeader(out _) & reader.TryReadBinary(out ReadOnlySpan<byte> key));
+        return new ShardExchange(
+            type,
+            new ShardId(BinaryPrimitives.ReadUInt16LittleEndian(key[(sizeof(ulong) + sizeof(uint))..])),
+            BinaryPrimitives.ReadUInt64LittleEndian(key));
+    }
+
+    public override string ToString() => $"{Type} message {Number} of shard {Sender}";
+}

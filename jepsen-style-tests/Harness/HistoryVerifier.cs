@@ -1,0 +1,104 @@
+using RaftQueue.Checkers;
+using RaftQueue.Consensus;
+using RaftQueue.Jobs;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Harness;
+
+/// <summary>Runs the simulator's checkers on a history recorded from real processes.</summary>
+internal static class HistoryVerifier
+{
+    /// <summary>The time after the last fault within which a call must be acknowledged.</summary>
+    private const long RecoveryNs = 20_000_000_000;
+
+    /// <summary>Returns each checker's finding, which is null if its property holds.</summary>
+    /// <param name="finalJobs">For each node, every job that any call named, as read after the drain.</param>
+    /// <param name="healedNs">The time at which the last fault ended.</param>
+    /// <param name="logs">Each node's log up to the last committed entry; empty if only the history is known.</param>
+    /// <param name="stateHash">The state hash of all nodes after that entry; null if it was not collected.</param>
+    public static IReadOnlyList<(string Property, string? Finding)> Verify(
+        History history,
+        IReadOnlyDictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> finalJobs,
+        long? healedNs,
+        IReadOnlyDictionary<int, IReadOnlyList<LogEntry>> logs,
+        ulong? stateHash = null)
+    {
+        var found = new List<(string, string?)>();
+        GroundTruth? truth = null;
+        if (logs.Count > 0)
+        {
+            IReadOnlyList<LogEntry> log = logs.Values.First();
+            found.Add(("P10", Try(() => CheckLogs(logs))));
+            string? lost = Try(() => CheckResponsesAreInLog(history, log.Count));
+            found.Add(("P1", lost));
+            // Responses beyond the end of the log cannot be compared with the model.
+            if (lost is null) found.Add(("P10", Try(() => truth = GroundTruth.Replay(history, [[.. log.Select(entry => entry.Bytes)]]))));
+            if (truth is not null && stateHash is { } hash) found.Add(("P10", Try(() => CheckState(truth, hash))));
+        }
+
+        var record = new RunRecord(history) { FinalJobs = finalJobs, HealedNs = healedNs, RecoveryNs = RecoveryNs, Truth = truth };
+        found.AddRange(Verdicts.Of(record));
+        // Before the last fault ended, any node may have died before it could revoke a lease.
+        if (truth is not null) found.Add(("P2", Try(() => DefiniteChecker.Check(record, grant => healedNs is null || MayExpire(grant.Call!, healedNs.Value)))));
+        return found;
+    }
+
+    /// <summary>Returns every job named in a request or a response.</summary>
+    public static IReadOnlySet<JobId> JobsOf(IEnumerable<Operation> calls)
+    {
+        var ids = new HashSet<JobId>();
+        foreach (Operation call in calls)
+        {
+            if (call.Job is { } job) ids.Add(job);
+            foreach (RequestedJob asked in call.Jobs)
+            {
+                if (asked.Job is { } named) ids.Add(named);
+            }
+
+            foreach (Grant grant in call.Grants) ids.Add(grant.Job);
+        }
+
+        return ids;
+    }
+
+    /// <summary>Checks that no response refers to an index beyond the end of the log.</summary>
+    private static void CheckResponsesAreInLog(History history, long last)
+    {
+        foreach (Operation call in history.Operations)
+            Require.That(call.Index.Value <= last, $"P1: the log ends at {last}: {call}");
+    }
+
+    /// <summary>Checks that all nodes have identical logs.</summary>
+    private static void CheckLogs(IReadOnlyDictionary<int, IReadOnlyList<LogEntry>> logs)
+    {
+        var raft = new RaftChecker();
+        foreach ((int node, IReadOnlyList<LogEntry> entries) in logs)
+        {
+            foreach (LogEntry entry in entries) raft.OnCommitted(default, new NodeId(node), entry.Index.Value, Crc32C.Compute(entry.Bytes.Span));
+            Require.That(entries.Count == logs.Values.First().Count, $"P10: node {node} has {entries.Count} entries, others {logs.Values.First().Count}");
+        }
+    }
+
+    /// <summary>Checks that the nodes' state equals the state produced by replaying their log.</summary>
+    private static void CheckState(GroundTruth truth, ulong hash) => Require.That(
+        truth.Shards[0].StateHash == hash, $"P10: the nodes' state hashes to {hash:x16}, but the replayed log hashes to {truth.Shards[0].StateHash:x16}");
+
+    private static string? Try(Action check)
+    {
+        try
+        {
+            check();
+            return null;
+        }
+        catch (PropertyViolatedException violated)
+        {
+            return violated.Message;
+        }
+    }
+
+    /// <summary>
+    /// Returns whether a lease that its client never received may expire instead of being revoked. A node revokes the lease of a
+    /// disconnected client only if it has not sent any part of the response.
+    /// </summary>
+    private static bool MayExpire(Operation call, long healedNs) => call.InvokedNs < healedNs || call.End == OperationEnd.Info;
+}

@@ -1,0 +1,71 @@
+namespace RaftQueue.Simulation.Tests;
+
+public sealed class CorruptionFaultTests
+{
+    /// <summary>
+    /// A corrupt page or record does not require an empty data directory: the node fetches the missing data and votes again.
+    /// </summary>
+    [Fact]
+    [Trait("Category", "Long")]
+    public void ANodeWithACorruptLogOrCheckpointRecoversByItself()
+    {
+        int healed = 0;
+        int corrupted = 0;
+        for (ulong seed = 1; seed <= 6; seed++)
+        {
+            RunCase run = RunWithFrequent(seed, 400, FaultPattern.Damage);
+            FaultKind[] excluded = [FaultKind.DamageHardState, FaultKind.DamageIdentity];
+            run = run with { Schedule = new FaultSchedule([.. run.Schedule.Events.Where(fault => !excluded.Contains(fault.Kind))]) };
+            using SeedRun prepared = run.Prepare();
+            prepared.Watch = line => Assert.DoesNotContain("gets an empty directory", line, StringComparison.Ordinal);
+            RunVerdict verdict = RunVerdict.Of(prepared);
+            Assert.False(verdict.Failed, verdict.Failed ? $"{verdict.Headline}\n{verdict.Describe()}" : "");
+            healed += prepared.Tally.CorruptedNodesRecovered;
+            corrupted += prepared.Tally.StartsCorrupted;
+        }
+
+        Assert.InRange(healed, 2, int.MaxValue);
+        Assert.InRange(corrupted, 10, int.MaxValue);
+    }
+
+    /// <summary>
+    /// Terms change quickly, hard state copies are corrupted in every way, and nodes crash while writing new copies.
+    /// </summary>
+    [Fact]
+    [Trait("Category", "Long")]
+    public void HardStateSurvivesAnyCorruptionOfOneCopy()
+    {
+        var ways = new SortedDictionary<string, int>(StringComparer.Ordinal);
+        for (ulong seed = 1; seed <= 16; seed++)
+        {
+            RunCase run = RunWithFrequent(seed, 250, FaultPattern.Damage, FaultPattern.HandOver, FaultPattern.CrashInDisk, FaultPattern.LosePower);
+            run = run with
+            {
+                Schedule = new FaultSchedule([.. run.Schedule.Events.Select(fault =>
+                    fault.Kind is FaultKind.DamageLog or FaultKind.DamageCheckpoint or FaultKind.DamageIdentity ? fault with { Kind = FaultKind.DamageHardState } : fault)]),
+            };
+            using SeedRun prepared = run.Prepare();
+            RunVerdict verdict = RunVerdict.Of(prepared);
+            Assert.False(verdict.Failed, verdict.Failed ? $"{seed}: {verdict.Headline}\n{verdict.Describe()}" : "");
+            foreach ((string way, int times) in prepared.Tally.HardStates) RunTally.Count(ways, way, times);
+        }
+
+        Assert.Equal(Enum.GetValues<DiskCorruptionKind>().Length, ways.Count);
+    }
+
+    /// <summary>Returns a short run with only these fault patterns.</summary>
+    private static RunCase RunWithFrequent(ulong seed, long gapMs, params FaultPattern[] patterns)
+    {
+        SeedPlan plan = SeedPlan.Draw(new RandomStreams(seed)) with
+        {
+            Nodes = 3,
+            Shards = 1,
+            DurationMs = 15_000,
+            FaultGapMs = gapMs,
+            Weights = [.. patterns.Select(pattern => (pattern, 1))],
+            WrongClocks = [1],
+            Weather = new NetworkConditions(),
+        };
+        return RunCase.Draw(seed, plan) with { Workload = new Workload(1, 4, 2, 20, 20) };
+    }
+}

@@ -1,0 +1,20 @@
+namespace RaftQueue.Simulation;
+
+/// <summary>The parts of a node's disk that were corrupted.</summary>
+[Flags]
+internal enum CorruptedParts
+{
+    None = 0,
+
+    /// <summary>The log. The next start detects the corruption because it reads the entire log.</summary>
+    Log = 1,
+
+    /// <summary>A checkpoint. The corruption may be detected much later.</summary>
+    Checkpoints = 2,
+
+    /// <summary>One copy of the hard state. The corruption matters only if the other copy is lost.</summary>
+    HardState = 4,
+
+    /// <summary>One copy of the identity. The corruption matters only if the other copy is lost.</summary>
+    Identity = 8,
+}

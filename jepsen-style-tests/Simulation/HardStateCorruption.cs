@@ -1,0 +1,66 @@
+using RaftQueue.Primitives;
+using RaftQueue.TestKit;
+
+namespace RaftQueue.Simulation;
+
+/// <summary>Corruption of one copy of the hard state, which is stored in two slots in each of two files.</summary>
+/// <param name="File">The index into <see cref="StoredCopies.HardStates"/>.</param>
+/// <param name="Slot">The slot within the file.</param>
+/// <param name="At">The byte offset of the corruption, or the slot that is copied.</param>
+internal sealed record HardStateCorruption(DiskCorruptionKind Way, int File, int Slot, int At, string Source)
+{
+    private const int Bits = 8;
+
+    /// <summary>Whether the corruption is certain to invalidate the copy.</summary>
+    public bool IsDetectable => Way is DiskCorruptionKind.Flipped or DiskCorruptionKind.Zeroed;
+
+    private string Path => StoredCopies.HardStates[File];
+
+    /// <summary>Picks a random corruption, or returns null if the chosen copy was never written.</summary>
+    public static HardStateCorruption? Draw(FakeDisk disk, SplitMix64 random)
+    {
+        int file = (int)random.NextBelow(StoredCopies.HardStates.Length);
+        int slot = (int)random.NextBelow(StoredCopies.Slots);
+        if (StoredCopies.HardStateAt(disk, file, slot) is not { } copy) return null;
+        var way = (DiskCorruptionKind)random.NextBelow(Enum.GetValues<DiskCorruptionKind>().Length);
+        int used = copy.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
+        // Usually copy from the other file or the other slot, and sometimes from a file that is not a hard state.
+        string[] sources = [StoredCopies.HardStates[1 - file], StoredCopies.HardStates[file], StoredCopies.HardStates[1 - file], "/data/identity"];
+        string source = sources[(int)random.NextBelow(sources.Length)];
+        int at = way == DiskCorruptionKind.Misdirected ? (int)random.NextBelow(StoredCopies.Slots) : 1 + (int)random.NextBelow(used - 1);
+        return disk.FileExists(source) ? new HardStateCorruption(way, file, slot, at, source) : null;
+    }
+
+    public void Apply(FakeDisk disk)
+    {
+        int bytes = StoredCopies.SlotBytes(disk, File);
+        int offset = Slot * bytes;
+        switch (Way)
+        {
+            case DiskCorruptionKind.Torn:
+                disk.MakeStale(Path, offset + At, bytes - At);
+                break;
+            case DiskCorruptionKind.Misdirected:
+                disk.CopyBlock(Source, At * bytes, Path, offset, bytes);
+                break;
+            case DiskCorruptionKind.Zeroed:
+                disk.Blank(Path, offset, bytes);
+                break;
+            case DiskCorruptionKind.Stale:
+                disk.MakeStale(Path, offset, bytes);
+                break;
+            default:
+                disk.FlipBit(Path, offset + At, At % Bits);
+                break;
+        }
+    }
+
+    public override string ToString() => $"{Path}, place {Slot}: {Way switch
+    {
+        DiskCorruptionKind.Torn => $"from byte {At} on what stood there before",
+        DiskCorruptionKind.Misdirected => $"what stands in {Source}, place {At}",
+        DiskCorruptionKind.Zeroed => "zeros",
+        DiskCorruptionKind.Stale => "what stood there before",
+        _ => $"a bit of byte {At} flips",
+    }}";
+}

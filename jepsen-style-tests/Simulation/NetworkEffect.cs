@@ -1,0 +1,16 @@
+namespace RaftQueue.Simulation;
+
+/// <summary>An effect of the network conditions on a message.</summary>
+internal enum NetworkEffect
+{
+    Lost,
+
+    /// <summary>The message was delivered twice.</summary>
+    Doubled,
+
+    /// <summary>A later message arrived first.</summary>
+    Overtaken,
+
+    /// <summary>A chunk was delayed, along with everything after it on its connection.</summary>
+    Late,
+}

@@ -1,0 +1,127 @@
+using RaftQueue.Checkers;
+using RaftQueue.Pages;
+using RaftQueue.Primitives;
+using RaftQueue.Runtime;
+using RaftQueue.Storage;
+using RaftQueue.TestKit;
+
+namespace RaftQueue.Simulation;
+
+/// <summary>
+/// Checks P10 for node starts. It inspects the disk before a start to determine what the node may report about it, and whether it
+/// may fail to start or stop voting. The only valid reasons are those listed for disk corruption in docs/consistency.md.
+/// </summary>
+internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
+{
+    /// <summary>
+    /// Corrupted checkpoints that a node discarded. A crash can undo the discard, so the node may find the same one again.
+    /// </summary>
+    private readonly HashSet<(NodeId Node, ShardId Shard, long Index)> _dropped = [];
+    private bool _hadIdentity;
+    private bool _hadHardState;
+
+    /// <summary>Starts that were checked against everything the node had stored.</summary>
+    public int Checked { get; private set; }
+
+    /// <summary>The checked starts that happened on a corrupted disk.</summary>
+    public int Corrupted { get; private set; }
+
+    /// <summary>
+    /// Starts that were not checked because the log was corrupted in two places, possibly a sync mark and the data that it
+    /// covers.
+    /// </summary>
+    public int Unchecked { get; private set; }
+
+    /// <summary>Failed starts, by cause.</summary>
+    public SortedDictionary<string, int> Failed { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Called immediately before a start.</summary>
+    public void BeforeStart(SimulatedNode node)
+    {
+        _hadIdentity = StoredCopies.HasIdentity(node.Disk);
+        _hadHardState = StoredCopies.HasIntactHardState(node.Disk);
+    }
+
+    /// <summary>Requires that a failed start has a valid cause. Returns true if the failure is permanent.</summary>
+    /// <param name="mayCrash">Whether a crash was scheduled for one of the node's disk operations.</param>
+    public bool CheckFailure(SimulatedNode node, Exception exception, bool mayCrash)
+    {
+        string? reason = null;
+        for (Exception? at = exception; at is not null && reason is null; at = at.InnerException) reason = ReasonOf(node, at, mayCrash);
+        Require.That(reason is not null, $"P10: node {node.Id} failed to start, and its disk gives no reason for that: {exception}");
+        RunTally.Count(Failed, reason!);
+        return exception.InnerException is StorageCorruptedException;
+    }
+
+    /// <summary>
+    /// Checks a node that has started. Returns true if it reports that it lost its term and vote, and therefore does not
+    /// participate.
+    /// </summary>
+    public bool CheckSuccess(SimulatedNode node)
+    {
+        bool wasCorrupted = node.Damaged != CorruptedParts.None;
+        RequireIntactCheckpoints(node);
+        bool lostHardState = CheckHardState(node);
+        watch.CheckHardStateAfterStart(node);
+        if (budget.IsLogCorruptedTwice(node))
+        {
+            Unchecked++;
+        }
+        else
+        {
+            watch.OnStart(node);
+            Checked++;
+            if (wasCorrupted) Corrupted++;
+        }
+
+        // Startup read the entire log and rewrote the redundant copies of the other files.
+        node.Damaged = StoredCopies.CorruptionOn(node.Disk) & CorruptedParts.Checkpoints;
+        return lostHardState;
+    }
+
+    /// <summary>An unreadable page counts as missing until the process ends.</summary>
+    public static bool MayLackPages(SimulatedNode node) => node.HasFailedToRead || node.Damaged.HasFlag(CorruptedParts.Checkpoints);
+
+    private string? ReasonOf(SimulatedNode node, Exception exception, bool mayCrash) => exception switch
+    {
+        SimulatedCrashException when mayCrash => "a crash during startup",
+        DiskException when node.HasFailed => "a disk error",
+        DiskException when node.Disk.CapacityBytes is not null => "a full disk",
+        StorageCorruptedException when !_hadIdentity && node.Damaged.HasFlag(CorruptedParts.Identity) => "both copies of the identity corrupted",
+        _ => null,
+    };
+
+    /// <summary>
+    /// A crash may tear a superblock, but everything that an intact superblock references was durable before it.
+    /// </summary>
+    private void RequireIntactCheckpoints(SimulatedNode node)
+    {
+        bool mayLack = MayLackPages(node);
+        foreach (ShardReplica shard in node.Node!.Parts.Replica.Shards)
+        {
+            foreach (CheckpointCorruption corruption in node.Node.Parts.Files[shard.Shard].Corruptions)
+            {
+                if (corruption.CheckpointIndex is not { } index) continue;
+                if (mayLack) _dropped.Add((node.Id, shard.Shard, index));
+                Require.That(
+                    _dropped.Contains((node.Id, shard.Shard, index)),
+                    $"P10: after node {node.Id} started, its shard {shard.Shard} has a corrupted checkpoint although no fault was injected: {corruption}");
+            }
+        }
+    }
+
+    /// <summary>Checks the recovered hard state. Returns true if the node legitimately lost it.</summary>
+    private bool CheckHardState(SimulatedNode node)
+    {
+        List<RecoveredShard> found = [.. node.Node!.Parts.Replica.Shards.Select(shard => node.Node.Parts.Shared.Wal.Recovered(shard.Shard))];
+        bool lostHardState = found.Exists(shard => shard.HardState is null);
+        bool lacksLog = node.Damaged.HasFlag(CorruptedParts.Log) && found.TrueForAll(shard => shard.LastIndex == LogIndex.Zero);
+        Require.That(!lostHardState || !_hadHardState || lacksLog, $"P10: node {node.Id} lost its term and vote although a copy was intact");
+        Require.That(lostHardState || _hadHardState || !_hadIdentity, $"P10: node {node.Id} would vote although no copy of its term and vote was intact");
+        Require.That(!lostHardState || !budget.IsIntact(node), $"P10: node {node.Id} lost its term and vote although no disk fault was injected");
+        bool mayReport = lostHardState || node.Damaged.HasFlag(CorruptedParts.Log) || node.HasFailedToRead;
+        string? report = found.Find(shard => shard.CorruptionReport is not null)?.CorruptionReport;
+        Require.That(report is null || mayReport, $"P10: node {node.Id} reports a corrupted log although no fault was injected: {report}");
+        return lostHardState;
+    }
+}

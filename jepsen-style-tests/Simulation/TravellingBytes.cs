@@ -1,7 +1,0 @@
-namespace RaftQueue.Simulation;
-
-/// <summary>
-/// A slice of a pooled array that has <paramref name="Whole"/> bytes in flight. The receiver of the last slice returns the array
-/// to the pool.
-/// </summary>
-internal readonly record struct TravellingBytes(byte[] Array, int Start, int Length, int Whole);

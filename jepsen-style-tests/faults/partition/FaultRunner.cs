@@ -1,0 +1,74 @@
+using System.Diagnostics;
+using RaftQueue.Harness;
+
+namespace RaftQueue.Partition;
+
+/// <summary>Injects the faults of a schedule, and heals each when its duration has passed.</summary>
+internal sealed class FaultRunner(Cluster cluster, Network network, SharedHistory calls)
+{
+    private readonly long _start = Stopwatch.GetTimestamp();
+    private readonly List<InjectedFault> _injected = [];
+    private readonly List<(InjectedFault Fault, double EndMs)> _open = [];
+
+    /// <summary>Runs the schedule and returns which fault hit which node, and when.</summary>
+    public IReadOnlyList<InjectedFault> Run(Schedule schedule)
+    {
+        double startedMs = NowMs();
+        foreach (Fault fault in schedule.Faults)
+        {
+            // Time each fault from the actual start of the previous one, so that faults do not pile up on a busy machine.
+            double atMs = startedMs + fault.AfterMs;
+            HealUntil(atMs);
+            SleepUntil(atMs);
+            Begin(fault);
+            startedMs = NowMs();
+        }
+
+        HealUntil(double.MaxValue);
+        return _injected;
+    }
+
+    private void Begin(Fault fault)
+    {
+        ClusterNode wanted = fault.Node is { } id ? cluster.All[id - 1] : cluster.Leader(cluster.All.Where(node => !IsDown(node))) ?? cluster.All[0];
+        bool isProcessFault = fault.Kind is FaultKind.Kill or FaultKind.Pause;
+        // If the node is already down, stop the next one instead.
+        ClusterNode? target = cluster.All.Skip(wanted.Id - 1).Concat(cluster.All).FirstOrDefault(node => !isProcessFault || !IsDown(node));
+        if (target is null) return;
+        var injected = new InjectedFault(fault, target.Id, cluster.All.Count, calls.NowNs());
+        _injected.Add(injected);
+        _open.Add((injected, NowMs() + fault.DurationMs));
+        if (fault.Kind == FaultKind.Pause) target.Send(Signals.Stop);
+        else if (fault.Kind == FaultKind.Kill) Kill(target);
+        else ApplyCuts();
+    }
+
+    private void HealUntil(double ms)
+    {
+        while (_open.Count > 0 && _open.MinBy(open => open.EndMs) is var next && next.EndMs <= ms)
+        {
+            SleepUntil(next.EndMs);
+            _open.Remove(next);
+            ClusterNode node = cluster.All[next.Fault.Node - 1];
+            if (next.Fault.Fault.Kind == FaultKind.Pause) node.Send(Signals.Continue);
+            else if (next.Fault.Fault.Kind == FaultKind.Kill) node.Start();
+            if (next.Fault.Fault.Kind != FaultKind.Pause) ApplyCuts(); // a restarted container has no firewall rules
+            next.Fault.EndNs = calls.NowNs();
+        }
+    }
+
+    private static void Kill(ClusterNode node)
+    {
+        node.Send(Signals.Kill);
+        node.WaitForExit();
+    }
+
+    private void ApplyCuts() => network.Cut([.. _open.SelectMany(open => open.Fault.Fault.CutLinks(open.Fault.Node, cluster.All.Count)).Distinct()]);
+
+    private bool IsDown(ClusterNode node) =>
+        _open.Exists(open => open.Fault.Node == node.Id && open.Fault.Fault.Kind is FaultKind.Kill or FaultKind.Pause);
+
+    private double NowMs() => Stopwatch.GetElapsedTime(_start).TotalMilliseconds;
+
+    private void SleepUntil(double ms) => Thread.Sleep((int)Math.Max(0, ms - NowMs()));
+}

@@ -1,0 +1,73 @@
+namespace RaftQueue.Client;
+
+/// <summary>
+/// Collects a worker's finished jobs, so that their outcomes are sent with its next lease request. Jobs are only accepted between
+/// requests, so that no outcome waits for a request in flight. Thread-safe.
+/// </summary>
+internal sealed class PendingOutcomes
+{
+    private readonly Lock _lock = new();
+    private TaskCompletionSource _any = new();
+    private List<PendingOutcome>? _jobs; // Null while jobs are not accepted.
+
+    /// <summary>
+    /// Adds an outcome to the next lease request and returns the server's result. Returns null if the outcome was not sent or had
+    /// no definite result, in which case the caller must report it separately.
+    /// </summary>
+    /// <param name="token">The lease token.</param>
+    /// <param name="item">An <see cref="Ack"/>, a <see cref="Nack"/> or a <see cref="Reschedule"/>.</param>
+    public Task<LeaseResult?> ReportAsync(string token, object item)
+    {
+        lock (_lock)
+        {
+            if (_jobs is null) return Task.FromResult<LeaseResult?>(null);
+            var job = new PendingOutcome(token, item);
+            _jobs.Add(job);
+            _any.TrySetResult();
+            return job.Task;
+        }
+    }
+
+    /// <summary>Starts accepting jobs.</summary>
+    public void Open()
+    {
+        lock (_lock) _jobs ??= [];
+    }
+
+    /// <summary>Waits until a job is added or one of the given tasks completes.</summary>
+    public async Task WaitAsync(IEnumerable<Task> running)
+    {
+        Task any;
+        lock (_lock)
+        {
+            _jobs ??= [];
+            if (_jobs.Count > 0) return;
+            _any = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            any = _any.Task;
+        }
+
+        await (await Task.WhenAny([any, .. running]).ConfigureAwait(false)).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the collected jobs and stops accepting new ones. The caller must set the result of each job.</summary>
+    public IReadOnlyList<PendingOutcome> Take()
+    {
+        lock (_lock)
+        {
+            IReadOnlyList<PendingOutcome> taken = _jobs ?? [];
+            _jobs = null;
+            return taken;
+        }
+    }
+}
+
+/// <summary>
+/// A finished job that awaits the server's result. Continuations run synchronously, so that the worker reports this job before it
+/// starts the next one.
+/// </summary>
+internal sealed class PendingOutcome(string token, object item) : TaskCompletionSource<LeaseResult?>
+{
+    public string Token => token;
+
+    public object Item => item;
+}

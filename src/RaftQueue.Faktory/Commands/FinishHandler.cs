@@ -1,0 +1,62 @@
+using System.Text;
+using System.Text.Json;
+using RaftQueue.Faktory.Protocol;
+using RaftQueue.Jobs;
+using RaftQueue.JobService;
+
+namespace RaftQueue.Faktory.Commands;
+
+/// <summary>
+/// Implements ACK and FAIL. A job that is already finished or leased by another worker is not an error, because the worker could
+/// not act on it, and some clients retry the command until they receive OK.
+/// </summary>
+internal static class FinishHandler
+{
+    public static async Task<ReadOnlyMemory<byte>> AckAsync(CommandContext context)
+    {
+        using JsonDocument json = JsonText.ParseObject(context.Arguments);
+        await FinishAsync(context, CommandType.Ack, JidOf(json), error: []).ConfigureAwait(false);
+        return Reply.Ok;
+    }
+
+    public static async Task<ReadOnlyMemory<byte>> FailAsync(CommandContext context)
+    {
+        using JsonDocument json = JsonText.ParseObject(context.Arguments);
+        await FinishAsync(context, CommandType.Nack, JidOf(json), ErrorOf(json.RootElement)).ConfigureAwait(false);
+        return Reply.Ok;
+    }
+
+    private static async Task FinishAsync(CommandContext context, CommandType verb, string jid, byte[] error)
+    {
+        if (await context.FrontEnd.Leased.FindAsync(jid, context.Worker).ConfigureAwait(false) is not { } token) return;
+        TokenResult result = await context.FrontEnd.FinishAsync(verb, token, error).ConfigureAwait(false);
+        if (result.State is TokenState.NotApplied or TokenState.Unknown) throw new FaktoryException(FaktoryException.NoLeader);
+        context.FrontEnd.Leased.Remove(jid);
+    }
+
+    private static string JidOf(JsonDocument json) => json.RootElement.Text("jid") ?? throw new FaktoryException("missing jid");
+
+    /// <summary>Formats a failure for people: the error type and message on the first line, followed by the backtrace.</summary>
+    private static byte[] ErrorOf(JsonElement failure)
+    {
+        string message = failure.Text("message") ?? "";
+        string type = failure.Text("errtype") ?? "";
+        var text = new StringBuilder(type.Length == 0 || message.StartsWith(type, StringComparison.Ordinal) ? message : $"{type}: {message}");
+        if (failure.TryGetProperty("backtrace", out JsonElement lines) && lines.ValueKind == JsonValueKind.Array)
+        {
+            foreach (JsonElement line in lines.EnumerateArray())
+            {
+                if (line.ValueKind == JsonValueKind.String && text.Length < JobLimits.MaxErrorBytes) text.Append('\n').Append(line.GetString());
+            }
+        }
+
+        return Truncate(Encoding.UTF8.GetBytes(text.ToString()));
+    }
+
+    private static byte[] Truncate(byte[] utf8)
+    {
+        int end = Math.Min(utf8.Length, JobLimits.MaxErrorBytes);
+        while (end < utf8.Length && (utf8[end] & 0xC0) == 0x80) end--; // Do not split a UTF-8 character.
+        return utf8[..end];
+    }
+}

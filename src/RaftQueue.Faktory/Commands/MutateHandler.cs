@@ -1,0 +1,62 @@
+using System.Text;
+using System.Text.Json;
+using RaftQueue.Faktory.Protocol;
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Faktory.Commands;
+
+/// <summary>Implements MUTATE, which changes many jobs. The response is sent once the operation has started.</summary>
+internal static class MutateHandler
+{
+    public static async Task<ReadOnlyMemory<byte>> RunAsync(CommandContext context)
+    {
+        using JsonDocument json = JsonText.ParseObject(context.Arguments);
+        string change = json.RootElement.Text("cmd") ?? "";
+        string target = json.RootElement.Text("target") ?? "";
+        bool isDead = target == "dead";
+        if (!isDead && target is not ("scheduled" or "retries")) throw new FaktoryException("invalid target for mutation command");
+        BulkAction action = change switch
+        {
+            "clear" or "discard" => isDead ? BulkAction.Delete : BulkAction.Cancel,
+            "requeue" when isDead => BulkAction.Retry,
+            "requeue" or "kill" => throw new FaktoryException($"RaftQueue cannot {change} {target} jobs; use the HTTP API to change them individually"),
+            _ => throw new FaktoryException("unknown mutate operation"),
+        };
+        await ChangeAsync(context, action, new()
+        {
+            States = 1 << (int)(isDead ? JobState.Dead : JobState.Scheduled),
+            Retrying = isDead ? null : target == "retries",
+            Type = Encoding.UTF8.GetBytes(TypeOf(json.RootElement)),
+        }).ConfigureAwait(false);
+        return Reply.Ok;
+    }
+
+    /// <summary>Starts a bulk operation on the jobs that match a filter.</summary>
+    public static Task ChangeAsync(CommandContext context, BulkAction action, in JobFilter filter) =>
+        SendAsync(context, context.FrontEnd.Requests.Node.ShardsOf(filter.Queue), CommandOf(action, filter));
+
+    private static byte[] CommandOf(BulkAction action, in JobFilter filter)
+    {
+        using var command = new PooledBuffer(512);
+        BulkCommand.Write(new MessagePackWriter(command), default, action, filter);
+        return command.WrittenSpan.ToArray();
+    }
+
+    private static async Task SendAsync(CommandContext context, IReadOnlyList<ShardId> shards, byte[] command)
+    {
+        foreach (ShardId shard in shards)
+            FaktoryException.ThrowIfFailed(await context.FrontEnd.Requests.SubmitAsync(shard, CommandType.Bulk, command, CancellationToken.None).ConfigureAwait(false));
+    }
+
+    /// <summary>Returns the job type to filter by, or an empty string for all types.</summary>
+    private static string TypeOf(JsonElement mutation)
+    {
+        if (!mutation.TryGetProperty("filter", out JsonElement filter) || filter.ValueKind != JsonValueKind.Object) return "";
+        if (filter.Text("regexp") is not (null or "" or "*") || (filter.TryGetProperty("jids", out JsonElement jids) && jids.ValueKind == JsonValueKind.Array && jids.GetArrayLength() > 0))
+            throw new FaktoryException("RaftQueue can only filter by jobtype, not by jids or regexp");
+        return filter.Text("jobtype") ?? "";
+    }
+}

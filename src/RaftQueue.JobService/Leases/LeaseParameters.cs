@@ -1,0 +1,80 @@
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+using RaftQueue.Runtime;
+
+namespace RaftQueue.JobService;
+
+/// <summary>A request to lease jobs.</summary>
+public sealed class LeaseParameters
+{
+    /// <summary>The queue names, in the order in which they are tried.</summary>
+    public required IReadOnlyList<byte[]> Queues { get; init; }
+
+    /// <summary>One weight per queue for weighted selection, or null to try the queues in strict order.</summary>
+    public IReadOnlyList<int>? Weights { get; init; }
+
+    public int MaxJobs { get; init; } = 1;
+
+    /// <summary>The maximum total size of the granted jobs. A single job may exceed it.</summary>
+    public required int MaxBytes { get; init; }
+
+    /// <summary>The lease duration, or null for the queue's default.</summary>
+    public long? LeaseMs { get; init; }
+
+    /// <summary>How long to wait for a job.</summary>
+    public long WaitMs { get; init; }
+
+    public long PullAheadMs { get; init; }
+
+    public byte[] Worker { get; init; } = [];
+
+    /// <summary>The outcomes to apply before leasing.</summary>
+    public IReadOnlyList<TokenBatch> Finish { get; init; } = [];
+
+    /// <summary>The idempotency key. If it is set, all queues must belong to one shard.</summary>
+    public IdempotencyKey? Key { get; init; }
+
+    /// <summary>The same key, with the outcomes to apply as its body.</summary>
+    public IdempotencyKey? FinishKey { get; init; }
+
+    /// <summary>Builds one lease command for each run of consecutive queues in the same shard.</summary>
+    internal List<LeaseSegment> Segments(int shards, WeightedQueueSelector selector)
+    {
+        var segments = new List<LeaseSegment>(1);
+        using var buffer = new PooledBuffer(512);
+        CommandEnvelope envelope = Key is null ? default : CreateEnvelope(Key, buffer);
+        IReadOnlyList<byte[]> queues = Weights is null ? Queues : selector.Next(Queues, Weights);
+        for (int start = 0; start < queues.Count;)
+        {
+            ShardId shard = QueueName.ShardOf(queues[start], shards);
+            int end = start + 1;
+            while (end < queues.Count && QueueName.ShardOf(queues[end], shards) == shard) end++;
+            buffer.Clear();
+            WriteSegment(new MessagePackWriter(buffer), envelope, queues, start, end, MaxBytes);
+            segments.Add(new LeaseSegment(shard, buffer.WrittenSpan.ToArray()));
+            start = end;
+        }
+
+        return segments;
+    }
+
+    /// <summary>The key covers every parameter of the request except the wait time.</summary>
+    private CommandEnvelope CreateEnvelope(IdempotencyKey key, PooledBuffer buffer)
+    {
+        WriteSegment(new MessagePackWriter(buffer), default, Queues, 0, Queues.Count, maxBytes: 0);
+        var writer = new MessagePackWriter(buffer);
+        foreach (int weight in Weights ?? []) writer.WriteInt64(weight);
+        if (FinishKey is not null) buffer.Write(FinishKey.Envelope.BodyHash);
+        return key.WithBody(buffer.WrittenSpan).Envelope;
+    }
+
+    private void WriteSegment(
+        MessagePackWriter writer, in CommandEnvelope envelope, IReadOnlyList<byte[]> queues, int start, int end, int maxBytes)
+    {
+        LeaseCommand.WriteStart(writer, envelope, end - start);
+        for (int i = start; i < end; i++) writer.WriteString(queues[i].AsSpan());
+        LeaseCommand.WriteEnd(writer, MaxJobs, LeaseMs, Worker, PullAheadMs, maxBytes);
+    }
+}

@@ -1,0 +1,55 @@
+using RaftQueue.Jobs.State;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>The context of the log entry being applied: its index, its timestamp and its outputs.</summary>
+internal sealed class EntryContext : IDisposable
+{
+    private const int MaxReplyBytes = 256 * 1024 * 1024;
+
+    public LogIndex Index { get; private set; }
+
+    /// <summary>The entry's timestamp in Unix milliseconds. All time-dependent decisions in the entry use this value.</summary>
+    public long Now { get; private set; }
+
+    public ApplyOutput Output { get; private set; } = null!;
+
+    /// <summary>The number of timers that may still fire in this entry.</summary>
+    public int TimersLeft { get; set; }
+
+    /// <summary>A hash of the commands' outcomes, which is mixed into the state hash.</summary>
+    public ulong Outcome { get; private set; }
+
+    /// <summary>The result of the current command. It is written only if <see cref="NeedsResult"/> is true.</summary>
+    public PooledBuffer Reply { get; } = new(64 * 1024, MaxReplyBytes);
+
+    /// <summary>
+    /// Whether the current command's result is needed, either by a client of this node or for an idempotency key.
+    /// </summary>
+    public bool NeedsResult { get; set; }
+
+    public void Begin(LogIndex index, long nowMs, ApplyOutput output)
+    {
+        (Index, Now, Output) = (index, nowMs, output);
+        TimersLeft = JobLimits.TimersPerEntry;
+        Outcome = 0;
+    }
+
+    /// <summary>Returns the due time for a delay or an absolute time. A time in the past is clamped to now.</summary>
+    public long DueTime(long? delayMs, long? runAtMs) => runAtMs is { } runAt ? Math.Max(runAt, Now) : Now + (delayMs ?? 0);
+
+    /// <summary>Mixes an outcome into the state hash.</summary>
+    public void MixOutcome(ulong value) => Outcome = SplitMix64.Mix(Outcome ^ value);
+
+    /// <summary>Wakes the requests that are waiting for jobs of the queue.</summary>
+    public void Wake(QueueState queue)
+    {
+        if (queue.WokenIn == (Output, Output.Generation)) return;
+        queue.WokenIn = (Output, Output.Generation);
+        Output.QueueWakes.Add(queue.Name);
+    }
+
+    public void Dispose() => Reply.Dispose();
+}

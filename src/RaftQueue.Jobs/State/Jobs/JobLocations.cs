@@ -1,0 +1,151 @@
+using RaftQueue.Jobs.Structures;
+using RaftQueue.Pages;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs.State;
+
+/// <summary>
+/// Maps each job slot to the location of its record. In a large state, updates are buffered in a small tree and flushed to the
+/// table one page at a time, as in <see cref="LsmTree"/>.
+/// </summary>
+internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int headerOffset)
+{
+    /// <summary>The size of the header in bytes.</summary>
+    public const int HeaderSize = NextField + sizeof(long);
+
+    private const int LocationSize = sizeof(ulong);
+    private const int RecentField = RecordSlab.HeaderSize;
+    private const int NextField = RecentField + OrderedTree.HeaderSize;
+    private const int RecentShare = 32;
+    private const int MinRecent = 64;
+    private const int MaxFlushedEntries = 128;
+    private const int MinCacheSize = 64;
+    private const int MaxCacheSize = 16_384;
+
+    private readonly PageHeader _header = new(pages, headerPage, headerOffset, HeaderSize);
+    private readonly RecordSlab _slots = new(pages, headerPage, headerOffset, LocationSize);
+    // the entry's time is the slot, and its value is the location
+    private readonly OrderedTree _recent = new(pages, headerPage, headerOffset + RecentField);
+
+    // A direct-mapped cache of recent lookups, indexed by the slot's low bits. A job is looked up several times before it waits
+    // again.
+    private CacheEntry[] _cache = new CacheEntry[MinCacheSize];
+
+    public long Count => _slots.Count;
+
+    /// <summary>No slot above this is in use.</summary>
+    public long HighWater => _slots.HighWater;
+
+    /// <summary>Returns the next slot in use, or 0 if there is none up to <paramref name="through"/>.</summary>
+    public long NextAfter(long after, long through) => _slots.NextAllocated(after, through);
+
+    /// <summary>Allocates a slot for the record at this location.</summary>
+    public long Allocate(BlobRef location)
+    {
+        long slot = _slots.Allocate();
+        _slots.Write(slot, location);
+        return slot;
+    }
+
+    public void Free(long slot)
+    {
+        RemoveBuffered(slot);
+        _slots.Free(slot);
+        CacheEntryFor(slot) = default;
+    }
+
+    /// <summary>Returns false if the slot, which may be any value, is not in use.</summary>
+    public bool TryGet(long slot, out BlobRef location)
+    {
+        ref CacheEntry cached = ref CacheEntryFor(slot);
+        if (cached.Slot == slot && slot != 0)
+        {
+            location = cached.Location;
+            return true;
+        }
+
+        bool isRecent = TryGetRecent(slot, out location);
+        if (!isRecent)
+        {
+            if (!_slots.TryPin(slot, PageIntent.Read, out RecordHandle handle)) return false;
+            location = new BlobRef(handle.Bytes.GetUInt64(0));
+            handle.Dispose();
+        }
+
+        cached = new CacheEntry(slot, location, isRecent);
+        return true;
+    }
+
+    /// <summary>
+    /// Returns whether the slot can be resolved without I/O. If not, <paramref name="page"/> is the page that must be read.
+    /// </summary>
+    public bool IsInMemory(long slot, out PageNumber page)
+    {
+        page = default;
+        if (CacheEntryFor(slot).Slot == slot) return true;
+        page = _slots.PageOf(slot);
+        return !_header.Pages.IsAllocated(page) || _header.Pages.IsInMemory(page) || TryGetRecent(slot, out _);
+    }
+
+    /// <summary>Updates the location of a job's record.</summary>
+    /// <param name="slot">A slot that is in use.</param>
+    /// <param name="location">A blob that is stored in a cell.</param>
+    /// <param name="isBuffered">Whether to buffer the update, which does not pay off in a small state.</param>
+    public void Set(long slot, BlobRef location, bool isBuffered)
+    {
+        RemoveBuffered(slot);
+        CacheEntryFor(slot) = new CacheEntry(slot, location, isBuffered);
+        if (!isBuffered)
+        {
+            _slots.Write(slot, location);
+            return;
+        }
+
+        Invariant.That(_recent.Insert(new TreeEntry(slot, location.Length, PackLocation(location))), "a slot has at most one buffered location");
+        if (_recent.Count > Math.Max(MinRecent, _slots.Count / RecentShare)) FlushNextPage();
+    }
+
+    private static long PackLocation(BlobRef location) => location.Page | ((long)location.Cell << 32);
+
+    private static BlobRef LocationOf(in TreeEntry entry) => BlobRef.InCell((uint)entry.Value, (int)(entry.Value >> 32), (int)entry.Sequence);
+
+    private bool TryFindRecent(long slot, out TreeEntry entry)
+    {
+        entry = default;
+        return slot is > 0 and <= TreeEntry.MaxTime && _recent.TryNext(new TreeEntry(slot, 0, 0), out entry) && entry.Time == slot;
+    }
+
+    private bool TryGetRecent(long slot, out BlobRef location)
+    {
+        bool isFound = TryFindRecent(slot, out TreeEntry entry);
+        location = isFound ? LocationOf(entry) : default;
+        return isFound;
+    }
+
+    private void RemoveBuffered(long slot)
+    {
+        ref CacheEntry cached = ref CacheEntryFor(slot);
+        bool isFlushed = cached.Slot == slot && !cached.WasRecent;
+        if (!isFlushed && TryFindRecent(slot, out TreeEntry entry)) _recent.Remove(entry);
+    }
+
+    private ref CacheEntry CacheEntryFor(long slot) => ref _cache[(int)slot & (_cache.Length - 1)];
+
+    /// <summary>Flushes the buffered updates for the next page of the table.</summary>
+    private void FlushNextPage()
+    {
+        var after = new TreeEntry(_header.GetInt64(NextField), TreeEntry.MaxSequence, TreeEntry.MaxValue);
+        if (!_recent.TryNext(after, out TreeEntry next) && !_recent.TryFirst(out next)) return;
+        Span<TreeEntry> moving = stackalloc TreeEntry[MaxFlushedEntries];
+        moving = moving[.._recent.TakeRun(next, new TreeEntry(_slots.EndOfPage(next.Time), 0, 0), moving)];
+        foreach (ref readonly TreeEntry entry in moving) _slots.Write(entry.Time, LocationOf(entry));
+        _header.SetInt64(NextField, moving[^1].Time);
+        if (_cache.Length < MaxCacheSize && _slots.Count > _cache.Length * 64L) _cache = new CacheEntry[_cache.Length * 4];
+    }
+
+    /// <summary>A cached lookup.</summary>
+    /// <param name="Slot">The job's slot, or 0 if the cache entry is empty.</param>
+    /// <param name="Location">The location of the job's record.</param>
+    /// <param name="WasRecent">Whether the location was in the update buffer. It may have been flushed since.</param>
+    private readonly record struct CacheEntry(long Slot, BlobRef Location, bool WasRecent);
+}

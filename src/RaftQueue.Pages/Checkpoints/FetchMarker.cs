@@ -1,0 +1,132 @@
+using System.Buffers.Binary;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Pages;
+
+/// <summary>
+/// A marker file next to a checkpoint file. It records that another node's checkpoint is being fetched, how many pages that
+/// checkpoint has, and where the fetched pages are stored. If the marker is lost or wrong, the pages are simply fetched again.
+/// Thread-safe.
+/// </summary>
+/// <remarks>
+/// Layout (little endian): the page count (i64), its CRC32C (u32), 4 zero bytes, and one bit for each group of 64 slots that
+/// contains fetched data.
+/// </remarks>
+internal sealed class FetchMarker(IDisk disk, string path)
+{
+    private const int PagesBytes = 12;
+    private const int GroupsOffset = 16;
+    private const int MaxBytes = 1 << 20; // more than the bitmap of the largest file needs
+
+    private readonly Lock _gate = new();
+    private SlotMap _groups = new(); // a bitmap of group numbers rather than slots
+    private bool _exists;
+    private bool _isUnsynced;
+
+    /// <summary>
+    /// Reads the marker and returns whether an earlier process left one. <paramref name="pages"/> is 0 if the content is
+    /// unreadable.
+    /// </summary>
+    public bool TryRead(out long pages, out SlotMap groups)
+    {
+        lock (_gate)
+        {
+            pages = 0;
+            _exists = disk.FileExists(path);
+            if (_exists) pages = Read();
+            groups = _groups.Clone();
+            return _exists;
+        }
+    }
+
+    /// <summary>Whether the marker file exists.</summary>
+    public bool Exists
+    {
+        get
+        {
+            lock (_gate) return _exists;
+        }
+    }
+
+    /// <summary>
+    /// Durably creates or updates the marker with this page count. If the disk is full, nothing is written and the next process
+    /// may have to fetch pages again. Any other failure throws, and the process must stop.
+    /// </summary>
+    public void Set(long pages)
+    {
+        Span<byte> content = stackalloc byte[PagesBytes];
+        BinaryPrimitives.WriteInt64LittleEndian(content, pages);
+        BinaryPrimitives.WriteUInt32LittleEndian(content[8..], Crc32C.Compute(content[..8]));
+        lock (_gate)
+        {
+            if (!TryWrite(0, content, syncs: true) || _exists) return;
+            disk.SyncDirectory(CheckpointFile.DirectoryOf(path));
+            _exists = true;
+        }
+    }
+
+    /// <summary>Records that a slot holds fetched data.</summary>
+    public void Add(uint slot)
+    {
+        uint group = slot >> 6;
+        lock (_gate)
+        {
+            if (!_exists || !_groups.Add(group)) return;
+            Span<byte> word = stackalloc byte[sizeof(ulong)];
+            BinaryPrimitives.WriteUInt64LittleEndian(word, _groups.WordAt(group >> 6));
+            _isUnsynced |= TryWrite(GroupsOffset + ((group >> 6) * sizeof(ulong)), word, syncs: false);
+        }
+    }
+
+    /// <summary>Makes the recorded slots durable. A failure throws, and the process must stop.</summary>
+    public void Sync()
+    {
+        lock (_gate)
+        {
+            if (!_isUnsynced) return;
+            using IDiskFile file = disk.Open(path, create: false);
+            file.DataSync();
+            _isUnsynced = false;
+        }
+    }
+
+    /// <summary>Deletes the marker. If a power loss brings it back, the only cost is one unnecessary scan of its slots.</summary>
+    public void Delete()
+    {
+        lock (_gate)
+        {
+            if (!_exists) return;
+            disk.Delete(path);
+            _exists = _isUnsynced = false;
+            _groups = new SlotMap();
+        }
+    }
+
+    private long Read()
+    {
+        using IDiskFile file = disk.Open(path, create: false);
+        byte[] content = new byte[Math.Clamp(file.Length, GroupsOffset, MaxBytes)];
+        if (SlotRead.TryReadAt(file, 0, content) < PagesBytes) return 0;
+        for (int offset = GroupsOffset; offset + sizeof(ulong) <= content.Length; offset += sizeof(ulong))
+            _groups.AddToWord((uint)(offset - GroupsOffset) / sizeof(ulong), BinaryPrimitives.ReadUInt64LittleEndian(content.AsSpan(offset)));
+        long pages = BinaryPrimitives.ReadInt64LittleEndian(content);
+        bool isIntact = BinaryPrimitives.ReadUInt32LittleEndian(content.AsSpan(8)) == Crc32C.Compute(content.AsSpan(0, 8));
+        return isIntact && pages is >= 0 and < PageStore.MaxPages ? pages : 0;
+    }
+
+    private bool TryWrite(long offset, ReadOnlySpan<byte> content, bool syncs)
+    {
+        try
+        {
+            using IDiskFile file = disk.Open(path, create: true);
+            file.WriteAt(offset, content);
+            if (syncs) file.DataSync();
+        }
+        catch (DiskException full) when (full.IsDiskFull)
+        {
+            return false;
+        }
+
+        return true;
+    }
+}

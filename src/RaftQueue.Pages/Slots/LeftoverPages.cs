@@ -1,0 +1,88 @@
+using System.Numerics;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Pages;
+
+/// <summary>
+/// Finds the pages that an interrupted transfer left in free slots, among other stale data. Nothing references them, so they are
+/// identified by their hashes. Readable data is not necessarily durable, because the last fsync may have failed, so each page is
+/// rewritten with the same bytes in the same slot, which is crash-safe. Not thread-safe.
+/// </summary>
+/// <param name="file">The checkpoint file.</param>
+/// <param name="slots">Tracks the slots that are held for leftovers.</param>
+internal sealed class LeftoverPages(IDiskFile file, SlotFile slots)
+{
+    private const int GroupSlots = 64;
+    private const int MaxPages = 4 << 20; // the index takes up to 35 bytes per page
+
+    private readonly byte[] _buffer = new byte[GroupSlots * PageStore.PageSize];
+    private readonly Dictionary<ulong, TableEntry> _found = [];
+    private readonly Dictionary<uint, uint> _sameAs = []; // maps a slot to another slot with the same content
+    private uint _next;
+    private bool _isFull; // a rewrite failed because the disk is full, so the scan stops
+
+    /// <summary>The number of slots that may contain leftovers.</summary>
+    public long SlotsHeld { get; } = slots.LeftoverCount;
+
+    /// <summary>How many of those slots have been scanned.</summary>
+    public long SlotsRead { get; private set; }
+
+    /// <summary>
+    /// Reads the held slots in the next group of 64 and rewrites their pages. Returns false when the scan is complete or has
+    /// stopped.
+    /// </summary>
+    public bool FindNext()
+    {
+        if (_isFull || SlotsHeld == 0 || _found.Count + _sameAs.Count >= MaxPages || !slots.TryTakeLeftovers(ref _next, out uint first, out ulong held)) return false;
+        // These slots are now taken, so no other thread writes to them.
+        int skip = BitOperations.TrailingZeroCount(held);
+        int count = GroupSlots - BitOperations.LeadingZeroCount(held) - skip;
+        Span<byte> blocks = _buffer.AsSpan(0, count * PageStore.PageSize);
+        int read = SlotRead.TryReadAt(file, (first + skip) * (long)PageStore.PageSize, blocks) / PageStore.PageSize;
+        for (int i = 0; i < read; i++)
+        {
+            int length = 0;
+            while (i + length < read && (held >> (skip + i + length) & 1) != 0 && IsPage(i + length)) length++;
+            if (length == 0) continue;
+            if (!TryRewrite(first + (uint)(skip + i), blocks.Slice(i * PageStore.PageSize, length * PageStore.PageSize))) break;
+            i += length;
+        }
+
+        slots.HoldAgain(first, held);
+        SlotsRead += BitOperations.PopCount(held);
+        return true;
+    }
+
+    /// <summary>Claims a leftover page with this hash. Returns false if there is none or its slot is no longer held.</summary>
+    public bool TryTake(ulong hash, out TableEntry location)
+    {
+        if (!_found.Remove(hash, out location)) return false;
+        if (_sameAs.Remove(location.Slot, out uint other)) _found.Add(hash, location with { Slot = other });
+        return slots.TryUseLeftover(location.Slot);
+    }
+
+    /// <summary>Releases all remaining leftovers.</summary>
+    public void ReleaseRemaining()
+    {
+        _found.Clear();
+        _sameAs.Clear();
+        slots.ReleaseLeftovers();
+    }
+
+    private bool IsPage(int index) => _buffer.AsSpan(index * PageStore.PageSize, PageStore.PageSize).IndexOfAnyExcept((byte)0) >= 0;
+
+    private bool TryRewrite(uint slot, ReadOnlySpan<byte> pages)
+    {
+        _isFull = !slots.TryWrite(slot, pages);
+        if (_isFull) return false;
+        for (; pages.Length > 0; pages = pages[PageStore.PageSize..], slot++)
+        {
+            ReadOnlySpan<byte> page = pages[..PageStore.PageSize];
+            ulong hash = PageHash.OfPage(page);
+            if (_found.TryGetValue(hash, out TableEntry same)) _sameAs.Add(slot, same.Slot);
+            _found[hash] = new TableEntry(slot, Crc32C.Compute(page), hash);
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,49 @@
+namespace RaftQueue.Pages;
+
+/// <summary>
+/// A batch of page copies that are written to the file before their frames are needed. The apply loop fills the batch, the
+/// write-behind loop writes it, and the apply loop collects it. Only the loop that currently owns the batch modifies it.
+/// </summary>
+internal sealed class WriteBehindBatch(int tag, int pages)
+{
+    /// <summary>
+    /// The tag, from 1 to 7, by which page entries refer to this batch (see <see cref="PageEntries.BatchTagMask"/>).
+    /// </summary>
+    public int Tag { get; } = tag;
+
+    /// <summary>
+    /// The checkpoint that was being written when the batch was filled. Any frames in the batch that were handed over to a
+    /// checkpoint belong to this one.
+    /// </summary>
+    public FrozenPages? Frozen { get; set; }
+
+    /// <summary>The number of pages in the batch.</summary>
+    public int Count { get; set; }
+
+    /// <summary>The frames that were copied.</summary>
+    public uint[] Frames { get; } = new uint[pages];
+
+    /// <summary>The owner of each frame at the time of the copy.</summary>
+    public uint[] Owners { get; } = new uint[pages];
+
+    /// <summary>The copied pages.</summary>
+    public byte[] Bytes { get; } = new byte[pages * PageStore.PageSize];
+
+    /// <summary>The file location of each page. Only the first <see cref="AssignedCount"/> are valid.</summary>
+    public TableEntry[] Locations { get; } = new TableEntry[pages];
+
+    /// <summary>The number of pages that were assigned a slot.</summary>
+    public int AssignedCount { get; set; }
+
+    /// <summary>
+    /// Whether all pages with a slot were written. If false, the disk was full and the slots' content is undefined.
+    /// </summary>
+    public bool IsFlushed { get; set; }
+
+    /// <summary>
+    /// Whether the writer has finished with the batch. The writer sets this last, and the apply loop reads it first.
+    /// </summary>
+    public volatile bool IsWritten;
+
+    public Span<byte> Copy(int index) => Bytes.AsSpan(index * PageStore.PageSize, PageStore.PageSize);
+}

@@ -1,0 +1,103 @@
+using Microsoft.Extensions.Logging;
+using RaftQueue.Jobs;
+using RaftQueue.Primitives;
+using RaftQueue.Runtime;
+using RaftQueue.Server.Observability;
+using RaftQueue.Storage;
+using RaftQueue.Transport;
+
+namespace RaftQueue.Server.Hosting;
+
+/// <summary>Starts a node with production dependencies: the system's disk, clocks, threads and TCP.</summary>
+internal static class NodeStartup
+{
+    private const long PagesPerMiB = 256;
+
+    /// <param name="failed">Called on a bug or a disk failure. The process must then exit.</param>
+    /// <exception cref="NodeStartException">The data directory or the peer address cannot be used.</exception>
+    public static Node Start(ServerOptions options, ILogger logger, IClock clock, Action<Exception> failed)
+    {
+        var loops = new ThreadLoopHost(clock, (loop, exception) =>
+        {
+            ServerLog.LoopFailed(logger, exception, loop);
+            failed(exception);
+        });
+        IDisk disk = SystemDisk.Create();
+        if (disk is PortableDisk) ServerLog.PortableDisk(logger);
+        var environment = new NodeEnvironment(
+            disk,
+            clock,
+            loops,
+            new SystemRandomSource(),
+            new NodeLog(logger),
+            transfers => Connect(options, transfers, failed),
+            WarmsUpJit: true);
+        return Node.Start(ToNodeOptions(options), environment);
+    }
+
+    private static NodePeers Connect(ServerOptions options, ITransferSource transfers, Action<Exception> failed)
+    {
+        try
+        {
+            var network = new TcpPeerNetwork(new TransportOptions
+            {
+                Self = new NodeId(options.NodeId),
+                ListenAddress = options.Peer,
+                Tls = options.PeerTls is { } certificate ? () => certificate.Tls : null,
+                Secret = options.ClusterSecret,
+                OnBug = failed,
+            })
+            {
+                TransferSource = transfers,
+            };
+            return new NodePeers(network, network.Transfers);
+        }
+        catch (System.Net.Sockets.SocketException exception)
+        {
+            throw new NodeStartException($"RaftQueue:Peer is \"{options.Peer}\", but the node cannot listen there: {exception.Message}", exception);
+        }
+    }
+
+    public static NodeOptions ToNodeOptions(ServerOptions options) => new()
+    {
+        ClusterId = options.ClusterId,
+        NodeId = new NodeId(options.NodeId),
+        DataDirectory = options.DataDirectory,
+        PeerListen = options.Peer,
+        HttpAdvertised = options.Members.FirstOrDefault(member => member.Id == options.NodeId)?.Http ?? "",
+        Join = options.Join,
+        Members = [.. options.Members.Select(member => new MemberOptions(new NodeId(member.Id), member.Peer, member.Http))],
+        Shards = options.Shards,
+        HeartbeatMs = options.HeartbeatMs,
+        ElectionTimeoutMs = options.ElectionTimeoutMs,
+        Durability = options.QuorumMemory ? Durability.QuorumMemory : Durability.QuorumFsync,
+        MemoryBudgetMiB = options.MemoryBudgetMiB,
+        MaxPendingRequests = options.MaxPendingRequests,
+        MaxPendingBytes = (long)options.MaxPendingMiB << 20,
+        LeaderWaitMs = options.LeaderWaitMs,
+        RequestTimeoutMs = options.RequestTimeoutMs,
+        Settings = new ReplicatedSettings
+        {
+            StateHighWaterPages = options.MaxStateMiB * PagesPerMiB,
+            IdempotencyWindowMs = options.IdempotencyWindowMs,
+            MaxIdempotencyKeys = options.MaxIdempotencyKeys,
+            MaxQueues = MaxQueuesPerShard(options.MaxQueues, options.Shards),
+            DefaultKeepMs = options.DefaultKeepMs,
+            DefaultKeepDeadMs = options.DefaultKeepDeadMs,
+            DefaultKeepFinished = options.DefaultKeepFinished,
+            DefaultMaxAttempts = options.DefaultMaxAttempts,
+            DefaultLeaseMs = options.DefaultLeaseMs,
+        },
+    };
+
+    /// <summary>
+    /// Returns the queue limit for one shard. Queues are assigned to shards by name, so each shard allows eight standard
+    /// deviations more than its share and in practice rejects no queue before the total limit is reached. With more than one
+    /// shard, the total may slightly exceed that limit.
+    /// </summary>
+    internal static long MaxQueuesPerShard(long total, int shards)
+    {
+        double share = (double)total / shards;
+        return Math.Min(total, (long)Math.Ceiling(share + (8 * Math.Sqrt(share)) + 8));
+    }
+}

@@ -1,0 +1,63 @@
+using RaftQueue.JobService;
+using RaftQueue.Primitives;
+using RaftQueue.Runtime;
+using RaftQueue.Sqs.Actions;
+using RaftQueue.Sqs.Protocol;
+
+namespace RaftQueue.Sqs;
+
+/// <summary>
+/// Serves Amazon SQS clients in both SQS protocols: AWS JSON 1.0 and the older query protocol (forms and XML). Messages are
+/// stored as ordinary jobs. Thread-safe.
+/// </summary>
+/// <param name="limits">The limits on client requests.</param>
+/// <param name="stopping">Cancelled when the node is stopping, which ends all waits.</param>
+public sealed class SqsFrontEnd(Node node, LeaseService leases, IClock clock, SqsLimits limits, CancellationToken stopping)
+{
+    private const string TargetPrefix = "AmazonSQS.";
+
+    private readonly Cluster _cluster = new(node, leases, clock, stopping);
+
+    /// <summary>
+    /// Returns whether a request finishes work or frees capacity. The action is taken from the JSON protocol's target header or,
+    /// if there is none, from the form.
+    /// </summary>
+    public static bool IsFinishing(string? target, ReadOnlySpan<byte> form) => NameOf(target, form) is { } name && SqsAction.Named(name)?.IsFinishing == true;
+
+    /// <summary>Creates the error response for a request that failed inside or outside this front end.</summary>
+    public static SqsReply Refuse(string? target, string requestId, SqsError error)
+    {
+        SqsReply reply = target is null ? XmlReplyWriter.Write(requestId, error) : JsonReplyWriter.Write(requestId, error);
+        if (error.RetryAfterMs is not { } milliseconds) return reply;
+        return reply with
+        {
+            Headers =
+            [
+                .. reply.Headers,
+                KeyValuePair.Create("Retry-After", FormattableString.Invariant($"{Math.Max(1, (milliseconds + 999) / 1000)}")),
+                KeyValuePair.Create("x-amz-retry-after", FormattableString.Invariant($"{milliseconds}")),
+            ],
+        };
+    }
+
+    /// <summary>Executes a request. Throws only because of a bug or when <paramref name="callerGone"/> is cancelled.</summary>
+    public async Task<SqsReply> HandleAsync(SqsRequest request, CancellationToken callerGone)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        try
+        {
+            string name = NameOf(request.Target, request.Body.Span) ?? throw new SqsException(new SqsError(400, "MissingAction", "The request must contain the parameter Action."));
+            SqsAction action = SqsAction.Named(name) ?? throw new SqsException(new SqsError(400, "InvalidAction", $"The action {MessageText.Sanitize(name)} is not supported."));
+            RequestFields fields = request.Target is null ? FormFields.Parse(request.Body.Span) : JsonFields.Parse(request.Body);
+            Action<ReplyWriter> reply = await action.RunAsync(new ActionContext(_cluster, limits, request, fields, callerGone)).ConfigureAwait(false);
+            return request.Target is null ? XmlReplyWriter.Write(name, request.RequestId, reply) : JsonReplyWriter.Write(request.RequestId, reply);
+        }
+        catch (SqsException exception)
+        {
+            return Refuse(request.Target, request.RequestId, exception.Error);
+        }
+    }
+
+    private static string? NameOf(string? target, ReadOnlySpan<byte> form) =>
+        target is null ? FormFields.FindAction(form) : target.StartsWith(TargetPrefix, StringComparison.Ordinal) ? target[TargetPrefix.Length..] : target;
+}

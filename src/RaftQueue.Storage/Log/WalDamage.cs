@@ -1,9 +1,0 @@
-namespace RaftQueue.Storage;
-
-/// <summary>
-/// A range of a log file, from <see cref="From"/> up to <see cref="To"/>, that was synced but can no longer be read.
-/// </summary>
-internal sealed record WalDamage(string Path, long From, long To, string Meaning)
-{
-    public override string ToString() => $"'{Path}' offset {From} to {To}: {Meaning}";
-}

@@ -1,0 +1,135 @@
+using System.Globalization;
+using System.Reflection;
+using DotNext.Net.Cluster.Consensus.Raft;
+using RaftQueue.Harness;
+
+namespace RaftQueue.PeerOnDotNext.Comparison;
+
+/// <summary>Runs every trial on both systems in sequence and prints the results side by side.</summary>
+/// <param name="program">The path of the raftqueue executable.</param>
+/// <param name="directory">The directory for the data and logs of all nodes.</param>
+/// <param name="port">The first of 200 consecutive ports.</param>
+/// <param name="rounds">The number of rounds per fault.</param>
+/// <param name="unmodified">Whether to run DotNext without the fix in <see cref="Node.FlushedLog"/>.</param>
+internal sealed class DotNextComparison(string program, string directory, int port, int rounds, bool unmodified)
+{
+    private const int PortsPerCluster = 100;
+    private const int SpeedRounds = 3;
+    private const int MaxAttempts = 2;
+
+    private readonly Contestant[] _both =
+    [
+        Contestant.OnRaftQueue(program),
+        Contestant.OnDotNext($"DotNext {DotNextVersion}{(unmodified ? " unmodified" : "")}", unmodified),
+    ];
+
+    private readonly Verdict _verdict = new();
+    private readonly List<string[]> _rows = [];
+    private readonly List<string> _findings = [];
+
+    public static string DotNextVersion =>
+        typeof(RaftCluster).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[0];
+
+    public int Run()
+    {
+        AddRow("", [.. _both.Select(one => one.Name)]);
+        CompareTwoCopies();
+        Compare(Fault.AllKilled, "all nodes killed at once");
+        Compare(Fault.LeaderKilled, "leader killed");
+        Compare(Fault.LeaderFrozen, "leader frozen");
+        CompareSpeeds();
+        int width = _rows.Max(row => row[0].Length);
+        int next = _rows.Max(row => row[1].Length);
+        Console.WriteLine();
+        foreach (string[] row in _rows) Console.WriteLine($"{row[0].PadRight(width)}  {row[1].PadRight(next)}  {row[2]}".TrimEnd());
+        Console.WriteLine();
+        foreach (string finding in _findings) Console.WriteLine(finding);
+        Console.WriteLine($"{_verdict.Passed} passed, {_verdict.Failed} failed");
+        return _verdict.Failed == 0 && _verdict.Passed > 0 ? 0 : 1;
+    }
+
+    private void CompareTwoCopies()
+    {
+        var texts = new List<string>();
+        foreach (Contestant one in _both)
+        {
+            Console.Error.WriteLine($"five nodes: {one.Name}");
+            (int confirmed, int lost, string? error) = RunTwoCopiesTrials(one);
+            texts.Add($"{lost} of {confirmed}");
+            if (error is not null) _findings.Add($"{one.Name}, five nodes: {error}");
+            if (one == _both[0]) _verdict.Check($"five nodes: {one.Name} lost a confirmed write, or did not recover", lost == 0 && error is null);
+        }
+
+        AddRow("five nodes, two lost: confirmed writes lost", texts);
+    }
+
+    /// <summary>
+    /// The vulnerable window is short and may close before the write arrives, so the trial is repeated unless a write was lost.
+    /// </summary>
+    private (int Confirmed, int Lost, string? Trouble) RunTwoCopiesTrials(Contestant one)
+    {
+        int confirmed = 0;
+        try
+        {
+            for (int attempt = 0; attempt < MaxAttempts; attempt++)
+            {
+                (bool isConfirmed, bool isLost) = new TwoCopies(one, Plan($"{one.Name} five {attempt}")).Run();
+                if (isConfirmed) confirmed++;
+                if (isLost) return (confirmed, 1, null);
+            }
+
+            return (confirmed, 0, null);
+        }
+        catch (IOException exception)
+        {
+            return (confirmed, 0, exception.Message);
+        }
+    }
+
+    private void Compare(Fault fault, string name)
+    {
+        var results = new List<FaultResult>();
+        foreach (Contestant one in _both)
+        {
+            Console.Error.WriteLine($"{name}: {one.Name}");
+            FaultResult result = new FaultTrial(one, fault, Plan($"{one.Name} {fault}")).Run(rounds);
+            results.Add(result);
+            _findings.AddRange(result.Findings.Select(finding => $"{one.Name}, {name}: {finding}"));
+        }
+
+        AddRow($"{name}: confirmed jobs lost", results.Select(result => $"{(result.Lost is { } lost ? Text(lost) : "?")} of {Text(result.Confirmed)}"));
+        AddRow("  next confirmed write: median / max", results.Select(result => result.Next.Count == 0
+            ? "none"
+            : $"{Text(Figures.Median(result.Next.Select(time => time.TotalMilliseconds)))} / {Text(result.Next.Max().TotalMilliseconds)} ms of {result.Next.Count}"));
+        _verdict.Check($"{name}: {_both[0].Name} lost data or returned an incorrect response", results[0] is { Lost: 0, Confirmed: > 0, Findings.Count: 0 });
+        _verdict.Check($"{name}: {_both[1].Name} was not tested", results[1].Confirmed > 0);
+    }
+
+    private void CompareSpeeds()
+    {
+        Cluster[] clusters = [.. _both.Select((one, at) => one.NewCluster(Plan($"{one.Name} speed") with { Port = port + (at * PortsPerCluster) }))];
+        Console.Error.WriteLine("speeds");
+        try
+        {
+            foreach (Cluster cluster in clusters) cluster.Start();
+            var speeds = new Speeds(program, clusters);
+            IReadOnlyList<Speed> one = speeds.Measure(connections: 1, batch: 1, SpeedRounds);
+            AddRow("one writer: p50 / p99", one.Select(speed => string.Create(CultureInfo.InvariantCulture, $"{speed.P50Ms:0.0} / {speed.P99Ms:0.0} ms")));
+            IReadOnlyList<Speed> many = speeds.Measure(connections: 64, batch: 1, SpeedRounds);
+            AddRow("64 writers, one job per request", many.Select(speed => $"{Text(speed.JobsPerSecond)} jobs/s"));
+            IReadOnlyList<Speed> batches = speeds.Measure(connections: 64, batch: 100, SpeedRounds);
+            AddRow("64 writers, 100 jobs per request", batches.Select(speed => $"{Text(speed.JobsPerSecond)} jobs/s"));
+            _verdict.Check("a speed was not measured", one.Concat(many).Concat(batches).All(speed => speed.JobsPerSecond > 0));
+        }
+        finally
+        {
+            foreach (Cluster cluster in clusters) cluster.Dispose();
+        }
+    }
+
+    private ClusterPlan Plan(string name) => new(Path.Combine(directory, name), port);
+
+    private void AddRow(string what, IEnumerable<string> texts) => _rows.Add([what, .. texts]);
+
+    private static string Text(double number) => number.ToString("N0", CultureInfo.InvariantCulture);
+}
